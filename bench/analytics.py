@@ -25,9 +25,10 @@ sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 
 from analytics_harness import Printer, figure
 from harness import Processes, Server
-from launch_harness import find_programs, running_site, wait_for
+from launch_harness import find_programs, running_site
 from launches import cpu_seconds
 from platform_harness import Platform
+from waiting import no_complaint, wait_until
 
 LINES = int(os.environ.get("BENCH_LINES", 10_000_000))
 RATE = int(os.environ.get("BENCH_RATE", 10_000))
@@ -62,7 +63,7 @@ class Bench:
         self.written += BLOCK
 
     def wait_behind(self, most: int) -> None:
-        wait_for(lambda: max(0, self.written - figure(self.platform.analytics, "lines_total") - most), 300, "lines")
+        wait_until(lambda: no_complaint(max(0, self.written - figure(self.platform.analytics, "lines_total") - most)), "lines", seconds=300)
 
     def peak_mebibytes(self) -> int:
         return int(Path(f"/proc/{self.platform.analytics.pid}/status").read_text().split("VmHWM:")[1].split()[0]) >> 10

@@ -23,7 +23,8 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 
 from container_harness import ContainerEngine, busybox_layer
-from harness import Processes, clean_environment, wait_until
+from harness import Processes, clean_environment
+from waiting import wait_until
 
 PROGRAMS = Path(os.environ.get("GULPD", ROOT / ".build-optimised/release/gulpd")).absolute().parent
 NOMAD = os.environ.get("NOMAD", str(ROOT / ".build-nomad/bin/nomad"))
@@ -87,10 +88,10 @@ class Megam:
         self.folder = processes.directory
         flags = ["--data-dir=gulpd", "--agent", f"--agent-advertise-address={ADDRESS}", f"--agent-container-engine={engine.address}"]
         self.processes = [processes.start([PROGRAMS / "gulpd", *flags, f"--agent-listen-address={ADDRESS}:2390"], "gulpd")]
-        wait_until(lambda: " up " in run(PROGRAMS / "megam", "nodes", check=False), 60, "the node")
+        wait_until(lambda: " up " in run(PROGRAMS / "megam", "nodes", check=False), "the node")
         self.processes.append(processes.start([PROGRAMS / "megamd"], "megamd"))
         self.processes.append(processes.start([PROGRAMS / "megam-gateway", "--listen=127.0.0.1:9000", "--database=gateway.db"], "gateway"))
-        wait_until(lambda: fetch("http://127.0.0.1:9000/v2/health"), 60, "the gateway")
+        wait_until(lambda: fetch("http://127.0.0.1:9000/v2/health"), "the gateway")
 
     def list(self) -> None:
         run(PROGRAMS / "megam", "list")
@@ -112,7 +113,7 @@ class Nomad:
         self.folder = processes.directory
         (self.folder / "nomad.json").write_text(json.dumps(NOMAD_SETTINGS | {"data_dir": str(self.folder / "nomad")}))
         self.processes = [processes.start([NOMAD, "agent", "-config=nomad.json"], "nomad")]
-        wait_until(lambda: '"Status":"ready"' in fetch(f"{self.url}/nodes"), 120, "Nomad's client")
+        wait_until(lambda: '"Status":"ready"' in fetch(f"{self.url}/nodes"), "Nomad's client")
 
     def list(self) -> None:
         run(NOMAD, "job", "status")

@@ -48,9 +48,9 @@ def load(leader: Member, size_mib: int, value_bytes: int) -> None:
 
 def restart(members: list[Member]) -> None:
     for member in members:
-        member.stop(120)
+        member.stop()
     for member in [member.start() for member in members]:
-        member.wait_ready(600)
+        member.wait_ready(seconds=600)
     # The allocator gives free memory back after five seconds.
     time.sleep(10)
 
@@ -82,7 +82,7 @@ def measure(cluster: Cluster, size_mib: int, options: argparse.Namespace) -> boo
     before |= {member.name: reset_peak(member) for member in (leader, other)}
     follower.start()
     seconds, written = write_until_caught_up(leader, options.writes)
-    cluster.wait_same_revision(deadline=600)
+    cluster.wait_same_revision(seconds=600)
     growth = {member.name: memory_mib(member, "VmHWM") - before[member.name] for member in (leader, follower, other)}
     snapshots = follower.log.count("installing a snapshot")
     cells = " | ".join(f"{before[name]} + {more}" for name, more in growth.items())

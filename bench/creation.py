@@ -14,6 +14,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "Tests/Packages"))
+sys.path.append(str(ROOT / "Tests/EndToEnd"))
 
 from debian_mirror import PREPARED, prepare_image
 from laptop import Laptop

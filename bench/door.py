@@ -32,7 +32,8 @@ sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 from doors import Door, answered, echo, site_with_doors, wrk
 from etcd3.etcdrpc import rpc_pb2
 from harness import Processes, Server, free_ports
-from launch_harness import find_programs, wait_for
+from launch_harness import find_programs
+from waiting import no_complaint, wait_until
 
 ROUTES = int(os.environ.get("BENCH_ROUTES", 1000))
 SECONDS = int(os.environ.get("BENCH_SECONDS", 2))
@@ -124,14 +125,14 @@ def measure(door: Door, processes: Processes) -> None:
     for number in range(ROUTES):
         publish(door, number, first)
     door.wait_status(200, f"a{ROUTES - 1}.test")
-    wait_for(lambda: door.status.get("problems"), 60, "a door without problems")
+    wait_until(lambda: no_complaint(door.status.get("problems")), "a door without problems")
 
     time_changes("another run", lambda n: publish(door, n, second), lambda n: door.get(f"a{n}.test") == (200, str(second)))
     time_changes("a new route", lambda n: publish(door, ROUTES + n, first), lambda n: door.get(f"a{ROUTES + n}.test")[0] == 200)
     time_changes(
         "a new TCP port, by a reload", lambda n: publish(door, n, first, tcp[n]), lambda n: Door(door.agent, tcp[n], 0).get("any")[0] == 200
     )
-    wait_for(lambda: len(door.haproxy_pids()) > 2, 60, "the old workers to end")
+    wait_until(lambda: len(door.haproxy_pids()) <= 2, "the old workers to end")
     compare_rates(door, processes, first)
 
 

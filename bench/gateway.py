@@ -27,9 +27,9 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "Tests/EndToEnd"))
 
 from fleet import SimulatedAgent, fresh_site
-from launch_harness import wait_for
 from launches import cpu_seconds, memory_kib
 from platform_harness import Platform
+from waiting import no_complaint, wait_until
 
 PAGES = int(os.environ.get("BENCH_PAGES", 1000))
 ASSEMBLIES = int(os.environ.get("BENCH_ASSEMBLIES", 500))
@@ -62,7 +62,7 @@ class Bench:
         admin = self.platform.admin
         for name in names:
             admin.ok("POST", "/v2/assemblies", json=self.file(name, 0))
-        wait_for(lambda: [each for each in admin.items("/v2/assemblies") if each["running"] < each["instances"]][:1], 300, "all to run")
+        wait_until(lambda: no_complaint([each for each in admin.items("/v2/assemblies") if each["running"] < each["instances"]][:1]), "all to run", seconds=300)
 
     @contextlib.contextmanager
     def row(self, work: str) -> Iterator[None]:

@@ -29,7 +29,8 @@ sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from harness import Processes, Server
-from launch_harness import Site, component, find_programs, live_runs, wait_for
+from launch_harness import Site, component, find_programs, live_runs
+from waiting import no_complaint, wait_until
 
 AGENTS = int(os.environ.get("BENCH_AGENTS", 20))
 INSTANCES = int(os.environ.get("BENCH_INSTANCES", 200))
@@ -162,10 +163,10 @@ def measure(site, shape, assemblies):
         start = meter.now()
         with ThreadPoolExecutor(4) as pool:
             list(pool.map(lambda file: site.megam("launch", file), files))
-        wait_for(lambda: not_running(site, names), 180, "all to run")
+        wait_until(lambda: no_complaint(not_running(site, names)), "all to run")
         row.launch = meter.since(start)
         # The reports may still be on their way into the last state.
-        wait_for(lambda: unsound(site, names), 30, "all to run as wanted")
+        wait_until(lambda: no_complaint(unsound(site, names)), "all to run as wanted")
         guards = [run.guard for runs in live_runs(site.tag).values() for run in runs]
         row.guard_pss_kib, row.guard_rss_kib = (statistics.mean(sizes) for sizes in zip(*map(memory_kib, guards)))
         start = meter.now()
@@ -175,7 +176,7 @@ def measure(site, shape, assemblies):
         start = meter.now()
         with ThreadPoolExecutor(4) as pool:
             list(pool.map(lambda name: site.megam("destroy", name), names))
-        wait_for(lambda: list(site.keys("/megam/assemblies/"))[:3], 180, "all to be destroyed")
+        wait_until(lambda: no_complaint(list(site.keys("/megam/assemblies/"))[:3]), "all to be destroyed")
         row.destroy = meter.since(start)
         row.void = row.void or site.left_behind()
     except (AssertionError, TimeoutError) as error:

@@ -128,7 +128,7 @@ class Fleet:
         with self._row("the leader dies", aftermath=True):
             leader.kill()
             self._wait_until_all_are_back()
-        leader.start().wait_ready(120)
+        leader.start().wait_ready()
 
     def reconnect(self) -> None:
         with self._row("all nodes reconnect", aftermath=True):

@@ -237,7 +237,7 @@ def restart(member):
     member.process.kill()
     member.process.wait()
     begin = time.monotonic()
-    member.start().wait_ready(deadline=300)
+    member.start().wait_ready(seconds=300)
     row.seconds = time.monotonic() - begin
     row.resident_peak = resident(member, "VmHWM")
     count = member.kv.Range(rpc_pb2.RangeRequest(key=b"data/", range_end=b"data0", count_only=True), timeout=60).count
@@ -263,7 +263,7 @@ def leases(server):
         row.resident_before = resident(others[0])
         begin = time.monotonic()
         leader.kill()
-        cluster.leader(deadline=60)
+        cluster.leader()
         row.seconds = time.monotonic() - begin
         # An election storm, if there is one, comes now.
         time.sleep(10)

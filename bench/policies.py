@@ -26,9 +26,10 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 
 from harness import Processes, Server
-from launch_harness import Site, component, find_programs, running_site, wait_for
+from launch_harness import Site, component, find_programs, running_site
 from launches import cpu_seconds
 from policy_harness import top
+from waiting import no_complaint, wait_until
 
 POLICIES = int(os.environ.get("BENCH_POLICIES", 200))
 COMPONENTS = int(os.environ.get("BENCH_COMPONENTS", 2000))
@@ -48,7 +49,7 @@ def wait_sampled(site: Site, count: int, metric: str) -> None:
         found = sum({metric, "healthy"} <= run["metrics"].keys() for line in top(site) for run in line["instances"].values())
         return "" if found == count else f"{found} have it"
 
-    wait_for(missing, 600, f"{metric} of {count} instances")
+    wait_until(lambda: no_complaint(missing()), f"{metric} of {count} instances", seconds=600)
 
 
 def stir(site: Site, count: int) -> None:

@@ -24,10 +24,11 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "Tests/EndToEnd"))
 
 from discovery_harness import Seeker
 from etcd3.etcdrpc import rpc_pb2
-from harness import Member, Processes, Server, built, wait_until
+from harness import Member, Processes, Server, built
 from launches import LEASE_SECONDS, cpu_seconds, memory_kib
 from proxy_harness import metric
 from stand_ins import StandIns
+from waiting import wait_until
 
 SIZES = [int(size) for size in os.environ.get("BENCH_PROXIES", "10,100,300,1000").split(",")]
 REAL = int(os.environ.get("BENCH_REAL", 100))
@@ -91,8 +92,8 @@ class Fleet:
             assert figure("/proc/meminfo", "MemAvailable") > SPARE_MEMORY_KIB, f"no memory for more than {len(self.proxies)} proxies"
             numbers = range(len(self.proxies), min(size, REAL))[:STARTED_AT_ONCE]
             started = [self.start(f"proxy{number}", self.discovery, "--agent", kind=Latecomer) for number in numbers]
-            self.proxies += [proxy.wait_ready(20) for proxy in started]
-        wait_until(lambda: len(self.presences()) == self.size, 120, "all agents to register")
+            self.proxies += [proxy.wait_ready() for proxy in started]
+        wait_until(lambda: len(self.presences()) == self.size, "all agents to register")
         self.stand_ins.records = [self.first_value(prefix) for prefix in (b"/megam/nodes/", b"/megam/agents/", b"/gulp/standbys/")]
         while self.size < size:
             self.stand_ins.add([voter.endpoint for voter in random.choices(self.voters, k=min(50, size - self.size))])
@@ -148,11 +149,11 @@ class Fleet:
             return sum(metric(voter, "etcd_debugging_mvcc_watcher_total") for voter in self.voters)
 
         self.stand_ins.close()
-        wait_until(lambda: watches() and len(self.presences()) == len(self.proxies), 60, "the leases of the stand-ins to end")
+        wait_until(lambda: watches() and len(self.presences()) == len(self.proxies), "the leases of the stand-ins to end")
         presences, before = self.presences(), watches()
         start = time.monotonic()
         self.voters.pop(0).kill()
-        wait_until(lambda: watches() >= before, 60, "all watches to be resumed")
+        wait_until(lambda: watches() >= before, "all watches to be resumed")
         seconds = time.monotonic() - start
         time.sleep(1.5 * LEASE_SECONDS)
         self.assert_intact(presences)

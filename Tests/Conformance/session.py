@@ -2,7 +2,6 @@
 
 import queue
 import threading
-import time
 
 import grpc
 from comparer import Failure
@@ -216,13 +215,12 @@ class WatchStream:
 
     def wait(self, what, condition):
         """Waits until `condition(responses)` holds; returns its value."""
-        end = time.monotonic() + DEADLINE
         with self._changed:
-            while not (value := condition(self.responses)):
-                assert self.status is None, f"the watch stream ended with {self.status}, awaited: {what}"
-                left = end - time.monotonic()
-                assert left > 0, f"waited {DEADLINE} s in vain for {what}; came: {self.responses}"
-                self._changed.wait(left)
+            # The reader wakes this thread, because thousands of answers are awaited one after the other.
+            self._changed.wait_for(lambda: condition(self.responses) or self.status is not None, DEADLINE)
+            value = condition(self.responses)
+            assert value or self.status is None, f"the watch stream ended with {self.status}, awaited: {what}"
+            assert value, f"waited {DEADLINE} s in vain for {what}; came: {self.responses}"
             return value
 
     def send(self, **fields):

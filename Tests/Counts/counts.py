@@ -28,6 +28,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "EndToEnd"))
 
 from harness import free_ports  # noqa: E402
+from waiting import wait_until
 
 IS_OPTIMISED = "--optimised" in sys.argv
 THRESHOLDS = HERE / ("thresholds.json" if IS_OPTIMISED else "thresholds-quick.json")
@@ -89,15 +90,15 @@ class CountedServer:
 
     def newest_dump(self):
         """Waits for it to be whole: it is written when the program next does something."""
-        end = time.monotonic() + 60
-        while time.monotonic() < end:
+
+        def whole_dump():
             for dump in self.directory.glob("callgrind.*"):
                 text = dump.read_text(errors="replace")
                 if re.search(r"^totals: \d+$", text, re.M):
                     dump.unlink()
                     return text
-            time.sleep(0.2)
-        raise AssertionError(f"no counts in {list(self.directory.iterdir())}")
+
+        return wait_until(whole_dump, f"counts in {self.directory}")
 
     def control(self, *options):
         command = ["callgrind_control", *options, str(self.process.pid)]

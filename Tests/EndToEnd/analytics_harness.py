@@ -5,8 +5,9 @@ import secrets
 from collections.abc import Iterable
 from typing import Any
 
-from launch_harness import Site, wait_for
+from launch_harness import Site
 from platform_harness import Client, Service
+from waiting import wait_until
 
 
 class Printer:
@@ -18,7 +19,7 @@ class Printer:
         self.component = site.shell(name, f"exec <>{self.pipe}; : >{self.pipe}.open; exec cat", ready_after="10ms", **fields)
 
     def print(self, lines: Iterable[str]) -> None:
-        wait_for(lambda: not os.path.exists(f"{self.pipe}.open"), 60, "the component to open its pipe")
+        wait_until(lambda: os.path.exists(f"{self.pipe}.open"), "the component to open its pipe")
         # The open fails if the component is dead, where a blocking one would hang.
         with open(os.open(self.pipe, os.O_WRONLY | os.O_NONBLOCK), "w", encoding="utf-8", errors="surrogateescape") as pipe:
             os.set_blocking(pipe.fileno(), True)

@@ -4,18 +4,18 @@ import contextlib
 import importlib.metadata
 import socket
 import tempfile
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Self
 
-from harness import Processes, free_ports, wait_until
+from harness import Processes, free_ports
 from selenium import webdriver
 from selenium.common import ElementClickInterceptedException, StaleElementReferenceException
 from selenium.webdriver import ActionChains, Keys
 from selenium.webdriver.chromium.remote_connection import ChromiumRemoteConnection
 from selenium.webdriver.remote.webelement import WebElement
 from selenium.webdriver.support.select import Select
+from waiting import wait_until
 
 FLAGS = [
     "--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--disable-smooth-scrolling", "--hide-scrollbars",
@@ -46,7 +46,7 @@ class Browser:
             with socket.socket() as probe:
                 return probe.connect_ex(("127.0.0.1", port)) == 0
 
-        wait_until(listens, 60, "chromedriver to listen")
+        wait_until(listens, "chromedriver to listen")
         options = webdriver.ChromeOptions()
         options.binary_location = "/usr/bin/chromium"
         options.arguments.extend(FLAGS)
@@ -77,8 +77,7 @@ class Browser:
 
     def wait(self, condition: Callable[[], Any], what: str) -> Any:
         try:
-            # Each look costs the browser some work, so it looks less often than wait_until would.
-            return wait_until(lambda: condition() or time.sleep(0.05), 45, what)
+            return wait_until(condition, what)
         except AssertionError as error:
             raise AssertionError(f"{error}\nthe page says:\n{self.text()[-2500:]}\nconsole: {self.errors()}") from None
 
@@ -149,7 +148,7 @@ class Browser:
 
     def tab_to(self, name: str, *keys: str) -> None:
         """Presses Tab until a control has the focus, and then types."""
-        wait_until(lambda: self.has_focus(name) or self.keys(Keys.TAB), 60, f"Tab to reach {name!r}")
+        wait_until(lambda: self.has_focus(name) or self.keys(Keys.TAB), f"Tab to reach {name!r}")
         self.keys(*keys)
         self.drawn()
 

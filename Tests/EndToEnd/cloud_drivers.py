@@ -3,7 +3,6 @@
 import json
 import os
 import subprocess
-import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -11,7 +10,8 @@ from typing import Any
 
 import pytest
 from harness import ROOT, Processes, Server, built, clean_environment
-from launch_harness import Programs, running_site, wait_for
+from launch_harness import Programs, running_site
+from waiting import Complaint, no_complaint, wait_until
 
 DEADLINE = 200
 
@@ -58,11 +58,9 @@ class Driver:
     def wait_state(self, machine: dict, *states: str) -> Any:
         def other() -> str:
             state = (self("machine", id=machine["id"]) or {"state": "gone"})["state"]
-            # Each look costs the cloud a login.
-            time.sleep(0 if state in states else 1)
             return "" if state in states else state
 
-        wait_for(other, DEADLINE, f"{machine['name']} to be {states}")
+        wait_until(lambda: no_complaint(other()), f"{machine['name']} to be {states}", seconds=DEADLINE)
         return self("machine", id=machine["id"])
 
     def destroy(self) -> None:
@@ -88,9 +86,9 @@ def keep_a_pool(server: Server, programs: Programs, processes: Processes, kind: 
         pool = ["pools", "set", "web", "--size", size, "--minimum", 2, "--maximum", 2]
         assert "has no image nothing" in site.megam(*pool, "--image", "nothing", expect=None).err
         site.megam(*pool)
-        wait_for(lambda: running() != 2 and site.megam("machines").text, DEADLINE, "two machines")
-        wait_for(lambda: site.megam("machines").out.count("booting") != 2, DEADLINE, "the engine to know both")
+        wait_until(lambda: running() == 2 or Complaint(site.megam("machines").text), "two machines", seconds=DEADLINE)
+        wait_until(lambda: site.megam("machines").out.count("booting") == 2, "the engine to know both", seconds=DEADLINE)
         site.megam("pools", "rm", "web", "--yes")
-        wait_for(running, DEADLINE, "the machines to go")
+        wait_until(lambda: no_complaint(running()), "the machines to go", seconds=DEADLINE)
         # The records outlast the cloud's listing delay, and `megam clouds rm` would wait for them.
         Driver(kind, site.keys("/megam/cloud/owner")["/megam/cloud/owner"].value["id"], size)("cleanUp")

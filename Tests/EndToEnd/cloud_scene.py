@@ -35,11 +35,11 @@ def put_machine(site: Site, name: str, pool: str = "workers", **fields: Any) -> 
 def without_engines(site: Site) -> Iterator[None]:
     """Stops the engines, and deletes all records of clouds before they start again."""
     for engine in site.engines:
-        engine.stop(60)
+        engine.stop()
     try:
         yield
     finally:
         delete(site, "/megam/cloud/")
         for engine in site.engines:
             engine.start()
-        site.wait_up(60)
+        site.wait_up()

@@ -5,7 +5,8 @@ import re
 import subprocess
 from dataclasses import dataclass
 
-from harness import clean_environment, wait_until
+from harness import clean_environment
+from waiting import Complaint, wait_until
 
 FORMATS = ["simple", "json", "fields", "protobuf", "table"]
 
@@ -48,7 +49,7 @@ class Client:
                 output += process.stdout.read() or b""
                 return until in output
 
-            wait_until(arrived, 15, f"{until!r} from {arguments}")
+            wait_until(arrived, f"{until!r} from {arguments}")
         finally:
             process.kill()
             process.wait(10)
@@ -86,19 +87,19 @@ class Running:
         )  # fmt: skip
         os.set_blocking(self.process.stdout.fileno(), False)
 
-    def wait_for(self, text, deadline=20):
+    def wait_for(self, text):
         def arrived():
             self.output += self.process.stdout.read() or b""
-            return text in self.output
+            return text in self.output or Complaint(self.output)
 
-        wait_until(arrived, deadline, f"{text!r} from {self.arguments}; so far: {self.output!r}")
+        wait_until(arrived, f"{text!r} from {self.arguments}")
         return self
 
-    def end(self, number=None, deadline=30):
+    def end(self, number=None):
         """Its output, errors and status, after a signal if there is one."""
         if number:
             self.process.send_signal(number)
-        wait_until(lambda: self.process.poll() is not None, deadline, f"{self.arguments} to end")
+        wait_until(lambda: self.process.poll() is not None, f"{self.arguments} to end")
         self.output += self.process.stdout.read() or b""
         return self.output, errors(self.process.stderr.read()), self.process.returncode
 

@@ -8,9 +8,10 @@ from typing import Any
 
 from container_harness import ContainerEngine, busybox_layer, require_containers
 from doors import wrk
-from harness import Processes, wait_until
+from harness import Processes
 from hosts import Host
 from launch_harness import Programs, agent_flags
+from waiting import wait_until
 
 IMAGE = "localhost/box:1"
 
@@ -38,7 +39,7 @@ class World:
             engine.call("POST", f"/images/create?fromSrc=-&repo={IMAGE}&changes=ENV%20PATH%3D/bin", busybox_layer())
             self.agents[host.name] = self.processes.start([*as_root(host), *self._gulpd(host)], host.name)
         self.nodes[0].start("megamd", self.programs.megamd, "--endpoints", self.url, "--stable-for", "1s")
-        wait_until(lambda: self.megam("nodes", check=False).count(" up ") == len(self.nodes), 120, "the nodes")
+        wait_until(lambda: self.megam("nodes", check=False).count(" up ") == len(self.nodes), "the nodes")
         return self
 
     def end(self) -> None:

@@ -23,7 +23,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from harness import Processes, free_ports, wait_until
+from harness import Processes, free_ports
+from waiting import wait_until
 
 DOCKERD = os.environ.get("GULP_DOCKERD")
 LOGIN = "ada:open:sesame"
@@ -47,7 +48,7 @@ def require_containers() -> None:
     """Skips the test where containers cannot run; in CI that is a failure."""
     missing = [name for name in (DOCKERD or "podman", "runc", "docker-registry", "busybox") if not shutil.which(name)]
     if missing:
-        reason = f"{', '.join(missing)} not found; run cluster/install-deps.sh test"
+        reason = f"{', '.join(missing)} not found; run cluster/install-deps.sh system"
     elif subprocess.run(["unshare", "--mount", "--pid", "--net", "--fork", "true"], capture_output=True).returncode:
         reason = "this machine makes no namespaces"
     else:
@@ -106,7 +107,7 @@ class Registry:
         self.layer = busybox_layer()
         # The digest of each name's last push.
         self.digests: dict[str, str] = {}
-        wait_until(lambda: is_listening(self.public) and is_listening(self.private), 60, "the registries to listen")
+        wait_until(lambda: is_listening(self.public) and is_listening(self.private), "the registries to listen")
 
     def push(self, name: str, **settings: Any) -> str:
         """Stores busybox with these settings (Cmd, Env, User …) as NAME:latest, and returns the image's name."""
@@ -164,7 +165,7 @@ class ContainerEngine:
             mkdir /run/etc /run/etc.work; mount -n -t overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/etc.work none /etc
             touch mounted; exec sleep infinity"""
         self.holder = processes.start(["unshare", "--mount", "sh", "-ec", script], "engine", cwd=self.folder)
-        wait_until((self.folder / "mounted").exists, 30, "the engine's mounts")
+        wait_until((self.folder / "mounted").exists, "the engine's mounts")
 
     def start(self) -> "ContainerEngine":
         enter = ["nsenter", f"--target={self.holder.pid}", "--mount", "--wd"]
@@ -186,7 +187,7 @@ class ContainerEngine:
         }
         for command in commands:
             self.services.append(self.processes.start([*enter, *command], "engine", env=environment))
-            wait_until(self.answers, 90, "the container engine to answer")
+            wait_until(self.answers, "the container engine to answer")
         return self
 
     def stop(self) -> None:

@@ -14,7 +14,8 @@ import urllib.request
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-from harness import Member, Processes, Server, built, clean_environment, free_ports, wait_until
+from harness import Member, Processes, Server, built, clean_environment, free_ports
+from waiting import wait_until
 
 Request = http.server.BaseHTTPRequestHandler
 
@@ -36,13 +37,13 @@ class Seeker(Member):
         return f"http://127.0.0.1:{self.peer_port}"
 
     def wait_log(self, text: str = "waiting for the other founders") -> "Seeker":
-        wait_until(lambda: text in self.log or not self.is_running, 60, f"{self.name} to log '{text}'")
+        wait_until(lambda: text in self.log or not self.is_running, f"{self.name} to log '{text}'")
         assert text in self.log
         return self
 
     def assert_refused(self, text: str) -> None:
         """The member ends with this error and has written nothing."""
-        assert self.wait_end(60) == 1
+        assert self.wait_end() == 1
         assert text in self.log.splitlines()[-1]
         assert not self.data.exists()
 
@@ -83,7 +84,7 @@ def control(member: Member, *arguments: str) -> str:
         passing = ["unhealthy cluster", "in sync with leader", *(["request timed out", "leader changed"] if arguments[0] == "put" else [])]
         return None if any(text in done.stderr for text in passing) else done
 
-    done = wait_until(attempt, 60, f"{arguments} to pass the leader's checks")
+    done = wait_until(attempt, f"{arguments} to pass the leader's checks")
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout.strip()
 
@@ -96,7 +97,7 @@ def listed_members(member: Member) -> list[list[str]]:
 
 def assert_one_cluster(*members: Seeker) -> None:
     for member in members:
-        member.wait_ready(60)
+        member.wait_ready()
     lists = [json.loads(ask(f"http://{member.endpoint}/v3/cluster/member/list", "POST", b"{}")[1]) for member in members]
     assert len({found["header"]["cluster_id"] for found in lists}) == 1
     assert {entry["peerURLs"][0] for entry in lists[0]["members"]} == {member.peer_url for member in members}

@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import Any
 
 from harness import Processes, Server, free_ports
-from launch_harness import Agent, MachineAgent, Programs, Site, component, running_site, wait_for
+from launch_harness import Agent, MachineAgent, Programs, Site, component, running_site
+from waiting import Complaint, no_complaint, wait_until
 
 # It answers with the request's headers and its own variables. After a request to upgrade, it sends back what it gets.
 ECHO = r"""
@@ -101,7 +102,7 @@ class Door:
         return wrk(f"http://127.0.0.1:{self.http}/", f"Host: {host}", *headers)
 
     def wait_status(self, status: int, host: str, path: str = "/", tls: ssl.SSLContext | None = None) -> None:
-        wait_for(lambda: "" if (answer := self.get(host, path, tls))[0] == status else answer, 90, f"{status} from {host}{path}")
+        wait_until(lambda: (answer := self.get(host, path, tls))[0] == status or Complaint(answer), f"{status} from {host}{path}")
 
     def haproxy_pids(self) -> list[int]:
         """HAProxy's processes are known by their working directory."""
@@ -127,7 +128,7 @@ class Door:
                     os.kill(pid, signal.SIGKILL)
             return found
 
-        wait_for(kill, 30, "HAProxy to end")
+        wait_until(lambda: no_complaint(kill()), "HAProxy to end")
 
 
 @contextlib.contextmanager

@@ -13,31 +13,19 @@ import signal
 import socket
 import subprocess
 import threading
-import time
 import urllib.request
 from dataclasses import dataclass, field
 from pathlib import Path
 
 import grpc
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
+from waiting import LIMIT_SECONDS, wait_until
 
 ROOT = Path(__file__).resolve().parents[2]
 # Each build removes this link for a moment, and the unit tests are built while other tests run.
 RELEASE = (ROOT / ".build/release").resolve()
 READY = "ready to serve client requests"
 AGREED = "the cluster speaks a newer protocol"
-
-
-def wait_until(condition, deadline, what):
-    """Returns the first true value of `condition()`; after `deadline` seconds fails, saying `what` did not come."""
-    end = time.monotonic() + deadline
-    while True:
-        value = condition()
-        if value:
-            return value
-        if time.monotonic() > end:
-            raise AssertionError(f"waited {deadline} s in vain for: {what}")
-        time.sleep(0.02)
 
 
 def files_in(folder: Path, pattern: str) -> list[Path]:
@@ -273,19 +261,19 @@ class Member:
         self.process = self.processes.start(self.argv(), self.name, env=clean_environment(**self.environment))
         return self
 
-    def wait_ready(self, deadline=30):
+    def wait_ready(self, *, seconds=LIMIT_SECONDS):
         def ready_or_dead():
             if READY in self.log:
                 return True
             code = self.process.poll()
             assert code is None, f"{self.name} ended with {code} before it was ready:\n{self.log[-2000:]}"
 
-        wait_until(ready_or_dead, deadline, f"{self.name} to print '{READY}'")
+        wait_until(ready_or_dead, f"{self.name} to print '{READY}'", seconds=seconds)
         return self
 
-    def wait_end(self, deadline=20):
+    def wait_end(self):
         """Waits for the process to end by itself and returns its exit status."""
-        wait_until(lambda: not self.is_running, deadline, f"{self.name} (pid {self.process.pid}) to end")
+        wait_until(lambda: not self.is_running, f"{self.name} (pid {self.process.pid}) to end")
         return self.process.returncode
 
     def kill(self):
@@ -293,10 +281,10 @@ class Member:
         self.process.kill()
         self.process.wait(10)
 
-    def stop(self, deadline=20):
+    def stop(self):
         """SIGTERM; returns the exit status."""
         self.process.send_signal(signal.SIGTERM)
-        return self.wait_end(deadline)
+        return self.wait_end()
 
     # Asking the member. A channel lives as long as the test; gRPC reconnects by itself.
 
@@ -313,6 +301,10 @@ class Member:
     @property
     def kv(self):
         return rpc_pb2_grpc.KVStub(self.channel)
+
+    @property
+    def watch(self) -> rpc_pb2_grpc.WatchStub:
+        return rpc_pb2_grpc.WatchStub(self.channel)
 
     @property
     def maintenance(self):
@@ -396,7 +388,7 @@ class Cluster:
         for member in self.members:
             member.wait_ready()
         if is_founding:
-            wait_until(lambda: all(AGREED in member.log for member in self.members), 60, "the members to agree on their protocol")
+            wait_until(lambda: all(AGREED in member.log for member in self.members), "the members to agree on their protocol")
         return self
 
     def stop(self):
@@ -416,7 +408,7 @@ class Cluster:
     def endpoints(self):
         return ",".join(member.endpoint for member in self.members)
 
-    def leader(self, deadline=20):
+    def leader(self):
         """The member that the running members agree is the leader."""
 
         def agreed():
@@ -432,9 +424,9 @@ class Cluster:
                 return None
             return next((member for member, status in statuses if status.header.member_id in leaders), None)
 
-        return wait_until(agreed, deadline, "the running members to agree on a running leader")
+        return wait_until(agreed, "the running members to agree on a running leader")
 
-    def wait_same_revision(self, at_least=0, deadline=30):
+    def wait_same_revision(self, at_least=0, *, seconds=LIMIT_SECONDS):
         """Waits until every member has applied the same revision, at least `at_least`; returns it."""
 
         def same():
@@ -442,7 +434,7 @@ class Cluster:
             if len(revisions) == 1 and None not in revisions and max(revisions) >= at_least:
                 return revisions.pop()
 
-        return wait_until(same, deadline, f"all members to have one revision of {at_least} or more")
+        return wait_until(same, f"all members to have one revision of {at_least} or more", seconds=seconds)
 
     def assert_same_hash(self):
         """All members' HashKV of their whole history are equal; returns it."""

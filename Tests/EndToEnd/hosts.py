@@ -10,9 +10,9 @@ import signal
 import subprocess
 import uuid
 
-from harness import wait_until
 from identity import USER, give_to_user
 from launch_harness import process_environment
+from waiting import wait_until
 
 AS_USER = ["setpriv", "--reuid", USER, "--regid", "nogroup", "--clear-groups", "--inh-caps=-all", "--pdeathsig", "KILL"]
 # The first process of a booted host. It stays, to collect the orphans.
@@ -56,7 +56,7 @@ class Host:
         """Kills what `boot` has started."""
         booted.kill()
         booted.wait(10)
-        wait_until(lambda: self.pids() == [self.holder.pid], 20, f"all processes on {self.name} to end")
+        wait_until(lambda: self.pids() == [self.holder.pid], f"all processes on {self.name} to end")
 
     def pids(self) -> list[int]:
         network = network_of(self.holder.pid)
@@ -94,7 +94,7 @@ class Host:
                     os.kill(int(pid), signal.SIGKILL)
             return not found
 
-        wait_until(kill, 20, f"all processes on {self.name} to end")
+        wait_until(kill, f"all processes on {self.name} to end")
 
 
 def network_of(pid):
@@ -110,7 +110,7 @@ def hold(processes, name):
     script = 'hostname "$0" && echo made && exec sleep infinity'
     holder = processes.start(["unshare", "--net", "--uts", "sh", "-c", script, name], f"{name}-holder")
     log = processes.directory / f"{name}-holder.log"
-    wait_until(lambda: "made" in log.read_text() or holder.poll() is not None, 10, f"the host {name}")
+    wait_until(lambda: "made" in log.read_text() or holder.poll() is not None, f"the host {name}")
     if holder.poll() is not None:
         raise HostsImpossible(log.read_text().strip())
     return holder

@@ -13,7 +13,6 @@ import secrets
 import signal
 import subprocess
 import sys
-import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -22,33 +21,11 @@ from etcd3.etcdrpc import rpc_pb2
 from harness import Cluster, built, clean_environment, free_ports
 from secure_mode import DEFAULT_ORGANISATION, SecureStore
 from stamps import stamped_runs
+from waiting import LIMIT_SECONDS, Complaint, no_complaint, wait_until
 
 STAMPER = Path(__file__).parent / "stamper.py"
 # The shortest that an agent takes.
 LEASE_SECONDS = 5
-# From the death of a node to its components running elsewhere, on a machine with other work.
-MOVE_SECONDS = LEASE_SECONDS + 30
-
-
-def wait_for(check, deadline, what):
-    """Waits until `check()` complains of nothing; after `deadline` seconds fails, saying `what` and the complaint."""
-    end = time.monotonic() + deadline
-    while True:
-        complaint = check()
-        if not complaint:
-            return
-        if time.monotonic() > end:
-            raise AssertionError(f"waited {deadline} s in vain for {what}: {complaint}")
-        time.sleep(0.1)
-
-
-def holds_for(check, seconds, what):
-    """Fails as soon as `check()` complains within `seconds`."""
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        complaint = check()
-        assert not complaint, f"{what}, but {complaint}"
-        time.sleep(0.1)
 
 
 # The programs.
@@ -81,7 +58,7 @@ def find_programs(server):
 def freeze(pid):
     """SIGSTOP; returns when the process has stopped."""
     os.kill(pid, signal.SIGSTOP)
-    wait_for(lambda: "" if process_state(pid) in ("T", "Z", None) else "it runs", 5, f"process {pid} to stop")
+    wait_until(lambda: process_state(pid) in ("T", "Z", None), f"process {pid} to stop")
 
 
 def thaw(pid):
@@ -154,9 +131,9 @@ def live_runs(tag):
 def end_runs(tag):
     """Kills every guard and component of the site, until there is none. Returns what was there."""
     ended = {}
-    end = time.monotonic() + 20
-    while found := [run for runs in live_runs(tag).values() for run in runs]:
-        assert time.monotonic() < end, f"these do not die: {found}"
+
+    def kill_the_rest():
+        found = [run for runs in live_runs(tag).values() for run in runs]
         for run in found:
             ended.setdefault(run.marker, run)
             for pid in ([run.guard] if run.guard else []) + run.pids:
@@ -164,7 +141,9 @@ def end_runs(tag):
                 if process_environment(pid).get("GULP_RUN") == run.marker:
                     with contextlib.suppress(ProcessLookupError):
                         os.kill(pid, signal.SIGKILL)
-        time.sleep(0.05)
+        return no_complaint(found)
+
+    wait_until(kill_the_rest, "the site's runs to die")
     return list(ended.values())
 
 
@@ -227,7 +206,7 @@ class Program:
         self.process.wait(10)
         return self
 
-    def stop(self, deadline=20):
+    def stop(self, deadline=LIMIT_SECONDS):
         """SIGTERM; returns the exit status."""
         self.process.terminate()
         return self.process.wait(deadline)
@@ -375,9 +354,9 @@ class Site:
         self.wait_up()
         return self
 
-    def wait_up(self, deadline=30):
+    def wait_up(self):
         """Waits for every agent that runs to be registered, and for an engine to lead."""
-        wait_for(self.missing, deadline, "the agents to register and an engine to lead")
+        wait_until(lambda: no_complaint(self.missing()), "the agents to register and an engine to lead")
 
     def missing(self):
         for program in self.agents + self.engines:
@@ -406,17 +385,18 @@ class Site:
 
     # The store.
 
-    def ask(self, request, timeout=3, deadline=30):
+    def ask(self, request, timeout=3):
         """The answer of the first member that gives one."""
-        end = time.monotonic() + deadline
-        while True:
+
+        def answer():
             for member in self.store.members:
                 try:
                     return member.kv.Range(request, timeout=timeout)
                 except grpc.RpcError as error:
                     failure = f"{member.name}: {error.code()} {error.details()}"
-            assert time.monotonic() < end, f"no member answers; {failure}"
-            time.sleep(0.1)
+            return Complaint(failure)
+
+        return wait_until(answer, "a member to answer")
 
     def keys(self, prefix="/megam/"):
         """Everything under a prefix: key → Entry."""
@@ -484,7 +464,7 @@ class Site:
         """A component that runs a script of sh."""
         return component(name, "/bin/sh", "-c", script, **fields)
 
-    def megam(self, *arguments, expect=0, deadline=90):
+    def megam(self, *arguments, expect=0, deadline=LIMIT_SECONDS):
         """Runs megam; its exit code must be `expect` (None: any)."""
         argv = [self.programs.megam, "--endpoints", self.store.endpoints, *map(str, arguments)]
         done = subprocess.run(
@@ -517,7 +497,7 @@ class Site:
         ]
         return found[0].value if found else None
 
-    def wait_state(self, name, state, deadline=60):
+    def wait_state(self, name, state):
         """Waits for a state; returns its record."""
         last = None
 
@@ -526,7 +506,7 @@ class Site:
             last = self.record(name)
             return "" if last and last["state"] == state else f"it is {last}"
 
-        wait_for(other, deadline, f"{name} to be {state}")
+        wait_until(lambda: no_complaint(other()), f"{name} to be {state}")
         return last
 
     def unsettled(self, name):
@@ -560,9 +540,9 @@ class Site:
                     return f"{nodes[0]} reports of {instance}: {report.value}, and there runs {here[0]}"
         return f"these are assigned and not wanted: {places}" if places else ""
 
-    def wait_settled(self, name, deadline=60):
+    def wait_settled(self, name):
         """Waits until nothing is unsettled; returns the run of each instance on live nodes."""
-        wait_for(lambda: self.unsettled(name), deadline, f"{name} to run as wanted")
+        wait_until(lambda: no_complaint(self.unsettled(name)), f"{name} to run as wanted")
         return self.runs(name)
 
     def runs(self, name):
@@ -588,11 +568,11 @@ class Site:
                     return f"no node of {sorted(live)} reports {instance} as running"
         return ""
 
-    def destroy_all(self, deadline=60):
+    def destroy_all(self):
         """Destroys all assemblies and waits for the last traces of them to go: keys, guards, components."""
         names = {key.split("/")[3] for key in self.keys("/megam/assemblies/")}
         complaints = "".join(self.megam("destroy", name, expect=None).err for name in names)
-        wait_for(self.left_behind, deadline, f"nothing to be left of the destroyed assemblies (megam said {complaints[:300]!r})")
+        wait_until(lambda: no_complaint(self.left_behind()), f"nothing to be left of the destroyed assemblies (megam said {complaints[:300]!r})")
 
     def left_behind(self):
         """Lists the keys and runs that remain, apart from the records of nodes, agents, engines, requests and incidents."""

@@ -8,9 +8,10 @@ from types import SimpleNamespace
 from typing import Any
 
 from container_harness import ContainerEngine, require_containers
-from harness import READY, Processes, built, wait_until
+from harness import READY, Processes, built
 from hosts import Host
 from launch_harness import Programs, agent_flags
+from waiting import wait_until
 
 ASK = """
 import socket, sys
@@ -48,7 +49,7 @@ class Fleet:
         self.start_client("megamd", *self.client(self.programs.megamd))
         for host in self.nodes:
             self.start_agent(host)
-        wait_until(lambda: self.megam("nodes", check=False).count(" up ") == len(self.nodes) + 1, 120, "the nodes")
+        wait_until(lambda: self.megam("nodes", check=False).count(" up ") == len(self.nodes) + 1, "the nodes")
 
     def end(self) -> None:
         for agent in self.agents.values():
@@ -60,13 +61,13 @@ class Fleet:
         client, peer = (f"http://{self.first.address}:{port}" for port in (4379, 4380))
         urls = [f"--listen-client-urls={client}", f"--advertise-client-urls={client}", f"--listen-peer-urls={peer}"]
         self.first.start("discovery", self.programs.gulpd, *urls, f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}")
-        wait_until(lambda: READY in (self.processes.directory / "discovery.log").read_text(), 120, "the discovery service")
+        wait_until(lambda: READY in (self.processes.directory / "discovery.log").read_text(), "the discovery service")
         new = [built("gulpctl"), f"--endpoints={client}", "--command-timeout=60s", "discovery", "new", "--secure", "--size=1"]
         self.join_urls[self.first.name] = self.first.run(*new).stdout.strip()
         self.url = self.url.replace("http:", "https:")
         self.start_store()
         join_url = [*self.client(built("gulpctl")), "--command-timeout=60s", "join-url", "worker"]
-        wait_until(lambda: "#" in self.run_client(*join_url).stdout, 120, "the authority")
+        wait_until(lambda: "#" in self.run_client(*join_url).stdout, "the authority")
         for host in self.nodes:
             self.join_urls[host.name] = self.run_client(*join_url, "--new", "--labels", self.labels(host)).stdout.split()[0]
 
@@ -136,7 +137,7 @@ class Fleet:
 
     def shell(self, instance: str, script: str) -> str:
         """Runs a script in a container."""
-        engine, container = wait_until(lambda: self.container(instance), 90, f"the container of {instance}")
+        engine, container = wait_until(lambda: self.container(instance), f"the container of {instance}")
         pid = json.loads(engine.call("GET", f"/containers/{container}/json"))["State"]["Pid"]
         argv = ["nsenter", f"--target={pid}", "--mount", "--net", "--root", "--wd", "/bin/sh", "-c", f"PATH=/bin; {script}"]
         return subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=90).stdout.strip()

@@ -10,10 +10,11 @@ from pathlib import Path
 from typing import Any
 
 from container_harness import busybox_layer
-from harness import Processes, wait_until
+from harness import Processes
 from hosts import Host
 from launch_harness import Programs
 from names_fleet import Fleet
+from waiting import wait_until
 
 MARKER = "a-secret-marker"
 # Every port answers with the marker, and has a large file.
@@ -107,7 +108,7 @@ class NetworkFleet(Fleet):
         path.unlink(missing_ok=True)
         dump = ["tcpdump", "-Z", "root", "-i", "eth0", "--immediate-mode", "-U", "-B", "65536", "-w", path]
         process = self.processes.start(["nsenter", f"--target={self.server.holder.pid}", "--net", *dump], "tcpdump")
-        wait_until(lambda: path.exists() and path.stat().st_size > 100, 60, "the capture to begin")
+        wait_until(lambda: path.exists() and path.stat().st_size > 100, "the capture to begin")
         yield path
         process.terminate()
         process.wait(30)

@@ -6,7 +6,8 @@ import sqlite3
 from typing import Any
 
 import requests
-from harness import ROOT, Processes, free_ports, wait_until
+from harness import ROOT, Processes, free_ports
+from waiting import wait_until
 
 PACKAGES = ROOT / ".build-clouds/openstack"
 SERVICES = {"keystone": "identity", "placement": "placement", "glance": "image", "neutron": "network", "nova": "compute"}
@@ -118,7 +119,7 @@ class OpenStackLab:
                 with socket.socket() as probe:
                     return probe.connect_ex(("127.0.0.1", self.ports[name])) == 0
 
-            wait_until(listens, START_SECONDS, f"{name} listens")
+            wait_until(listens, f"{name} listens", seconds=START_SECONDS)
 
     def _configuration(self, name: str) -> str:
         login = {

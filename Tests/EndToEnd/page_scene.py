@@ -9,8 +9,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from browser import NARROW, WIDE, Browser
-from harness import ROOT, wait_until
+from harness import ROOT
 from platform_harness import Platform
+from waiting import wait_until
 
 FILES = ROOT / "Sources/Platform/Page/Files"
 FLAGS = ["--page-dir", os.environ["MEGAM_PAGE_DIR"]] if "MEGAM_PAGE_DIR" in os.environ else []
@@ -52,7 +53,7 @@ def script(name: str, commands: str) -> str:
 
 def launch(platform: Platform, text: str, wait: bool = True, **fields: Any) -> None:
     name = platform.admin.ok("POST", "/v2/assemblies", json={"text": text, **fields})["name"]
-    wait_until(lambda: not wait or (platform.site.record(name) or {}).get("state") == "running", 60, f"{name} to run")
+    wait_until(lambda: not wait or (platform.site.record(name) or {}).get("state") == "running", f"{name} to run")
 
 
 def zipped(files: dict[str, str | bytes]) -> bytes:

@@ -19,8 +19,9 @@ from typing import Any, Self
 
 import requests
 from harness import Processes, built, clean_environment, free_ports
-from launch_harness import Site, process_state, wait_for
+from launch_harness import Site, process_state
 from secure_mode import SecureStore, administrator
+from waiting import LIMIT_SECONDS, no_complaint, wait_until
 
 NOBODY = 65534
 # The URLs of the analytics of secure sites, which ask who is there.
@@ -60,19 +61,19 @@ class Events:
             if "data" in fields:
                 yield Event(fields.get("event", "message"), fields.get("id"), json.loads(fields["data"]))
 
-    def until(self, wanted: Callable[[Event], Any], deadline: float = 60) -> Event:
+    def until(self, wanted: Callable[[Event], Any]) -> Event:
         """Returns the first wanted event that is no heartbeat."""
-        end, seen = time.monotonic() + deadline, []
+        end, seen = time.monotonic() + LIMIT_SECONDS, []
         for event in self:
             if event.name != "heartbeat":
                 if wanted(event):
                     return event
                 seen.append(event)
-            assert time.monotonic() < end, f"waited {deadline} s in vain for an event; the last were {seen[-3:]}"
+            assert time.monotonic() < end, f"waited {LIMIT_SECONDS} s in vain for an event; the last were {seen[-3:]}"
         raise AssertionError(f"the stream ended; its last events were {seen[-3:]}")
 
-    def next(self, deadline: float = 60) -> Event:
-        return self.until(lambda _: True, deadline)
+    def next(self) -> Event:
+        return self.until(lambda _: True)
 
 
 class Client(requests.Session):
@@ -150,7 +151,7 @@ class Service:
             assert self.is_running, f"{self.name} ended with {self.process.returncode}:\n{self.log_text()[-3000:]}"
             return "" if self.answers() else "it does not answer"
 
-        wait_for(silent, 60, f"{self.name} to start")
+        wait_until(lambda: no_complaint(silent()), f"{self.name} to start")
         return self
 
     def kill(self) -> Self:
@@ -158,10 +159,10 @@ class Service:
         self.process.wait(10)
         return self
 
-    def stop(self, deadline: float = 30) -> int:
+    def stop(self) -> int:
         """Asks the server to stop, and returns its exit status."""
         self.process.send_signal(self.stop_signal)
-        return self.process.wait(deadline)
+        return self.process.wait(LIMIT_SECONDS)
 
 
 class Gateway(Service):
@@ -187,7 +188,7 @@ class Gateway(Service):
             return {name: part["state"] for name, part in client.ok("GET", "/v2/health")["parts"].items()}
 
     def wait_parts(self, **states: str) -> None:
-        wait_for(lambda: states.items() - self.parts().items(), 60, "the gateway to report")
+        wait_until(lambda: no_complaint(states.items() - self.parts().items()), "the gateway to report")
 
 
 class Postgres(Service):
@@ -200,7 +201,7 @@ class Postgres(Service):
         super().__init__(Processes(tempfile.mkdtemp(prefix="gulp-postgres-")), "postgres")
         self.url = f"postgres://megam@127.0.0.1:{self.port}/postgres"
         found = sorted(Path("/usr/lib/postgresql").glob("*/bin/postgres"))
-        assert found, "no PostgreSQL; run: bash cluster/install-deps.sh test"
+        assert found, "no PostgreSQL; run: bash cluster/install-deps.sh system"
         self.programs = found[-1].parent
         # PostgreSQL refuses root. These are options of the setpriv that starts every process.
         self.user = ["--reuid", NOBODY, "--regid", NOBODY, "--clear-groups"] if os.geteuid() == 0 else []
@@ -219,7 +220,7 @@ class Postgres(Service):
         for child in children:
             os.kill(int(child), signal.SIGKILL)
         super().kill()
-        wait_for(lambda: [pid for pid in children if process_state(pid) not in ("Z", None)], 20, "its children to end")
+        wait_until(lambda: no_complaint([pid for pid in children if process_state(pid) not in ("Z", None)]), "its children to end")
         return self
 
     def __enter__(self) -> Self:

@@ -18,7 +18,8 @@ from pathlib import Path
 
 import grpc
 from discovery_harness import Seeker, run
-from harness import Member, Processes, Server, built, clean_environment, free_ports, wait_until
+from harness import Member, Processes, Server, built, clean_environment, free_ports
+from waiting import wait_until
 
 
 @dataclass(frozen=True)
@@ -64,8 +65,8 @@ class Machine(Member):
             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, *self.flags,
         ]  # fmt: skip
 
-    def wait_log(self, text: str, deadline: int = 90) -> "Machine":
-        wait_until(lambda: text in self.log or not self.is_running, deadline, f"{self.name} to log '{text}'")
+    def wait_log(self, text: str) -> "Machine":
+        wait_until(lambda: text in self.log or not self.is_running, f"{self.name} to log '{text}'")
         assert text in self.log, self.log[-2000:]
         return self
 
@@ -83,7 +84,7 @@ class Machine(Member):
     def program(self, name: str) -> Credentials:
         """Returns the credentials of `admin`, `engine`, `gateway` or `analytics`, which only a voter has."""
         folder = self.data / "credentials"
-        wait_until((folder / f"{name}.pem").exists, 60, f"{self.name} to write the credentials of {name}")
+        wait_until((folder / f"{name}.pem").exists, f"{self.name} to write the credentials of {name}")
         return Credentials(folder / "ca.crt", folder / f"{name}.pem", folder / f"{name}.pem")
 
     @property
@@ -110,7 +111,7 @@ class SecureCluster:
 
     def __init__(self, server: Server, processes: Processes, voters: int = 1, flags: tuple[str, ...] | list[str] = (), prefix: str = "v"):
         self.server, self.processes = server, processes
-        self.service = Seeker.make(server, processes, f"{prefix}-discovery").start().wait_ready(90)
+        self.service = Seeker.make(server, processes, f"{prefix}-discovery").start().wait_ready()
         #: The founders' URL. It goes on admitting voters.
         self.url = self.new_url(voters)
         self.voters = [Machine.make(server, processes, f"{prefix}{number + 1}", self.url, *flags) for number in range(voters)]
@@ -141,9 +142,9 @@ class SecureCluster:
             if not machine.is_running:
                 machine.start()
         for machine in self.machines:
-            machine.wait_ready(120)
+            machine.wait_ready()
         wanted = {machine.name for machine in self.machines}
-        wait_until(lambda: wanted <= set(self.records()), 120, f"the records of {sorted(wanted)}")
+        wait_until(lambda: wanted <= set(self.records()), f"the records of {sorted(wanted)}")
         return self
 
     def join_url(self, *arguments: str) -> str:
@@ -174,7 +175,7 @@ class SecureCluster:
             done = self.attempt(*arguments, at=at, credentials=credentials)
             return None if done.returncode != 0 and any(text in done.stderr for text in passing) else done
 
-        done = wait_until(settled, 120, f"gulpctl {arguments} to be answered")
+        done = wait_until(settled, f"gulpctl {arguments} to be answered")
         assert done.returncode == 0, done.stdout + done.stderr
         return done.stdout.strip()
 
@@ -188,7 +189,7 @@ class SecureCluster:
             machine.close()
 
     def _add(self, name: str, url: str, flags: tuple[str, ...]) -> Machine:
-        return Machine.make(self.server, self.processes, name, url, *flags).start().wait_ready(120)
+        return Machine.make(self.server, self.processes, name, url, *flags).start().wait_ready()
 
     def _running_voter(self) -> Machine:
         return next(voter for voter in self.voters if voter.is_running)

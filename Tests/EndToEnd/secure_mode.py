@@ -9,9 +9,10 @@ from collections.abc import Sequence
 
 from discovery_harness import Seeker, run
 from etcd3.etcdrpc import rpc_pb2
-from harness import Cluster, Processes, Server, built, wait_until
+from harness import Cluster, Processes, Server, built
 from sealed_values import sealed_by, sealing_keys, unseal
 from secure_cluster import Credentials, Machine
+from waiting import wait_until
 
 VARIABLE = "GULP_CREDENTIALS"
 DEFAULT_ORGANISATION = "/megam/organisations/default"
@@ -30,7 +31,7 @@ class SecureStore(Cluster):
 
     def __init__(self, server: Server, processes: Processes, size: int = 3, flags: Sequence[str] = ()) -> None:
         self.processes = processes
-        self.service = Seeker.make(server, processes, "discovery").start().wait_ready(90)
+        self.service = Seeker.make(server, processes, "discovery").start().wait_ready()
         self.url = run(built("gulpctl"), f"--endpoints={self.service.endpoint}", "--command-timeout=60s",
                        "discovery", "new", "--secure", f"--size={size}")  # fmt: skip
         self.members = [Machine.make(server, processes, f"m{number + 1}", self.url, *flags) for number in range(size)]
@@ -42,7 +43,7 @@ class SecureStore(Cluster):
             if not member.is_running:
                 member.start()
         for member in self.members:
-            member.wait_ready(120)
+            member.wait_ready()
         if self not in self.running:
             self._finish_founding()
         return self
@@ -51,10 +52,10 @@ class SecureStore(Cluster):
         first = self.members[0]
         note = first.admin.authorities.parent / "cluster.json"
         urls = {member.client_url for member in self.members}
-        wait_until(lambda: note.exists() and urls <= set(json.loads(note.read_text())["members"]), 60, f"{note} to list all members")
+        wait_until(lambda: note.exists() and urls <= set(json.loads(note.read_text())["members"]), f"{note} to list all members")
         for member in self.members:
             state = rpc_pb2.RangeRequest(key=b"/gulp/trust/public/state")
-            wait_until(lambda: member.kv.Range(state, timeout=60, wait_for_ready=True).kvs, 60, "the authority's first records")
+            wait_until(lambda: member.kv.Range(state, timeout=60, wait_for_ready=True).kvs, "the authority's first records")
         self.running.append(self)
         self._publish()
         # The tests of organisations' permissions have clusters of their own.

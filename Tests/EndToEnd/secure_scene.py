@@ -8,9 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from container_harness import ContainerEngine
-from harness import READY, Processes, built, clean_environment, current_etcd_program, wait_until
+from harness import READY, Processes, built, clean_environment, current_etcd_program
 from hosts import Host, ip
 from launch_harness import Programs, agent_flags
+from waiting import wait_until
 
 # A worker is not certified for a voter's address, so it gets a second address of the host.
 PLACES = {"voter": ("10.77.0.1", 2379), "worker": ("10.77.0.11", 3379)}
@@ -67,7 +68,7 @@ class Scene:
         path = f"{Path(current_etcd_program('etcdctl')).parent}:/usr/bin:/bin"
         environment = clean_environment(PATH=path, **({"GULPD_DISCOVERY": url} if url else {}))
         self.machines[name] = self.processes.start(argv, name, env=environment)
-        wait_until(lambda: log.read_text().count(READY) > before, 120, f"{name} to be ready")
+        wait_until(lambda: log.read_text().count(READY) > before, f"{name} to be ready")
 
     def start(self) -> None:
         self.data("voter").parent.mkdir(mode=0o700)
@@ -78,13 +79,13 @@ class Scene:
             "discovery", self.programs.gulpd, "--listen-client-urls", client, "--advertise-client-urls", client,
             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", f"default={peer}",
         )  # fmt: skip
-        wait_until(lambda: READY in (self.processes.directory / "discovery.log").read_text(), 120, "the discovery service")
+        wait_until(lambda: READY in (self.processes.directory / "discovery.log").read_text(), "the discovery service")
         found = [built("gulpctl"), f"--endpoints={client}", "--command-timeout=60s", "discovery", "new", "--secure", "--size=1"]
         self.start_machine("voter", self.host.run(*found).stdout.strip())
-        wait_until(lambda: "#" in self.control("join-url", "worker", check=False), 120, "the authority to be ready")
+        wait_until(lambda: "#" in self.control("join-url", "worker", check=False), "the authority to be ready")
         self.start_machine("worker", self.control("join-url", "worker", "--new", "--labels", "zone=worker").split()[0])
         self.processes.start(self.as_root(built("megamd"), "--endpoints=https://127.0.0.1:2379"), "engine", env=self.environment)
-        wait_until(lambda: self.megam("nodes", check=False).count(" up ") == 2, 120, "both nodes")
+        wait_until(lambda: self.megam("nodes", check=False).count(" up ") == 2, "both nodes")
 
     def permit(self, *permissions: str) -> None:
         """Gives the default organisation these permissions and no others."""
@@ -120,7 +121,7 @@ class Component:
         (orders / "answer").unlink(missing_ok=True)
         (orders / "next").write_text(script)
         (orders / "next").rename(orders / "order")
-        wait_until((orders / "answer").exists, 150, f"{self.name} to run {script}")
+        wait_until((orders / "answer").exists, f"{self.name} to run {script}")
         return (orders / "answer").read_text().strip()
 
     def curl(self, key: str) -> str:

@@ -11,8 +11,9 @@ from typing import Self
 import grpc
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from harness import Member, built, clean_environment
-from launch_harness import Site, live_runs, process_environment, wait_for
+from launch_harness import Site, live_runs, process_environment
 from secure_cluster import Credentials
+from waiting import Complaint, no_complaint, wait_until
 
 SECRET = "planted-3f9c1e7a5b"
 # The pause makes two restarts at once show as an outage.
@@ -72,7 +73,7 @@ class Background:
 
     def wait_rounds(self, count: int) -> None:
         wanted = self.rounds + count
-        wait_for(lambda: "" if self.rounds >= wanted else f"it has done {self.rounds} of {wanted}", 90, type(self).__name__)
+        wait_until(lambda: self.rounds >= wanted or Complaint(f"it has done {self.rounds} of {wanted}"), type(self).__name__)
 
     def __enter__(self) -> Self:
         self.thread.start()
@@ -172,4 +173,4 @@ def assert_secure(root: Root, instances: int) -> None:
         runs = [(each.get("TOKEN"), each.get("PASSWORD"), "ETCDCTL_CERT" in each) for each in web_environments(root.site)]
         return "" if runs == [(SECRET, SECRET, True)] * instances else f"they have {runs}"
 
-    wait_for(unfit, 60, "the runs to have their secrets and credentials")
+    wait_until(lambda: no_complaint(unfit()), "the runs to have their secrets and credentials")

@@ -9,7 +9,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 from certificates import Identity
-from harness import Member, clean_environment, current_etcd_program, wait_until
+from harness import Member, clean_environment, current_etcd_program
+from waiting import wait_until
 
 VERSION_REQUEST = b"GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
 
@@ -77,7 +78,7 @@ def rejection_of(member: Member, source: str) -> dict:
     def logged() -> list[dict]:
         return [line for line in log_lines(member, "rejected connection") if line["remote-addr"] == source]
 
-    return wait_until(logged, 30, f"{member.name} to log the rejection of {source}")[-1]
+    return wait_until(logged, f"{member.name} to log the rejection of {source}")[-1]
 
 
 def etcdctl(endpoints: str, *arguments: object, cwd: Path | None = None) -> str:

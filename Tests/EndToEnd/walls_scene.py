@@ -6,9 +6,10 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from harness import clean_environment, wait_until
+from harness import clean_environment
 from platform_harness import program
 from secure_scene import Scene
+from waiting import wait_until
 
 URL = "http://127.0.0.1:9000"
 STORE = "--endpoints=https://127.0.0.1:2379"
@@ -65,7 +66,7 @@ class Walls:
             "megam-gateway": ["--listen=127.0.0.1:9000", "--database", self.database],
         }.items():
             scene.processes.start(scene.as_root(program(name), STORE, *flags), name, env=scene.environment)
-        wait_until(lambda: scene.run("curl", "-s", f"{URL}/v2/health", check=False).count('"ok"') >= 3, 120, "the gateway")
+        wait_until(lambda: scene.run("curl", "-s", f"{URL}/v2/health", check=False).count('"ok"') >= 3, "the gateway")
         self.admin = self._log_in(scene.run(program("megam-gateway"), "login-link", "--database", self.database))
 
     def _log_in(self, link: str) -> Person:

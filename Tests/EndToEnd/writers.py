@@ -106,12 +106,12 @@ def _read_or_none(member, read):
         return None
 
 
-def assert_nothing_lost(cluster, puts, deadline=60):
+def assert_nothing_lost(cluster, puts):
     """Every acknowledged put is readable at its revision on every member, and their HashKV agree."""
     assert puts, "no put was acknowledged, so nothing was checked"
     revisions = [put.revision for put in puts]
     assert len(set(revisions)) == len(revisions), "two puts were acknowledged at one revision"
-    cluster.wait_same_revision(at_least=max(revisions), deadline=deadline)
+    cluster.wait_same_revision(at_least=max(revisions))
     for member in cluster.members:
         missing = lost(member, puts)
         assert not missing, f"{member.name} lost {len(missing)} of {len(puts)} acknowledged puts, first {missing[0]}"

@@ -21,10 +21,11 @@ sys.path.insert(0, str(Path(__file__).parent))
 sys.path.append(str(Path(__file__).parents[1] / "EndToEnd"))
 
 from cloud_drivers import installed
-from hosts import Host, Network, spawn, wait_until
+from hosts import Host, Network, spawn
 from internet import ADDRESS
 from laptop import PATIENCE, Laptop
 from local_cloud import PROGRAM, LocalCloud, own_network
+from waiting import wait_until
 
 ROOT = Path(__file__).parents[2]
 PROGRAMS = (ROOT / os.environ.get("PROGRAMS", ".build/release")).resolve()
@@ -185,7 +186,7 @@ def bucket(laptop: Laptop) -> Iterator[str]:
             return probe.connect_ex((ADDRESS, 9000)) == 0
 
     try:
-        wait_until(listens, "moto does not listen", PATIENCE)
+        wait_until(listens, "moto to listen", seconds=PATIENCE)
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         opener.open(urllib.request.Request(f"http://{ADDRESS}:9000/backups", method="PUT")).close()
         yield f"s3:http://{ADDRESS}:9000/backups/shop"

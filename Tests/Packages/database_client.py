@@ -6,9 +6,9 @@ import time
 from typing import NamedTuple
 
 import debian_images
-from hosts import wait_until
 from internet import ADDRESS, Internet
 from laptop import PATIENCE, Laptop
+from waiting import wait_until
 
 PORT = 4711
 # It sets no timeout for a statement, so only the platform can end its wait for a dead primary.
@@ -82,7 +82,7 @@ class Client:
         def first() -> Ack | None:
             return next((ack for ack in self.acks if ack.sent > since and ack.timeline >= timeline and node in (None, ack.node)), None)
 
-        return wait_until(first, f"no write succeeds on {node or 'any node'}", PATIENCE).answered - since
+        return wait_until(first, f"a write to succeed on {node or 'any node'}", seconds=PATIENCE).answered - since
 
     def longest_pause(self, since: float) -> float:
         times = sorted([since, time.monotonic(), *(ack.answered for ack in self.acks if ack.answered > since)])

@@ -11,10 +11,10 @@ import pytest
 from container_harness import LOGIN
 from database_client import Client
 from debian_mirror import prepare_database
-from hosts import wait_until
 from internet import ADDRESS, Internet
 from laptop import PATIENCE, Laptop
 from local_cloud import LocalCloud, LocalMachine
+from waiting import wait_until
 
 WAIT = ("--wait", "--wait-timeout", f"{PATIENCE}s")
 DROP = """table inet cut {{
@@ -75,7 +75,7 @@ class Database:
             found = [each for each in self.instances(name) if each.get("isPrimary")]
             return found[0] if len(found) == 1 else None
 
-        return wait_until(only, f"{name} has no single primary", PATIENCE)
+        return wait_until(only, f"{name} to have a single primary", seconds=PATIENCE)
 
     def events(self) -> list[dict]:
         return self.laptop.json("events", "db")
@@ -88,10 +88,9 @@ class Database:
 
     def await_replicas(self) -> None:
         def states() -> list[str]:
-            time.sleep(1)
             return self.sql("SELECT sync_state FROM pg_stat_replication WHERE state = 'streaming' ORDER BY 1", database="postgres", code=None).split()
 
-        wait_until(lambda: states() == ["async", "sync"] and [each["state"] for each in self.instances()] == ["running"] * 3, "a replica is missing", PATIENCE)
+        wait_until(lambda: states() == ["async", "sync"] and [each["state"] for each in self.instances()] == ["running"] * 3, "all replicas", seconds=PATIENCE)
 
     def start(self) -> None:
         """Launches three instances and the client on three machines of 1 GiB."""

@@ -5,8 +5,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from local_cloud import PROGRAM
-
+PROGRAM = Path(__file__).parents[2] / "cluster/megam-local/megam-local"
 PREPARED = Path(__file__).resolve().parents[2] / ".build-packages"
 # New machines of a cloud have this system.
 USUAL_IMAGE = "debian-13-bare"

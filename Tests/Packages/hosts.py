@@ -8,12 +8,11 @@ import json
 import os
 import shutil
 import subprocess
-import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
-Value = TypeVar("Value")
+from waiting import wait_until
+
 # systemd keeps its units in one of these hierarchies of control groups, or in the first two at once.
 HIERARCHIES = [path for path in map(Path, ("/sys/fs/cgroup/systemd", "/sys/fs/cgroup/unified", "/sys/fs/cgroup")) if (path / "cgroup.procs").exists()]
 # The shell joins the host's control groups, mounts its root, and becomes systemd-nspawn. With `volatile`, dpkg's syncs cost nothing.
@@ -29,15 +28,6 @@ BOOT = """
     exec systemd-nspawn --boot --register=no --keep-unit --resolv-conf=off --timezone=off --link-journal=no --console=pipe \
         --machine "$name" --directory "$folder/root" --bind-ro "$shared:/mnt" systemd.unit=multi-user.target
 """
-
-
-def wait_until(condition: Callable[[], Value], what: str, seconds: float = 60) -> Value:
-    """Waits for a condition, and names what it waited for when it fails."""
-    deadline = time.monotonic() + seconds
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"after {seconds} s: {what}"
-        time.sleep(0.2)
-    return result
 
 
 def spawn(*command: str | Path, **options) -> subprocess.Popen:
@@ -61,7 +51,7 @@ class Namespace:
 
     def __init__(self) -> None:
         self.holder = spawn("unshare", "--net", "sleep", "infinity")
-        wait_until(lambda: descendant(self.holder.pid, "sleep"), "no network namespace")
+        wait_until(lambda: descendant(self.holder.pid, "sleep"), "a network namespace")
         self.enter = ["nsenter", f"--target={self.holder.pid}", "--net"]
         self.ip("link set lo up")
 
@@ -111,15 +101,15 @@ class Host:
             assert self.outer.poll() is None, (self.folder / "console").read_text()
             return descendant(self.outer.pid, "systemd")
 
-        self.pid = wait_until(init, f"{self.name} does not start")
-        wait_until(lambda: self.is_active("multi-user.target"), f"the boot of {self.name} does not end")
+        self.pid = wait_until(init, f"{self.name} to start")
+        wait_until(lambda: self.is_active("multi-user.target"), f"the boot of {self.name} to end")
 
     def power_off(self) -> None:
         if self.outer:
             self.outer.kill()
             self.outer.wait()
         for group in self.groups:
-            wait_until(lambda: remove_group(group), f"{group} still has processes")
+            wait_until(lambda: remove_group(group), f"the processes of {group} to end")
 
     def reboot(self, meanwhile: Callable[[], None] = lambda: None) -> None:
         self.run("systemctl", "--no-block", "start", "poweroff.target", check=False)
@@ -177,7 +167,7 @@ class Host:
         return sorted(int(pid) for pid in self.run("pidof", program, check=False).stdout.split())
 
     def wait_for_store(self) -> None:
-        wait_until(lambda: self.succeeds("gulpctl", "--command-timeout=1s", "endpoint", "health"), f"the store does not serve on {self.name}")
+        wait_until(lambda: self.succeeds("gulpctl", "--command-timeout=1s", "endpoint", "health"), f"the store to serve on {self.name}")
 
     def json(self, *command: str) -> dict | list:
         return json.loads(self.run(*command).stdout)

@@ -6,8 +6,9 @@ import subprocess
 import time
 from pathlib import Path
 
-from hosts import spawn, wait_until
+from hosts import spawn
 from local_cloud import LocalCloud
+from waiting import wait_until
 
 # The deadlines allow for a machine that has other work.
 PATIENCE = 600
@@ -48,7 +49,7 @@ class Laptop:
         log = self.folder / "log"
         with open(log, "w") as output:
             process = spawn(self.program, *words, env=self.environment, stdout=output, stderr=output)
-        wait_until(lambda: until in log.read_text() or process.poll() is not None, f"megam is not {until}", PATIENCE)
+        wait_until(lambda: until in log.read_text() or process.poll() is not None, f"megam to be {until}", seconds=PATIENCE)
         assert until in log.read_text(), log.read_text()
         return process
 
@@ -56,13 +57,12 @@ class Laptop:
         """Waits until the cluster and the cloud have only ready machines, and returns their names."""
 
         def names() -> list[str]:
-            time.sleep(0.8)
             machines = [each["machine"] for each in self.json("machines")]
             found = sorted(machine["name"] for machine in machines)
             is_right = sorted((each["pool"], each["state"]) for each in machines) == [("voters", "ready")] * voters + [("workers", "ready")] * workers
             return found if is_right and without not in found and found == sorted(self.cloud.machines()) else []
 
-        return wait_until(names, f"the cluster lacks {voters} voters and {workers} workers", PATIENCE)
+        return wait_until(names, f"the cluster to have {voters} voters and {workers} workers", seconds=PATIENCE)
 
     def assert_nothing_left(self) -> None:
         assert self.cloud.leftovers() == []

@@ -6,7 +6,8 @@ It has a storage pool and a network without a way out, both called `default`, an
 import subprocess
 from pathlib import Path
 
-from hosts import spawn, wait_until
+from hosts import spawn
+from waiting import wait_until
 
 ADDRESS = "10.214.0.1"
 NETWORK = f"""
@@ -48,7 +49,7 @@ class LibvirtHost:
         self.process = spawn(*unshare, "sh", "-c", START, "sh", layer, cwd=folder)
 
     def wait_until_ready(self) -> None:
-        wait_until(lambda: (self.folder / "run/libvirt-sock").exists() or self.process.poll() is not None, "libvirtd does not start")
+        wait_until(lambda: (self.folder / "run/libvirt-sock").exists() or self.process.poll() is not None, "libvirtd to start")
         self.virsh("pool-create-as", "default", "dir", "--target", "/var/lib/libvirt/images")
         self.virsh("net-create", "/dev/stdin", text=NETWORK)
 

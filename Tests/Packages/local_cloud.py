@@ -13,9 +13,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from hosts import HIERARCHIES, Host, wait_until
+from debian_mirror import PROGRAM
+from hosts import HIERARCHIES, Host
+from waiting import wait_until
 
-PROGRAM = Path(__file__).parents[2] / "cluster/megam-local/megam-local"
 CLONE_NEWNET = 0x40000000
 
 
@@ -82,7 +83,7 @@ class LocalCloud:
 
     def wait_for_console(self, machine: LocalMachine, text: str) -> None:
         file = self.directory / "machines" / machine.id / "console"
-        wait_until(lambda: text in file.read_text(errors="replace"), f"the console of {machine.name} lacks {text}", 180)
+        wait_until(lambda: text in file.read_text(errors="replace"), f"the console of {machine.name} to have {text}")
 
     def leftovers(self) -> list[str]:
         """The files, links, control groups, mounts and firewall rules of this cloud. Its processes would keep their groups."""

@@ -8,8 +8,9 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from hosts import spawn, wait_until
+from hosts import spawn
 from local_cloud import LocalMachine
+from waiting import wait_until
 
 
 def open_ports(machine: LocalMachine) -> set[int]:
@@ -38,7 +39,7 @@ def capturing(machines: list[LocalMachine], path: Path) -> Iterator[Path]:
     bridge = subprocess.check_output(["ip", "route", "get", machines[0].address], text=True).split()[2]
     process = spawn("tcpdump", "-Z", "root", "-i", bridge, "--immediate-mode", "-U", "-B", "65536", "-w", path, f"({sources}) and ({destinations})")
     try:
-        wait_until(lambda: path.exists() and path.stat().st_size > 100, "the capture does not begin")
+        wait_until(lambda: path.exists() and path.stat().st_size > 100, "the capture to begin")
         yield path
     finally:
         process.terminate()

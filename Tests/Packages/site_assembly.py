@@ -2,9 +2,9 @@
 
 from pathlib import Path
 
-from hosts import wait_until
 from laptop import PATIENCE, Laptop
 from visitors import Visitor
+from waiting import wait_until
 
 SITE = "site.example.test"
 ASSEMBLY = """
@@ -34,4 +34,4 @@ def send(laptop: Laptop, command: str, routes: str, count: int = 1) -> None:
 
 def wait_for_site(visitor: Visitor) -> None:
     """Several requests in a row must succeed, because the door takes the instances in turn."""
-    wait_until(lambda: all(visitor.ask(SITE, seconds=2).startswith("200 ") for _ in range(6)), "the address does not serve", PATIENCE)
+    wait_until(lambda: all(visitor.ask(SITE, seconds=2).startswith("200 ") for _ in range(6)), "the address to serve", seconds=PATIENCE)

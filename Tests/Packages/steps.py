@@ -1,6 +1,7 @@
 """An operator's steps on a host, and the checks after them."""
 
-from hosts import Host, wait_until
+from hosts import Host
+from waiting import wait_until
 
 JOINED = "/etc/default/gulpd-join"
 DEFAULTS = "/etc/default/gulpd"
@@ -23,7 +24,7 @@ def new_url(host: Host, size: int) -> str:
         urls = ["--listen-peer-urls=http://127.0.0.1:2480", f"--listen-client-urls={service}", f"--advertise-client-urls={service}"]
         host.run("systemd-run", "--unit=discovery", "gulpd", "--discovery-serve", "--data-dir=/run/tokens", *urls)
     command = ["gulpctl", f"--endpoints={service}", "discovery", "new", f"--size={size}"]
-    return wait_until(lambda: host.run(*command, check=False).stdout.strip(), "the discovery service does not answer")
+    return wait_until(lambda: host.run(*command, check=False).stdout.strip(), "the discovery service to answer")
 
 
 def found_cluster(*hosts: Host, options: tuple[str, ...] = ()) -> str:
@@ -58,7 +59,7 @@ def wait_for_keeper(host: Host, starts: int) -> None:
         reported = [one["report"]["pid"] for one in host.json("megam", "show", "keeper", "-o", "json")["instances"] if one["state"] == "running"]
         return reported == host.processes("sleep") != [] and " up " in host.run("megam", "nodes").stdout
 
-    wait_until(is_reported, "the instance does not run")
+    wait_until(is_reported, "the instance to run")
     assert keeper_starts(host) == starts
 
 

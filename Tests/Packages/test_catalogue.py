@@ -11,9 +11,9 @@ from certificates import Authority
 from cloud_drivers import installed
 from database_scene import WAIT, Database, cut_off, db, slim_debian  # noqa: F401
 from guide import Guide
-from hosts import wait_until
 from internet import ADDRESS
 from laptop import PATIENCE
+from waiting import wait_until
 
 pytestmark = pytest.mark.long("catalogue")
 
@@ -50,7 +50,7 @@ def serve_bucket(db: Database) -> None:  # noqa: F811
             return True
         return False
 
-    wait_until(make, "moto does not listen", PATIENCE)
+    wait_until(make, "moto to listen", seconds=PATIENCE)
     inputs = {"URL": f"{BUCKET}/prod", "ACCESS_KEY": "dummy-access", "SECRET_KEY": "dummy-secret", "PASSWORD": "open-sesame", "AUTHORITY": identity.ca.read_text()}
     (db.laptop.folder / "db-archive.env").write_text("".join(f"ARCHIVE_{name}='{value}'\n" for name, value in inputs.items()))
 
@@ -58,7 +58,7 @@ def serve_bucket(db: Database) -> None:  # noqa: F811
 def restore_a_dropped_table(db: Database) -> None:  # noqa: F811
     guide = Guide(db.laptop, "postgres", db.laptop.folder, {"--name db2": "--name db2 --input instances=1"})
     guide.type("update db --inputs")
-    wait_until(lambda: "full backup" in db.run("db", "pgbackrest", "info", code=None), "no base backup is made", PATIENCE)
+    wait_until(lambda: "full backup" in db.run("db", "pgbackrest", "info", code=None), "a base backup to be made", seconds=PATIENCE)
     db.sql("SET ROLE shop; CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
     # The moment has whole seconds, and must lie between the two statements.
     time.sleep(2)
@@ -76,7 +76,7 @@ def restore_a_dropped_table(db: Database) -> None:  # noqa: F811
     def last_check() -> str:
         return next((run["state"] for run in db.laptop.json("schedules", "db")["items"][0]["runs"] if run.get("isManual")), "running")
 
-    wait_until(lambda: last_check() not in ("waiting", "running"), "the archive's check does not end", PATIENCE)
+    wait_until(lambda: last_check() not in ("waiting", "running"), "the archive's check to end", seconds=PATIENCE)
     assert last_check() == "succeeded"
     db.laptop.megam("destroy", "db2", "--volumes", *WAIT)
 
@@ -87,7 +87,7 @@ def admit_another_organisation(db: Database) -> None:  # noqa: F811
     laptop.megam("organisations", "add", "acme")
     db.add_registry("--organisation", "acme")
     laptop.megam("launch", str(file), "--organisation", "acme")
-    wait_until(lambda: "unknown-provider" in laptop.megam("why", "blog", "--json", code=None).stdout, "why names no missing grant", PATIENCE)
+    wait_until(lambda: "unknown-provider" in laptop.megam("why", "blog", "--json", code=None).stdout, "why to name the missing grant", seconds=PATIENCE)
     laptop.megam("update", "db", "--input", "organisations=acme", *WAIT)
 
     def ask(database: str) -> str:
@@ -95,19 +95,19 @@ def admit_another_organisation(db: Database) -> None:  # noqa: F811
         done = laptop.megam("exec", "-n", "blog.web", "--", "/usr/bin/python3", "-c", script, code=None)
         return done.stdout + done.stderr
 
-    wait_until(lambda: ask("acme_blog") == "acme_blog\n", "the guest does not get in", PATIENCE)
+    wait_until(lambda: ask("acme_blog") == "acme_blog\n", "the guest to get in", seconds=PATIENCE)
     assert "no pg_hba.conf entry" in ask("shop")
     assert "blog" in (said := laptop.megam("destroy", "db", code=1).stderr) and "shop" in said
     laptop.megam("update", "db", "--input", "organisations=", *WAIT)
-    wait_until(lambda: "Connection refused" in ask("acme_blog"), "the walls stay open", PATIENCE)
-    wait_until(lambda: db.sql("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'acme_blog'") == "f", "the login stays", PATIENCE)
+    wait_until(lambda: "Connection refused" in ask("acme_blog"), "the walls to close", seconds=PATIENCE)
+    wait_until(lambda: db.sql("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'acme_blog'") == "f", "the login to go", seconds=PATIENCE)
     laptop.megam("destroy", "blog", *WAIT)
 
 
 def enlarge(db: Database) -> None:  # noqa: F811
     with db.watched("the way from one instance to three"):
         db.laptop.megam("update", "db", "--input", "instances=3", *WAIT)
-    wait_until(lambda: "synchronous_mode_strict: true" in db.run("db", "patronictl", "show-config"), "a commit may lack its copy", PATIENCE)
+    wait_until(lambda: "synchronous_mode_strict: true" in db.run("db", "patronictl", "show-config"), "commits to need a copy", seconds=PATIENCE)
 
 
 def outrun_a_replica(db: Database) -> None:  # noqa: F811
@@ -117,16 +117,16 @@ def outrun_a_replica(db: Database) -> None:  # noqa: F811
     with db.watched("the new copy of a replica"):
         with cut_off(db.laptop.cloud.machines()[replica["node"]]):
             for setting in ("max_slot_wal_keep_size = '1MB'", "wal_keep_size = 0", "wal_sender_timeout = '5s'"):
-                wait_until(lambda setting=setting: db.sql(f"ALTER SYSTEM SET {setting}", code=None) == "ALTER SYSTEM", "no primary answers", PATIENCE)
+                wait_until(lambda setting=setting: db.sql(f"ALTER SYSTEM SET {setting}", code=None) == "ALTER SYSTEM", "a primary to answer", seconds=PATIENCE)
             db.sql("SELECT pg_reload_conf()")
             # A checkpoint that drops a slot waits for its sender to end, which cannot write its last message to a full socket.
-            wait_until(lambda: db.sql("SELECT count(*) FROM pg_stat_replication", code=None) == "1", "the replica's sender stays", PATIENCE)
+            wait_until(lambda: db.sql("SELECT count(*) FROM pg_stat_replication", code=None) == "1", "the replica's sender to go", seconds=PATIENCE)
 
             def is_outrun() -> bool:
                 db.run("db", "psql", "-c", "SELECT pg_current_xact_id()", "-c", "SELECT pg_switch_wal()", "-c", "CHECKPOINT", code=None)
                 return db.sql("SELECT count(*) FROM pg_replication_slots WHERE wal_status = 'lost'", code=None) not in ("", "0")
 
-            wait_until(is_outrun, "the primary keeps the log", PATIENCE)
+            wait_until(is_outrun, "the primary to drop the log", seconds=PATIENCE)
             db.run("db", "database", "archive")
             db.run("db", "psql", "-c", "CHECKPOINT", "-c", "ALTER SYSTEM RESET ALL", "-c", "SELECT pg_reload_conf()")
     assert "is copied anew" in db.laptop.megam("logs", replica["instance"], "--tail", "500").stdout

@@ -8,8 +8,8 @@ import time
 import urllib.request
 
 import pytest
-from hosts import wait_until
 from laptop import PATIENCE, Laptop
+from waiting import wait_until
 
 # Each machine has two cores, so only three of the instances fit.
 HEAVY = """
@@ -52,14 +52,14 @@ def test_a_cluster_is_created_grows_heals_shrinks_and_is_destroyed(laptop: Lapto
 
     authority = ssl.create_default_context(cafile=made["authorityFile"])
     follow(made["link"], authority)
-    wait_until(lambda: is_healthy(made["url"], authority), "the gateway lacks the store or the analytics")
+    wait_until(lambda: is_healthy(made["url"], authority), "the gateway to reach the store and the analytics")
     founder, *others = names = laptop.wait_for_machines(3, 0)
     machines = laptop.cloud.machines()
-    wait_until(lambda: all(machines[name].is_active("megamd") for name in names), "a machine has no engine", PATIENCE)
+    wait_until(lambda: all(machines[name].is_active("megamd") for name in names), "an engine on each machine", seconds=PATIENCE)
     assert "voters: 3" in laptop.megam("clusters", "ssh", "shop", "--", "gulpctl", "member", "voters").stdout
     for name in names:
         assert laptop.megam("clusters", "ssh", "shop", "--machine", name, "--", "hostname").stdout == f"{name}\n"
-        [backup] = wait_until(lambda: list(machines[name].path("/var/backups/gulpd").glob("*.db")), f"{name} has no backup", PATIENCE)
+        [backup] = wait_until(lambda: list(machines[name].path("/var/backups/gulpd").glob("*.db")), f"{name} to have a backup", seconds=PATIENCE)
         assert backup.stat().st_mode & 0o077 == 0
         machines[name].run("gulpctl", "snapshot", "status", f"/var/backups/gulpd/{backup.name}")
     host_key = machines[founder].read("/etc/ssh/ssh_host_ed25519_key.pub").split()[1]
@@ -98,7 +98,7 @@ def test_a_platform_creates_a_cluster_by_rest(laptop: Laptop) -> None:
             assert "message" not in child, child
             return text in child[field]
 
-        wait_until(has_come, f"the cluster is not {text}", PATIENCE)
+        wait_until(has_come, f"the cluster to be {text}", seconds=PATIENCE)
 
     call(made["url"], authority, "clusters", {"name": "child", "cloud": "here", "machines": 2}, token)
     wait_for_child("doing", "installing")

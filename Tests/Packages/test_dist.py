@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 from conftest import DEBIAN, ROOT, Packages
-from hosts import Network, spawn, wait_until
+from hosts import Network, spawn
 from local_cloud import own_network
+from waiting import wait_until
 
 pytestmark = pytest.mark.long("servers")
 
@@ -48,7 +49,7 @@ def test_a_changed_file_at_a_url_installs_nothing(dist: Path, tmp_path: Path) ->
     with own_network():
         server = spawn(sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "--directory", site, "8000", stderr=subprocess.DEVNULL)
         try:
-            wait_until(lambda: "wrong digest" in install().stderr, "the changed archive is not refused")
+            wait_until(lambda: "wrong digest" in install().stderr, "the changed archive to be refused")
             assert not (tmp_path / "prefix").exists()
             shutil.copy(dist / archive.name, archive)
             assert install().returncode == 0

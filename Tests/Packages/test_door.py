@@ -5,8 +5,9 @@ import shutil
 import subprocess
 
 import pytest
-from hosts import Host, wait_until
+from hosts import Host
 from steps import found_cluster
+from waiting import wait_until
 
 HAPROXY = "/usr/sbin/haproxy"
 SITE = """
@@ -35,23 +36,23 @@ def test_systemd_restarts_the_door_without_gulpd_until_it_is_no_door(host: Host)
     host.run("systemctl", "start", "megamd")
     host.write("/root/site.yaml", SITE)
     host.run("megam", "launch", "/root/site.yaml", "--wait", "--wait-timeout", "60s")
-    wait_until(lambda: host.succeeds("python3", "-c", GET), "the route is not served")
+    wait_until(lambda: host.succeeds("python3", "-c", GET), "the route to be served")
     users = {host.run("stat", "-c", "%U", f"/proc/{pid}").stdout for pid in host.processes("haproxy")}
     assert host.is_active("gulp-door") and users == {"root\n", "haproxy\n"}
 
     # A TCP port needs a reload.
     host.write("/root/site.yaml", SITE.replace("off}", "off}, {tcp: 5000}"))
     host.run("megam", "update", "/root/site.yaml", "--wait", "--wait-timeout", "60s")
-    wait_until(lambda: host.succeeds("python3", "-c", GET.replace("0.1/", "0.1:5000/")), "the port is not served")
+    wait_until(lambda: host.succeeds("python3", "-c", GET.replace("0.1/", "0.1:5000/")), "the port to be served")
 
     workers = set(host.processes("haproxy"))
     host.run("systemctl", "reload", "gulp-door")
-    wait_until(lambda: set(host.processes("haproxy")) - workers and host.succeeds("python3", "-c", GET), "no new worker serves")
+    wait_until(lambda: set(host.processes("haproxy")) - workers and host.succeeds("python3", "-c", GET), "a new worker to serve")
 
     host.run("systemctl", "stop", "gulpd")
     before = host.unit("gulp-door", "MainPID")
     host.run("systemctl", "kill", "--signal=KILL", "gulp-door")
-    wait_until(lambda: host.unit("gulp-door", "MainPID") not in ("0", before) and host.succeeds("python3", "-c", GET), "no restart")
+    wait_until(lambda: host.unit("gulp-door", "MainPID") not in ("0", before) and host.succeeds("python3", "-c", GET), "a restart")
 
     host.run("gulp-join", "--no-door")
-    wait_until(lambda: not host.processes("haproxy") and not host.succeeds("systemctl", "is-enabled", "gulp-door"), "the door stays")
+    wait_until(lambda: not host.processes("haproxy") and not host.succeeds("systemctl", "is-enabled", "gulp-door"), "the door to go")

@@ -9,8 +9,8 @@ import time
 
 import pytest
 from database_scene import Database, db, slim_debian  # noqa: F401
-from hosts import wait_until
 from laptop import PATIENCE
+from waiting import wait_until
 
 pytestmark = pytest.mark.long("failover")
 
@@ -37,7 +37,7 @@ def lose_a_machine(db: Database) -> None:  # noqa: F811
     assert (forecast["volumes"], forecast["copies"]) == ([], [lost["instance"]])
     with db.watched("the loss of a machine for good"):
         laptop.cloud.machines()[lost["node"]].kill()
-        wait_until(lambda: db.instances() and lost["node"] not in [each.get("node") for each in db.instances()], "nothing is rebuilt", PATIENCE)
+        wait_until(lambda: db.instances() and lost["node"] not in [each.get("node") for each in db.instances()], "a rebuild", seconds=PATIENCE)
     assert lost["node"] in [row["node"] for row in laptop.json("volumes")], "nobody has deleted the former volume"
 
 

@@ -4,8 +4,9 @@ from pathlib import Path
 
 import pytest
 from conftest import LATER, Packages
-from hosts import Host, Network, wait_until
+from hosts import Host, Network
 from steps import JOINED
+from waiting import wait_until
 
 FOLDER = "/var/lib/megam/packages"
 
@@ -16,7 +17,7 @@ def voters(host: Host) -> set[str]:
 
 
 def voters_url(host: Host) -> str:
-    return wait_until(lambda: host.run("gulpctl", "join-url", "voter", check=False).stdout.strip(), "the cluster has no join URL")
+    return wait_until(lambda: host.run("gulpctl", "join-url", "voter", check=False).stdout.strip(), "the cluster to have a join URL")
 
 
 @pytest.mark.long("machines")
@@ -36,7 +37,7 @@ def test_a_lone_founder_grows_to_three_voters_and_is_replaced(network: Network, 
 
     for host in (second, third):
         host.run("gulp-join", url)
-    wait_until(lambda: voters(second) == {"vm1", "vm2", "vm3"}, "the cluster does not grow", 180)
+    wait_until(lambda: voters(second) == {"vm1", "vm2", "vm3"}, "the cluster to grow")
     assert '"disk":"ssd"' in second.run("gulpctl", "get", "/megam/nodes/vm1").stdout
     assert "has joined with another cluster" in second.run("gulp-join", "--found", check=False).stderr
 
@@ -45,8 +46,8 @@ def test_a_lone_founder_grows_to_three_voters_and_is_replaced(network: Network, 
     founder.pid = 0
     late.run("gulp-join", url)
     late.wait_for_store()
-    wait_until(lambda: second.succeeds("megam", "nodes", "retire", "vm1"), "the founder does not retire", 180)
-    wait_until(lambda: voters(second) == {"vm2", "vm3", "vm4"}, "the founder is not replaced", 180)
+    wait_until(lambda: second.succeeds("megam", "nodes", "retire", "vm1"), "the founder to retire")
+    wait_until(lambda: voters(second) == {"vm2", "vm3", "vm4"}, "the founder to be replaced")
 
 
 @pytest.mark.long("machines")

@@ -5,7 +5,8 @@ import re
 from pathlib import Path
 
 from conftest import ROOT, SERVICES
-from hosts import Host, wait_until
+from hosts import Host
+from waiting import wait_until
 
 ASK = """
 import sys, urllib.request
@@ -24,7 +25,7 @@ def wait_until_healthy(host: Host) -> None:
     def states() -> list[str]:
         return [part["state"] for part in json.loads(ask(host, "/v2/health", check=False) or '{"parts": {}}')["parts"].values()]
 
-    wait_until(lambda: states() == ["ok"] * 3, "the gateway does not reach store, database and analytics")
+    wait_until(lambda: states() == ["ok"] * 3, "the gateway to reach store, database and analytics")
 
 
 def test_the_page_and_a_login_last_through_an_upgrade_and_a_purge_keeps_the_data(host: Host, later_packages: dict[str, Path]) -> None:

@@ -4,10 +4,10 @@ import pytest
 from conftest import Packages
 from database_scene import Database, db, slim_debian  # noqa: F401
 from guide import Guide
-from hosts import wait_until
 from internet import ADDRESS
 from laptop import PATIENCE
 from test_rollouts import rebuild, wait_for_build, write_sums
+from waiting import wait_until
 
 pytestmark = pytest.mark.long("handover")
 
@@ -43,7 +43,7 @@ def roll_the_pool(db: Database) -> None:  # noqa: F811
     with db.watched("a roll of the pool"):
         db.laptop.megam("pools", "set", "voters", "--size", "2x2G", "--with-data")
         for left in range(len(former) - 1, -1, -1):
-            wait_until(lambda left=left: len(former & set(db.laptop.cloud.machines())) <= left, "the pool does not roll", PATIENCE)
+            wait_until(lambda left=left: len(former & set(db.laptop.cloud.machines())) <= left, "the pool to roll", seconds=PATIENCE)
 
 
 def test_an_update_an_upgrade_a_reboot_and_a_roll_of_the_pool(db: Database, packages: Packages) -> None:  # noqa: F811

@@ -4,8 +4,9 @@ import re
 from pathlib import Path
 
 import pytest
-from hosts import Host, Network, wait_until
+from hosts import Host, Network
 from steps import DEFAULTS, JOINED, found_cluster, launch_keeper, new_url, peer_urls, wait_for_keeper
+from waiting import wait_until
 
 
 def refusal(host: Host, *arguments: str) -> str:
@@ -40,18 +41,18 @@ def test_hosts_join_by_one_url_and_again_is_harmless(network: Network, layers: l
     c.run("gulp-join", url, "--no-agent", "--address", "eth0")
     for host, unit in ((a, "gulpd.service"), (b, "gulpd.service"), (c, "gulpd-member.service")):
         host.wait_for_store()
-        wait_until(lambda: host.is_active(unit), f"{host.address} is not ready")
+        wait_until(lambda: host.is_active(unit), f"{host.address} to be ready")
         host.run("systemctl", "is-enabled", unit)
         running = host.processes("gulpd")
         host.run("gulp-join", url)
         assert host.processes("gulpd") == running
     assert {line.split(", ")[2] for line in b.run("gulpctl", "member", "list").stdout.splitlines()} == {"first", "vm3", "vm4"}
-    wait_until(lambda: "west" in b.run("megam", "nodes", check=False).stdout, "the zone is not shown")
+    wait_until(lambda: "west" in b.run("megam", "nodes", check=False).stdout, "the zone to be shown")
 
     assert "has joined with another" in refusal(a, other)
     assert "has joined with another" in refusal(a, url, "--name", "second")
     a.run("gulp-join", url, "--zone", "east")
-    wait_until(lambda: "east" in b.run("megam", "nodes", check=False).stdout, "the new zone is not shown")
+    wait_until(lambda: "east" in b.run("megam", "nodes", check=False).stdout, "the new zone to be shown")
     c.run("dpkg", "--purge", "gulpd")
     c.run("test", "!", "-e", JOINED)
 
@@ -74,8 +75,8 @@ def test_a_host_joins_by_a_members_address_and_never_stays_silently_in_another_c
     late.write("/etc/hosts", f"127.0.0.1 localhost\n{first.address} vm1.example.net\n")
     for address in ("vm1.example.net", f"http://{first.address}:2379", f"{first.address}:2380"):
         assert late.run("gulp-join", address).stderr == ""
-        wait_until(lambda: cluster_id(late) == cluster_id(first), f"the host does not join by {address}")
-    wait_until(lambda: late.name in first.run("megam", "nodes").stdout, "the new node is not shown")
+        wait_until(lambda: cluster_id(late) == cluster_id(first), f"the host to join by {address}")
+    wait_until(lambda: late.name in first.run("megam", "nodes").stdout, "the new node to be shown")
     for host in (first, late):
         assert f"belongs to cluster {cluster_id(second):x}" in refusal(host, second.address)
         assert f"belongs to cluster {cluster_id(second):x}" in refusal(host, other_url)
@@ -84,7 +85,7 @@ def test_a_host_joins_by_a_members_address_and_never_stays_silently_in_another_c
     assert f"GULPD_DISCOVERY={url}\nGULPD_JOIN={late.address}\n" in first.read(JOINED)
     first.run("systemctl", "stop", "gulpd")
     assert "follows" in late.run("gulp-join", second.address).stderr
-    wait_until(lambda: cluster_id(late) == cluster_id(second), "the proxy does not follow when its own cluster is gone")
+    wait_until(lambda: cluster_id(late) == cluster_id(second), "the proxy to follow when its own cluster is gone")
 
 
 @pytest.mark.long("packages")
@@ -103,7 +104,7 @@ def test_a_restored_directory_starts_under_a_host_name_without_a_url(network: Ne
     assert "neither an interface nor a host name" in refusal(new, "--address", "eth9")
     # Root has restored the files, and this unit runs as gulp.
     new.run("gulp-join", "--address", "store.example.net", "--no-agent")
-    wait_until(lambda: peer_urls(new) == {"http://store.example.net:2380"}, "the member does not advertise its name")
+    wait_until(lambda: peer_urls(new) == {"http://store.example.net:2380"}, "the member to advertise its name")
     assert new.run("gulpctl", "get", "greeting").stdout == "greeting\nhello\n"
 
     old.run("systemctl", "stop", "gulpd")
@@ -115,7 +116,7 @@ def test_a_new_address_is_followed_while_gulpd_runs(host: Host) -> None:
     found_cluster(host)
     launch_keeper(host)
     host.move_to("10.78.0.21")
-    wait_until(lambda: peer_urls(host) == {"http://10.78.0.21:2380"}, "the running member does not follow")
+    wait_until(lambda: peer_urls(host) == {"http://10.78.0.21:2380"}, "the running member to follow")
     wait_for_keeper(host, starts=1)
 
 
@@ -124,7 +125,7 @@ def test_a_new_address_is_followed_at_a_boot(host: Host) -> None:
     found_cluster(host)
     launch_keeper(host)
     host.reboot(meanwhile=lambda: host.move_to("10.78.0.31"))
-    wait_until(lambda: peer_urls(host) == {"http://10.78.0.31:2380"}, "the booted member does not follow")
+    wait_until(lambda: peer_urls(host) == {"http://10.78.0.31:2380"}, "the booted member to follow")
     wait_for_keeper(host, starts=2)
 
 
@@ -135,7 +136,7 @@ def test_three_members_get_new_addresses_one_and_then_all_at_once(network: Netwo
 
     def wait_for_addresses() -> None:
         for host in hosts:
-            wait_until(lambda: peer_urls(host) == {f"http://{one.address}:2380" for one in hosts}, f"{host.name} has old addresses", 120)
+            wait_until(lambda: peer_urls(host) == {f"http://{one.address}:2380" for one in hosts}, f"{host.name} to have the new addresses")
             host.wait_for_store()
 
     hosts[0].move_to("10.78.0.11")
@@ -157,7 +158,7 @@ def test_a_former_voter_follows_a_restore_on_another_machine(network: Network, l
     heir.run("gulp-join")
     heir.wait_for_store()
     assert "follows" in former.run("gulp-join", heir.address).stderr
-    wait_until(lambda: former.run("gulpctl", "put", "key", "value", check=False).returncode == 0, "the former voter does not serve")
+    wait_until(lambda: former.run("gulpctl", "put", "key", "value", check=False).returncode == 0, "the former voter to serve")
     assert heir.run("gulpctl", "get", "key").stdout == "key\nvalue\n"
 
 

@@ -10,9 +10,10 @@ from pathlib import Path
 
 import pytest
 from conftest import PROGRAMS, Packages
-from hosts import spawn, wait_until
+from hosts import spawn
 from libvirt_host import ADDRESS, LibvirtHost
 from local_cloud import own_network
+from waiting import wait_until
 
 pytestmark = pytest.mark.long("machines")
 
@@ -68,7 +69,7 @@ def megam(packages: Packages, libvirt: LibvirtHost, tmp_path: Path) -> Iterator[
         spawn(PROGRAMS / "megamd", "--endpoints", STORE, "--packages", packages["gulpd"].parent, env=megam.variables),
     ]
     try:
-        wait_until(lambda: megam.attempt("nodes").returncode == 0, "the store does not serve")
+        wait_until(lambda: megam.attempt("nodes").returncode == 0, "the store to serve")
         yield megam
     finally:
         for process in processes:
@@ -85,7 +86,7 @@ def secure_megam(packages: Packages, libvirt: LibvirtHost, tmp_path: Path) -> It
     flags += ["--name=host", "--found=1", "--agent", f"--agent-listen-address={ADDRESS}:2390", "--agent-metadata-addresses=none"]
     processes = [spawn(PROGRAMS / "gulpd", f"--data-dir={tmp_path}/store", *flags, env={"PATH": os.environ["PATH"]})]
     try:
-        wait_until(lambda: " up " in megam.attempt("nodes").stdout, "the store does not serve")
+        wait_until(lambda: " up " in megam.attempt("nodes").stdout, "the store to serve")
         processes.append(spawn(PROGRAMS / "megamd", "--endpoints", store, "--packages", packages["gulpd"].parent, env=megam.variables))
         yield megam
     finally:
@@ -118,10 +119,10 @@ def check_limits(megam: Megam, folder: Path) -> None:
         megam("launch", str(folder / "limited.json"))
 
     def wait_logged(name: str, pattern: str) -> re.Match[str]:
-        return wait_until(lambda: re.search(pattern, megam.attempt("logs", name).stdout), f"{name} does not log {pattern}", 600)
+        return wait_until(lambda: re.search(pattern, megam.attempt("logs", name).stdout), f"{name} to log {pattern}", seconds=600)
 
     launch("hog", "exec tail /dev/zero", limits={"memory": "32MiB"}, restart="never")
-    wait_until(lambda: "ran out of memory (limits.memory is 32MiB)" in megam("events", "hog"), "the hog is not killed", 600)
+    wait_until(lambda: "ran out of memory (limits.memory is 32MiB)" in megam("events", "hog"), "the hog to be killed", seconds=600)
 
     # It spins beside a restart of gulpd and a reload of systemd, and then prints the share of a core that it got.
     spin = """
@@ -153,15 +154,15 @@ def test_a_vm_of_a_pool_joins_enforces_limits_and_leaves_nothing(disk: Path, lib
     megam("clouds", "add", "lab", *settings(uri=libvirt.uri, accelerator="qemu"))
     pool = ["pools", "set", "vms", "--cloud", "lab", "--size", "1x1G"]
     megam(*pool, "--minimum", "1", "--maximum", "1", "--join-timeout", f"{BOOT_SECONDS}s")
-    wait_until(libvirt.domains, "the engine makes no domain", 300)
-    [console] = wait_until(lambda: list(libvirt.images.glob("*.console")), "the domain has no console")
-    wait_until(lambda: b"megam-boot: joined" in console.read_bytes(), "the VM does not join", BOOT_SECONDS)
-    [machine] = wait_until(lambda: [one for one in machines() if one["state"] == "ready" and one.get("address")], "no machine is ready", 300)
+    wait_until(libvirt.domains, "the engine to make a domain", seconds=300)
+    [console] = wait_until(lambda: list(libvirt.images.glob("*.console")), "the domain to have a console")
+    wait_until(lambda: b"megam-boot: joined" in console.read_bytes(), "the VM to join", seconds=BOOT_SECONDS)
+    [machine] = wait_until(lambda: [one for one in machines() if one["state"] == "ready" and one.get("address")], "a machine to be ready", seconds=300)
     assert machine["address"].startswith("10.214.0.") and machine["name"] in megam("nodes")
     check_limits(megam, tmp_path)
 
     megam("pools", "rm", "vms", "--yes")
-    wait_until(lambda: not libvirt.domains(), "the domain stays", 600)
+    wait_until(lambda: not libvirt.domains(), "the domain to go", seconds=600)
     assert [path.name for path in libvirt.images.iterdir()] == [IMAGE]
 
 
@@ -172,7 +173,7 @@ def test_a_vm_joins_the_private_network_with_the_kernels_wireguard(disk: Path, l
     megam("network", "walls", "on", "--force")
     megam("clouds", "add", "lab", *settings(uri=libvirt.uri, accelerator="qemu"))
     megam("pools", "set", "vms", "--cloud", "lab", "--size", "1x1G", "--minimum", "1", "--maximum", "1", "--join-timeout", f"{BOOT_SECONDS}s")
-    wait_until(lambda: megam("nodes").count(" up ") == 2, "the VM does not join", BOOT_SECONDS)
+    wait_until(lambda: megam("nodes").count(" up ") == 2, "the VM to join", seconds=BOOT_SECONDS)
     serve = 'yes a-marker | head -c 900000 >page; exec python3 -m http.server "$PORT"'
     web = {"command": ["sh", "-c", serve], "ports": ["http"], "health": {"tcp": "http"}, "requirements": {"labels": {"megam.pool": "vms"}}}
     (tmp_path / "web.json").write_text(json.dumps({"name": "web", "components": {"main": web}}))
@@ -181,7 +182,7 @@ def test_a_vm_joins_the_private_network_with_the_kernels_wireguard(disk: Path, l
     [instance] = json.loads(megam("show", "web", "--json"))["instances"]
     [address] = [node["record"]["address"] for node in json.loads(megam("nodes", "--json"))["nodes"] if node["record"]["name"] == instance["node"]]
     fetch = ["curl", "--noproxy", "*", "-sm", "60", f"http://{address}:{instance['report']['ports']['http']}/page"]
-    wait_until(lambda: subprocess.run(fetch, capture_output=True).stdout == b"a-marker\n" * 100_000, "the page does not arrive", 300)
+    wait_until(lambda: subprocess.run(fetch, capture_output=True).stdout == b"a-marker\n" * 100_000, "the page to arrive", seconds=300)
     assert int(subprocess.check_output(["wg", "show", "gulp0", "transfer"]).split()[1]) > 900_000
     network = json.loads(megam("network", "--json"))
     assert {node["name"]: node["isInUserSpace"] for node in network["nodes"]}[instance["node"]] is False

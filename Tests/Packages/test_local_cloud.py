@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 from conftest import Packages, released_tree
 from container_harness import busybox_layer
-from hosts import Namespace, wait_until
+from hosts import Namespace
 from local_cloud import PROGRAM, LocalCloud, LocalMachine
+from waiting import wait_until
 
 TOKEN = "the secret of this test"
 # At four ports, the machine answers with its name and the caller's address.
@@ -76,7 +77,7 @@ def test_a_machine_boots_creates_a_sibling_and_leaves_nothing(local_cloud: Local
     assert cloud.call("get", id=second.id) == {"machine": None}
     assert cloud.call("delete", id=second.id) == {} and "second" in cloud.machines()
     first.kill()
-    wait_until(lambda: cloud.call("get", id=first.id)["machine"]["state"] == "stopped", "the killed machine is not listed as stopped")
+    wait_until(lambda: cloud.call("get", id=first.id)["machine"]["state"] == "stopped", "the killed machine to be listed as stopped")
     assert cloud.call("clean-up")["error"]["kind"] == "busy"
     assert cloud.call("delete", id=first.id) == cloud.call("delete", id=first.id) == cloud.call("clean-up") == {}
     assert cloud.call("get", owner="theirs", id=second.id)["machine"]["state"] == "running" and cloud.leftovers()
@@ -185,7 +186,7 @@ def test_a_node_reports_the_size_of_its_machine(packages: Packages, local_cloud:
     machine.run("dpkg", "--install", "/root/gulpd.deb", "/root/megam.deb")
     machine.run("gulp-join", "--found")
     size = f'"memoryBytes":{300 << 20},"millicores":7000'
-    wait_until(lambda: size in "".join(machine.run("megam", "nodes", "--json", check=False).stdout.split()), "no node has that size", 180)
+    wait_until(lambda: size in "".join(machine.run("megam", "nodes", "--json", check=False).stdout.split()), "a node of that size")
     request = local_cloud.request("list", token=TOKEN)
     assert '"name": "m"' in machine.run("sh", "-c", 'echo "$0" | /usr/share/megam/local/megam-local', request).stdout
 
@@ -213,7 +214,7 @@ def test_a_stop_and_start_changes_only_a_machines_own_public_address(local_cloud
     cloud.call("move-address", id=machine.id)
     cloud.switch("stop", machine)
     cloud.switch("start", machine)
-    wait_until(lambda: cloud.machines()["m"].is_active("ssh"), "sshd does not start", 180)
+    wait_until(lambda: cloud.machines()["m"].is_active("ssh"), "sshd to start")
     assert greeting(address, 22, "0.0.0.0").startswith("SSH-")
 
 
@@ -227,7 +228,7 @@ def test_podman_builds_publishes_a_port_and_enforces_a_limit(local_cloud: LocalC
     machine.run(*podman, "build", "--network=podman", "--tag=site", "/root/site")
     machine.run(*podman, "run", "--detach", "--publish=8000:80", "--cpus=0.5", "site", "httpd", "-f", "-h", "/tmp")
     curl = ["curl", "--silent", "--noproxy", "*", f"http://{machine.address}:8000/"]
-    wait_until(lambda: subprocess.run(curl, capture_output=True).stdout == b"built\n", "the container does not answer")
+    wait_until(lambda: subprocess.run(curl, capture_output=True).stdout == b"built\n", "the container to answer")
     hungry = ["site", "dd", "if=/dev/zero", "of=/dev/null", "bs=100M", "count=1"]
     assert [machine.run(*podman, "run", f"--memory={limit}", *hungry, check=False).returncode for limit in ("200m", "30m")] == [0, 137]
     assert machine.run(*podman, "info", "--format={{.Store.GraphDriverName}}").stdout == "overlay\n"

@@ -4,10 +4,10 @@ import re
 import time
 
 import pytest
-from hosts import wait_until
 from laptop import PATIENCE, Laptop
 from notes_assembly import BUCKET_KEYS, inside, launch_notes
 from site_assembly import SITE, create, wait_for_site
+from waiting import wait_until
 
 pytestmark = pytest.mark.long("losses")
 
@@ -92,7 +92,7 @@ def test_a_volume_follows_its_pool_to_another_size(laptop: Laptop, bucket: str) 
     assert inside(laptop, 'cat "$MEGAM_VOLUME_DATA/starts"').split() == ["start"] * 2
 
     laptop.megam("drain", successor, "--with-data", "--wait", "--wait-timeout", f"{PATIENCE}s")
-    wait_until(lambda: successor not in holders(), "the original stays", PATIENCE)
+    wait_until(lambda: successor not in holders(), "the original to go", seconds=PATIENCE)
     assert inside(laptop, 'cat "$MEGAM_VOLUME_DATA/starts"').split() == ["start"] * 3
 
 
@@ -108,7 +108,7 @@ def test_other_computers_get_in_follow_a_rotation_and_destroy(laptop: Laptop) ->
     assert laptop.megam("store", "join-url").stdout.startswith("gulp://")
     for errand in ("reclaim", "reclaim", "rotate-sealing-key", "rotate-authority"):
         laptop.megam("store", errand)
-    wait_until(lambda: "megam store authority" in colleague.megam("nodes", code=None).stderr, "nothing says how to follow", PATIENCE)
+    wait_until(lambda: "megam store authority" in colleague.megam("nodes", code=None).stderr, "a hint on how to follow", seconds=PATIENCE)
     colleague.megam(*laptop.megam("store", "authority").stdout.split()[1:])
     colleague.megam("clusters", "recover")
     assert colleague.megam("clusters", "ssh", "shop", "--", "hostname").stdout == f"{name}\n"

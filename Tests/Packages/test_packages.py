@@ -9,8 +9,9 @@ from pathlib import Path
 import pytest
 from conftest import LATER, PACKAGES, ROOT, SERVICES, Packages
 from conftest import PROGRAMS as BUILT
-from hosts import Host, Network, wait_until
+from hosts import Host, Network
 from steps import DEFAULTS, launch_keeper
+from waiting import wait_until
 
 PROGRAMS = ["gulpd", "gulpctl", "gulp-guard", "megamd", "megam", *SERVICES]
 
@@ -34,7 +35,7 @@ def cluster(network: Network, layers: list[Path]) -> list[Host]:
     endpoints = ",".join(f"{host.address}:2379" for host in hosts)
     hosts[0].write("/etc/default/megamd", f"MEGAMD_FLAGS=--endpoints {endpoints}\n")
     hosts[0].run("systemctl", "start", "megamd.service")
-    wait_until(lambda: hosts[0].run("megam", "nodes", check=False).stdout.count(" up ") == 3, "the nodes are not up")
+    wait_until(lambda: hosts[0].run("megam", "nodes", check=False).stdout.count(" up ") == 3, "the nodes to be up")
     return hosts
 
 
@@ -167,7 +168,7 @@ def test_a_cluster_runs_the_sample_through_an_upgrade(cluster, later_packages):
         assert not set(gulpd) & set(host.processes("gulpd")), "gulpd was not restarted"
         assert len(host.processes("megamd")) == len(megamd) and not set(megamd) & set(host.processes("megamd"))
 
-    wait_until(lambda: components(first) == running, f"after the upgrade it is not {running} that runs")
+    wait_until(lambda: components(first) == running, f"{running} to run after the upgrade")
     for host in cluster:
         if pid := running.get(f"vm{host.number}"):
             assert "serving" in host.run("cat", f"/proc/{pid}/cmdline").stdout

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 from conftest import PROGRAMS, ROOT, SERVICES, Packages, build, released_tree, repack
-from hosts import wait_until
 from laptop import PATIENCE, Laptop
 from local_cloud import LocalCloud, LocalMachine
 from site_assembly import SITE, send, wait_for_site
 from visitors import Visitor
+from waiting import wait_until
 
 pytestmark = pytest.mark.long("previous")
 
@@ -63,7 +63,7 @@ def test_a_cluster_of_0_3_is_upgraded_under_load(previous_packages: Packages, pa
     with visitor.load(SITE) as answers:
         for machine in machines:
             install(machine, packages["gulpd"])
-            wait_until(lambda: first.succeeds("gulpctl", "endpoint", "health", "--cluster"), "a member is unwell", PATIENCE)
+            wait_until(lambda: first.succeeds("gulpctl", "endpoint", "health", "--cluster"), "all members to be healthy", seconds=PATIENCE)
         for machine in machines:
             machine.run("systemctl", "stop", "megamd")
         for machine in machines:
@@ -72,7 +72,7 @@ def test_a_cluster_of_0_3_is_upgraded_under_load(previous_packages: Packages, pa
             machine.run("systemctl", "start", "megamd")
         for service in reversed(SERVICES):
             install(first, packages[service])
-        wait_until(lambda: "site" in laptop.megam("list", code=None).stdout, "the megam of 0.3 does not get in", PATIENCE)
+        wait_until(lambda: "site" in laptop.megam("list", code=None).stdout, "the megam of 0.3 to get in", seconds=PATIENCE)
     assert {answer[:3] for answer in answers} == {"200"}, [answer for answer in answers if answer[:3] != "200"]
     assert [machine.processes("python3") for machine in machines] == instances
 
@@ -81,7 +81,7 @@ def test_a_cluster_of_0_3_is_upgraded_under_load(previous_packages: Packages, pa
     assert "running" in laptop.megam("list").stdout
     del laptop.environment["MEGAM_KEY"]
     version = packages["gulpd"].name.split("_")[1]
-    wait_until(lambda: "0.3.0" not in (listed := laptop.megam("nodes").stdout) and listed.count(version) == 3, "a build is old", PATIENCE)
+    wait_until(lambda: "0.3.0" not in (listed := laptop.megam("nodes").stdout) and listed.count(version) == 3, "all builds to be new", seconds=PATIENCE)
     assert "is done" in laptop.megam("upgrade", "--packages", str(packages["gulpd"].parent)).stdout
     laptop.megam("clusters", "destroy", "shop", "--yes")
     assert local_cloud.machines() == {}

@@ -10,10 +10,11 @@ from pathlib import Path
 
 import pytest
 from conftest import PACKAGES, Packages, repack
-from hosts import spawn, wait_until
+from hosts import spawn
 from internet import ADDRESS
 from laptop import PATIENCE, Laptop
 from site_assembly import SITE, create, wait_for_site
+from waiting import wait_until
 
 pytestmark = pytest.mark.long("rollouts")
 
@@ -44,7 +45,7 @@ def builds(laptop: Laptop) -> dict[str, set[str]]:
 
 
 def wait_for_build(laptop: Laptop, version: str, nodes: int) -> None:
-    wait_until(lambda: list(builds(laptop).values()) == [{version}] * nodes, f"not all of {nodes} nodes have {version}", PATIENCE)
+    wait_until(lambda: list(builds(laptop).values()) == [{version}] * nodes, f"all {nodes} nodes to have {version}", seconds=PATIENCE)
 
 
 def break_programs(name: str, content: Path) -> None:
@@ -101,9 +102,9 @@ def test_broken_packages_are_taken_back_and_good_ones_outlast_the_leader(
         upgrade.kill()
         upgrade.wait()
         oldest = ["gulpctl", "get", "--prefix", "/megam/engine/leader/", "--sort-by=CREATE", "--limit=1", "--print-value-only"]
-        leader = laptop.cloud.machines()[wait_until(lambda: machines[0].run(*oldest, check=False).stdout.strip(), "no engine leads")]
+        leader = laptop.cloud.machines()[wait_until(lambda: machines[0].run(*oldest, check=False).stdout.strip(), "an engine to lead")]
         leader.run("systemctl", "kill", "--signal=KILL", "--kill-whom=main", "megamd", "gulpd")
-        wait_until(lambda: "is done" in laptop.megam("upgrade", code=None).stdout, "the upgrade does not end", 2 * PATIENCE)
+        wait_until(lambda: "is done" in laptop.megam("upgrade", code=None).stdout, "the upgrade to end", seconds=2 * PATIENCE)
     with capsys.disabled():
         print(f"\nthree machines are upgraded in {time.monotonic() - began:.0f} s, beside {len(answers)} requests")
     assert {answer[:3] for answer in answers} == {"200"}, [answer for answer in answers if answer[:3] != "200"]
@@ -131,7 +132,7 @@ def test_a_cluster_goes_forth_grows_goes_back_and_is_rebooted(laptop: Laptop, pa
     wait_for_build(laptop, version_of(packages), 2)
 
     machine.write("/run/reboot-required", "")
-    wait_until(lambda: "waits for a reboot" in laptop.megam("nodes").stdout, "nothing shows the need", PATIENCE)
+    wait_until(lambda: "waits for a reboot" in laptop.megam("nodes").stdout, "the need to be shown", seconds=PATIENCE)
     said = laptop.megam("nodes", "reboot", "--all").stdout
     assert f"rebooting {worker}" in said
     listed = laptop.megam("nodes").stdout

@@ -5,8 +5,9 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from hosts import Host, Network, wait_until
+from hosts import Host, Network
 from steps import DEFAULTS, found_cluster, launch_keeper, new_url
+from waiting import wait_until
 
 READERS = {"admin": None, "engine": "gulp", "gateway": "megam-gateway", "analytics": "megam-analytics"}
 
@@ -23,8 +24,8 @@ def are_services_well(host: Host) -> bool:
 
 def wait_for_services(host: Host) -> None:
     host.run("systemctl", "restart", "megamd", "megam-gateway", "megam-analytics")
-    wait_until(lambda: are_services_well(host), "the gateway does not reach the store and the analytics")
-    wait_until(lambda: host.run("gulpctl", "get", "--prefix", "/megam/engine/leader/", check=False).stdout, "no engine leads")
+    wait_until(lambda: are_services_well(host), "the gateway to reach the store and the analytics")
+    wait_until(lambda: host.run("gulpctl", "get", "--prefix", "/megam/engine/leader/", check=False).stdout, "an engine to lead")
 
 
 @pytest.mark.long("packages")
@@ -34,7 +35,7 @@ def test_each_program_reads_only_its_own_credentials_under_both_units(host: Host
     new_url(host, 1)
     url = host.run("gulpctl", f"--endpoints={host.address}:2479", "discovery", "new", "--secure", "--size=1").stdout.strip()
     host.run("gulp-join", url)
-    wait_until(lambda: host.succeeds("gulpctl", "put", "greeting", "hello"), "root is not the administrator")
+    wait_until(lambda: host.succeeds("gulpctl", "put", "greeting", "hello"), "root to be the administrator")
     wait_for_services(host)
     host.run("megam", "organisations", "grant", "default", "user:nobody")
     launch_keeper(host)
@@ -44,14 +45,14 @@ def test_each_program_reads_only_its_own_credentials_under_both_units(host: Host
     assert not host.succeeds("runuser", "-u", "nobody", "--", "touch", f"{data}/credentials/planted")
 
     host.run("gulp-join", "--no-agent")
-    wait_until(lambda: host.is_active("gulpd-member"), "the member does not start")
+    wait_until(lambda: host.is_active("gulpd-member"), "the member to start")
     wait_for_services(host)
     for user in ("megam-gateway", "megam-analytics", "nobody"):
         assert readable_by(host, user, data) == {name for name, reader in READERS.items() if reader == user}
 
     host.run("gulp-join", "--agent")
-    wait_until(lambda: host.is_active("gulpd"), "the agent does not start")
-    wait_until(lambda: readable_by(host, "gulp", data) == {"engine"}, "the engine's user keeps the other keys")
+    wait_until(lambda: host.is_active("gulpd"), "the agent to start")
+    wait_until(lambda: readable_by(host, "gulp", data) == {"engine"}, "the engine's user to lose the other keys")
     assert not host.succeeds("runuser", "-u", "gulp", "--", "ls", f"{data}/trust")
 
 
@@ -70,8 +71,8 @@ def test_an_open_cluster_becomes_secure_under_its_units_and_stays_so_after_a_boo
         for host in hosts:
             host.wait_for_store()
             assert not host.succeeds("env", "GULP_CREDENTIALS=none", "gulpctl", "--command-timeout=2s", "get", "any")
-        wait_until(lambda: are_services_well(first), "the gateway does not reach the store and the analytics")
-        wait_until(lambda: first.run("megam", "nodes", check=False).stdout.count(" up ") == 3, "not all nodes are up")
+        wait_until(lambda: are_services_well(first), "the gateway to reach the store and the analytics")
+        wait_until(lambda: first.run("megam", "nodes", check=False).stdout.count(" up ") == 3, "all nodes to be up")
         first.run("megam", "stop", "keeper", "--wait")
         first.run("megam", "start", "keeper", "--wait")
 

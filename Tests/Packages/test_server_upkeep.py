@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 from conftest import Packages
 from debian_mirror import prepare_docker
-from hosts import wait_until
 from laptop import PATIENCE, Laptop
 from local_cloud import LocalMachine
 from servers import Rack
 from test_losses import another
 from test_rollouts import publish, rebuild, wait_for_build  # noqa: F401
+from waiting import wait_until
 
 pytestmark = pytest.mark.long("upkeep")
 
@@ -69,7 +69,7 @@ def test_docker_an_upgrade_a_reboot_and_another_computer(
 
     def check() -> None:
         for instance in ("site.web.0", "site.web.1"):
-            wait_until(lambda instance=instance: answers(instance) == ["first", "second", "own"], f"{instance} does not reach all", PATIENCE)
+            wait_until(lambda instance=instance: answers(instance) == ["first", "second", "own"], f"{instance} to reach all", seconds=PATIENCE)
         assert answers("other.web.0") == ["own"]
 
     check()

@@ -14,7 +14,6 @@ from container_harness import LOGIN
 from database_scene import slim_debian  # noqa: F401
 from debian_mirror import prepare_mirror
 from guide import Guide
-from hosts import wait_until
 from internet import Internet
 from laptop import PATIENCE, Laptop
 from local_cloud import LocalCloud, LocalMachine
@@ -22,6 +21,7 @@ from notes_assembly import BUCKET_KEYS, inside, launch_notes
 from onlooker import capturing, open_ports
 from servers import Rack
 from visitors import Visitor
+from waiting import wait_until
 
 pytestmark = pytest.mark.long("servers")
 
@@ -81,7 +81,7 @@ def test_all_that_is_wrong_is_named_before_anything_is_installed(laptop: Laptop)
     rack.accept_host_key(guest)
     guest.run("sh", "-c", "rm /etc/sudoers.d/*cloud-init*")
     one.run("systemd-run", "--unit=web", "python3", "-m", "http.server", "--bind", "127.0.0.1", "80")
-    wait_until(lambda: one.run("ss", "-Hltn", "sport = :80").stdout, "nothing listens")
+    wait_until(lambda: one.run("ss", "-Hltn", "sport = :80").stdout, "a listener")
     two.write("/var/lib/gulpd/cluster.json", "{}")
     said = laptop.megam(*create(laptop, "root@one,root@two,ada@guest,root@two:22"), code=1).stderr
     for complaint in ("root@one: python3 uses its port 80", "root@two: it has /var/lib/gulpd", "ada@guest: its user cannot become root", "same machine"):
@@ -115,7 +115,7 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
     command = [*create(laptop, "root@anna,admin@berta,root@clara"), "--domain", "example.test", *acme]
     began = time.monotonic()
     interrupted = laptop.start(*command, until="letting them join")
-    wait_until(berta.path("/var/lib/megam-server/cluster").exists, "the second server gets no mark", PATIENCE)
+    wait_until(berta.path("/var/lib/megam-server/cluster").exists, "the second server to get a mark", seconds=PATIENCE)
     interrupted.kill()
     interrupted.wait()
     assert "go on by megam clusters create shop --ssh root@anna,admin@berta,root@clara" in laptop.megam("clusters", "list").stdout
@@ -153,7 +153,7 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
     source = application / "guestbook.py"
     source.write_text(source.read_text().replace("8000", "8001"))
     assert "does not listen" in laptop.megam("update", str(application / "compose.yaml"), *WAIT, code=3).stderr
-    wait_until(lambda: "rolled-back" in laptop.megam("incidents", "--json").stdout, "the failed release opens no incident", PATIENCE)
+    wait_until(lambda: "rolled-back" in laptop.megam("incidents", "--json").stdout, "the failed release to open an incident", seconds=PATIENCE)
     assert " mtu 1400 " in anna.run("ip", "link", "show", "podman0").stdout
     laptop.megam("backups", "run", "guestbook.db.0", *WAIT)
     laptop.megam("backups", "restore", "guestbook.db.0", *WAIT)
@@ -174,7 +174,7 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
         assert before[machine.name] <= installed(machine)
         assert not machine.processes("gulp-guard") + machine.processes("haproxy")
         # podman keeps one for a while after each health command.
-        wait_until(lambda machine=machine: not machine.processes("conmon"), "a container still runs", PATIENCE)
+        wait_until(lambda machine=machine: not machine.processes("conmon"), "all containers to end", seconds=PATIENCE)
         assert not re.search("gulp|2390:", machine.run("sh", "-c", "nft list tables; ip link; ip rule").stdout)
         assert list(machine.path("/var/lib/megam-kept").glob("shop-*/var/lib/gulpd/member"))
     assert any(list(machine.path("/var/lib/megam-kept").rglob("PG_VERSION")) for machine in machines)
@@ -189,7 +189,7 @@ def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(l
     two.write("/root/.bashrc", "echo Welcome\n")
     laptop.megam("nodes", "add", "root@one,root@two,root@three", "--voter")
     laptop.megam("nodes", "add", "root@hand")
-    wait_until(lambda: list(roles(laptop).values()).count("voter") == 3, "the new voters have no seats", PATIENCE)
+    wait_until(lambda: list(roles(laptop).values()).count("voter") == 3, "the new voters to have seats", seconds=PATIENCE)
     assert laptop.json("nodes")["security"]["admitted"]["hand"] == "worker" and "megam" not in installed(hand)
 
     laptop.environment |= BUCKET_KEYS
@@ -198,15 +198,15 @@ def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(l
     inside(laptop, 'echo row >"$MEGAM_VOLUME_DATA/rows"')
     laptop.megam("backups", "run", "notes.db.0", *WAIT)
     laptop.megam("nodes", "retire", "hand")
-    wait_until(lambda: "gulp0" not in hand.run("ip", "link").stdout, "the retired server keeps its tunnel", PATIENCE)
+    wait_until(lambda: "gulp0" not in hand.run("ip", "link").stdout, "the retired server to lose its tunnel", seconds=PATIENCE)
     assert "was a node of this cluster" in laptop.megam("nodes", "add", "root@hand", code=1).stderr
     laptop.megam("offsite", "run")
     record = laptop.folder / ".config/megam/clusters/shop.json"
     stale = record.read_text()
 
     one.kill()
-    wait_until(lambda: laptop.megam("clusters", "login", "shop", code=None).returncode == 0, "no other server lets us in", PATIENCE)
-    wait_until(lambda: laptop.megam("nodes", "forget", "one", code=None).returncode == 0, "one is not forgotten", PATIENCE)
+    wait_until(lambda: laptop.megam("clusters", "login", "shop", code=None).returncode == 0, "another server to let us in", seconds=PATIENCE)
+    wait_until(lambda: laptop.megam("nodes", "forget", "one", code=None).returncode == 0, "one to be forgotten", seconds=PATIENCE)
     assert sorted(laptop.json("status")["addresses"]) == sorted(laptop.cloud.public_address(machine) for machine in (two, three))
 
     said = laptop.megam("clusters", "destroy", "shop", "--yes", "--delete-data", code=1).stderr

@@ -5,8 +5,9 @@ from pathlib import Path
 
 import pytest
 from conftest import Packages
-from hosts import Host, wait_until
+from hosts import Host
 from steps import DEFAULTS, JOINED, found_cluster, keeper_starts, launch_keeper, wait_for_keeper
+from waiting import wait_until
 
 
 def test_neither_a_start_nor_a_boot_waits_for_a_quorum(host: Host) -> None:
@@ -22,7 +23,7 @@ def test_an_upgrade_restarts_a_unit_that_is_still_starting(host: Host, packages:
     hang_once = "ExecStartPost=+sh -c 'test -e /run/once || { touch /run/once; sleep infinity; }'"
     host.write(f"/etc/systemd/system/{unit}.service.d/hang.conf", f"[Service]\n{hang_once}\nKillMode=control-group\n")
     host.run("systemctl", "--no-block", "start", unit)
-    wait_until(host.path("/run/once").exists, "the unit does not start")
+    wait_until(host.path("/run/once").exists, "the unit to start")
     assert host.unit(unit, "ActiveState") == "activating"
     first = host.unit(unit, "MainPID")
     host.install(packages[package])
@@ -45,11 +46,11 @@ def test_switching_the_agent_off_and_on_stops_components_and_keeps_all_files_usa
     assert "nobody" in before
     # The second round meets files that root has written into a directory of gulp.
     for starts in (1, 2):
-        wait_until(lambda: backups("root"), "root writes no backup")
+        wait_until(lambda: backups("root"), "root to write a backup")
         assert "components on this machine stop" in host.run("gulp-join", "--no-agent").stderr
-        wait_until(lambda: host.is_active("gulpd-member"), "the member does not start")
+        wait_until(lambda: host.is_active("gulpd-member"), "the member to start")
         host.run("gulpctl", "put", "round", str(starts))
-        wait_until(lambda: backups("gulp"), "gulp writes no backup")
+        wait_until(lambda: backups("gulp"), "gulp to write a backup")
         assert not host.is_active("gulpd") and host.unit("gulpd-member", "NRestarts") == "0"
         assert not host.processes("gulp-guard") and not host.processes("sleep")
         assert owners() == before and keeper_starts(host) == starts
@@ -58,7 +59,7 @@ def test_switching_the_agent_off_and_on_stops_components_and_keeps_all_files_usa
 
     # Started by hand, the member's unit would run the agent of these settings as the wrong user.
     assert not host.succeeds("systemctl", "start", "gulpd-member")
-    wait_until(lambda: "gulp-join --no-agent" in host.run("journalctl", "--unit=gulpd-member").stdout, "the refusal names no way out")
+    wait_until(lambda: "gulp-join --no-agent" in host.run("journalctl", "--unit=gulpd-member").stdout, "the refusal to name a way out")
     assert owners() == before and host.processes("sleep")
 
 
@@ -71,5 +72,5 @@ def test_the_gateway_serves_at_port_443(host: Host, tmp_path: Path) -> None:
     host.write("/etc/default/megam-gateway", f'MEGAM_GATEWAY_LISTEN=127.0.0.1:443\nMEGAM_GATEWAY_FLAGS="{flags}"\n')
     host.run("systemctl", "start", "megam-gateway")
     fetch = [*host.network.enter, "curl", "--silent", "--fail", "--noproxy", "*", "--cacert", tmp_path / "certificate", "https://localhost/"]
-    wait_until(lambda: subprocess.run(fetch, capture_output=True).stdout, "the page is not served")
+    wait_until(lambda: subprocess.run(fetch, capture_output=True).stdout, "the page to be served")
     assert host.run("stat", "-c", "%U", f"/proc/{host.unit('megam-gateway', 'MainPID')}").stdout == "megam-gateway\n"

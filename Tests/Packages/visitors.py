@@ -5,10 +5,11 @@ import socket
 import ssl
 import subprocess
 import threading
-import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
+
+from waiting import Complaint, wait_until
 
 
 class Visitor:
@@ -44,10 +45,11 @@ class Visitor:
             return repr(error)
 
     def expect(self, host: str, beginning: str, seconds: float) -> None:
-        deadline = time.monotonic() + seconds
-        while not (answer := self.ask(host)).startswith(beginning):
-            assert time.monotonic() < deadline, f"{host} answers {answer}"
-            time.sleep(0.5)
+        def is_served() -> bool | Complaint:
+            answer = self.ask(host)
+            return answer.startswith(beginning) or Complaint(answer)
+
+        wait_until(is_served, f"{host} to answer {beginning!r}", seconds=seconds)
 
     @contextmanager
     def load(self, host: str, clients: int = 3) -> Iterator[list[str]]:

@@ -53,7 +53,7 @@ class Load:
         for program in self.site.agents + self.site.engines + self.site.store.members:
             if not program.is_running:
                 program.start()
-        self.site.wait_up(60)
+        self.site.wait_up()
 
     def repeat(self, job, rng):
         while not self.over.is_set():
@@ -106,7 +106,7 @@ class Load:
 
 def empty(site):
     """Takes away all that the load has left, also in the files."""
-    site.destroy_all(120)
+    site.destroy_all()
     site.ask(rpc_pb2.RangeRequest(key=b"soak/"))
     first = site.store.members[0]
     revision = first.kv.DeleteRange(rpc_pb2.DeleteRangeRequest(key=b"soak/", range_end=b"soak0"), timeout=30).header.revision

@@ -10,9 +10,10 @@ from pathlib import Path
 import pytest
 from container_harness import ContainerEngine, Registry, require_containers
 from harness import Processes, Server, files_in
-from launch_harness import Programs, Site, holds_for, running_site, tidy, wait_for
+from launch_harness import Programs, Site, running_site, tidy
 from platform_harness import Platform
 from test_remote_commands import Laptop
+from waiting import Complaint, holds_for, wait_until
 
 RUNNING = """
     network_mode: host
@@ -131,17 +132,17 @@ def test_releases_share_their_layers_and_images_go_with_their_revisions(nodes: N
     assert max(nodes.shelf_bytes()) - max(shelves) < 100_000
 
     # The worker goes by its assignments, and loads the image again for a rollback.
-    wait_for(lambda: first in nodes.images()[1] and "it is there", 60, "the worker to delete the first image")
+    wait_until(lambda: first not in nodes.images()[1], "the worker to delete the first image")
     assert of_first <= nodes.images()[0]
     megam(f"rollback {name} --wait")
     assert first in nodes.images()[1]
 
     megam.write({"compose.yaml": f"x-megam: {{keep-revisions: 2}}\nservices:\n  web:\n    build: .{RUNNING}"})
     third = release(3)
-    wait_for(lambda: second in nodes.images()[0] and "it is there", 60, "the voter to delete the second image")
+    wait_until(lambda: second not in nodes.images()[0], "the voter to delete the second image")
     assert of_first | {third} <= nodes.images()[0]
     megam(f"destroy {name} --wait")
-    wait_for(lambda: nodes.images() != owners and f"they have {nodes.images()}", 60, "only the owner's image to stay")
+    wait_until(lambda: nodes.images() == owners or Complaint(f"they have {nodes.images()}"), "only the owner's image to stay")
 
 
 @pytest.mark.long("applications")
@@ -161,7 +162,7 @@ def test_a_pulled_image_is_collected_unless_the_nodes_owner_wants_it(nodes: Node
     voter.call("POST", f"/images/{images['tagged']}@{nodes.registry.digests['tagged']}/tag?repo=localhost/mine&tag=1")
     holds_for(lambda: not has("ours") and "it is gone", 4, "the image of an old revision to stay")
     megam(f"destroy {name} --wait")
-    wait_for(lambda: has("ours") and "it is there", 60, "the voter to delete the image")
+    wait_until(lambda: not has("ours"), "the voter to delete the image")
     holds_for(lambda: not (has("brought") and has("tagged")) and "one is gone", 4, "the owner's images to stay")
 
 
@@ -175,7 +176,7 @@ def test_the_owners_base_image_stays_after_it_has_lost_its_tag(nodes: Nodes, pro
     built = megam(f"show {name} -o json").json["specification"]["components"][0]["container"]["imageId"]
     nodes.engines[0].build("localhost/moving", "EDITION=2")
     megam(f"destroy {name} --wait")
-    wait_for(lambda: built in nodes.images()[0] and "it is there", 60, "the voter to delete the built image")
+    wait_until(lambda: built not in nodes.images()[0], "the voter to delete the built image")
     holds_for(lambda: base not in nodes.images()[0] and "it is gone", 3, "the base image to stay")
 
 

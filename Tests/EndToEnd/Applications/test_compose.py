@@ -13,9 +13,10 @@ from typing import Any
 import pytest
 from container_harness import LOGIN, ContainerEngine, Registry, require_containers
 from harness import Processes, Server
-from launch_harness import Programs, Site, running_site, tidy, wait_for
+from launch_harness import Programs, Site, running_site, tidy
 from platform_harness import Platform
 from test_remote_commands import Laptop
+from waiting import no_complaint, wait_until
 
 SHOP = {
     "compose.yaml": """
@@ -178,7 +179,7 @@ class Builders:
             found = {key.split("/")[3]: entry.value["outputs"].get("E") for key, entry in self.site.keys("/megam/reports/").items()}
             return "" if found == dict.fromkeys(("n1", "n2"), f"{built} +note+key in /") else f"they run {found}"
 
-        wait_for(complaint, 120, f"both nodes to run {built}")
+        wait_until(lambda: no_complaint(complaint()), f"both nodes to run {built}")
 
 
 @pytest.fixture(scope="module")

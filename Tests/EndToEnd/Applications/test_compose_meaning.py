@@ -8,9 +8,10 @@ from typing import Any
 import pytest
 from compose_world import IMAGE, World, as_root
 from doors import no_request_fails
-from harness import Processes, wait_until
+from harness import Processes
 from hosts import Host
 from launch_harness import Programs
+from waiting import wait_until
 
 pytestmark = [
     pytest.mark.long("launches"), pytest.mark.needs_root("it makes hosts and runs engines"), pytest.mark.gulpd_only("it runs no other store"),
@@ -54,7 +55,7 @@ def test_services_share_a_folder_through_updates_a_move_a_restore_and_a_new_name
     def page(path: str = "/") -> str:
         return subprocess.run(world.visit(path), capture_output=True, text=True).stdout
 
-    wait_until(lambda: page() == "from the folder", 60, "the route")
+    wait_until(lambda: page() == "from the folder", "the route")
     assert world.shell("worker", "printf saved >/uploads/a; printf own >/notes/n; cat /again/n") == "own"
     assert page("/uploads/a") == "saved" and "Read-only" in world.shell("worker", "touch /all/b")
 
@@ -62,7 +63,7 @@ def test_services_share_a_folder_through_updates_a_move_a_restore_and_a_new_name
     with no_request_fails(world.load()):
         failed = world.run("update", "./shop", "--input", "LISTEN=8001", "--input", "WITHIN=20s", "--wait")
         assert failed.returncode != 0 and "does not listen" in failed.stderr and "has changed, but fills only a new volume" in failed.stderr
-        wait_until(lambda: "web.1" not in world.places(), 120, "the failed stand-in to go")
+        wait_until(lambda: "web.1" not in world.places(), "the failed stand-in to go")
         update = subprocess.Popen([*as_root(world.outside), world.programs.megam, "--endpoints", world.url, "update", "shop", "--input", "RELEASE=2", "--wait"])
         # Some of these are under way when their run is withdrawn, and outlast its lingering.
         requests = []
@@ -77,9 +78,9 @@ def test_services_share_a_folder_through_updates_a_move_a_restore_and_a_new_name
     world.megam("backups", "run", "shop.web.0", "--wait")
     world.shell("worker", "printf later >/uploads/a")
     assert "go with it: shop.web.0" in world.megam("move", "shop.worker.0", "--with-data", "--wait")
-    wait_until(lambda: world.places() == {"web.0": first, "worker.0": first} and page("/uploads/a") == "later", 120, "both on the other node")
-    wait_until(lambda: world.run("backups", "restore", "shop.worker.0", "--wait").returncode == 0, 120, "the restore")
-    wait_until(lambda: page("/uploads/a") == "saved", 120, "the restored file")
+    wait_until(lambda: world.places() == {"web.0": first, "worker.0": first} and page("/uploads/a") == "later", "both on the other node")
+    world.megam("backups", "restore", "shop.worker.0", "--wait")
+    wait_until(lambda: page("/uploads/a") == "saved", "the restored file")
     assert world.shell("worker", "cat /uploads/a /notes/n") == "savedown"
 
     compose["services"] = {"site": web, "helper": worker}
@@ -108,11 +109,10 @@ def test_options_names_and_the_images_own_declarations_reach_the_container(world
     world.write(compose, Dockerfile=recipe, **{"compose.override.yaml": "services: {strict: {environment: [MODE=merged]}}"})
     assert "needs the permission privileged" in world.megam("check", "./shop")
     world.megam("launch", "./shop")
-    wait_until(lambda: "the command ended with exit code 1" in world.megam("events", "shop"), 120, "the image's check to fail")
+    wait_until(lambda: "the command ended with exit code 1" in world.megam("events", "shop"), "the image's check to fail")
     assert set(world.places()) == {"app.0"}
     assert world.shell("app", "touch /tmp/well; echo second >>/state/seed; echo $PORT $(hostname)") == "7000 app-0"
-    # Until the check runs again, the instance is still unhealthy and the wait fails.
-    wait_until(lambda: world.run("start", "shop", "--wait").returncode == 0, 120, "the image's check to pass")
+    world.megam("start", "shop", "--wait")
     assert world.shell("strict", "echo $MODE") == "merged"
 
     facts = "hostname; awk '/open files/ {print $4}' /proc/1/limits; id -G; cat /proc/sys/net/ipv4/tcp_keepalive_time; awk '/CapBnd|NoNewPrivs/ {print $2}' /proc/1/status"
@@ -123,5 +123,5 @@ def test_options_names_and_the_images_own_declarations_reach_the_container(world
 
     home = world.places()["app.0"]
     world.megam("restart", "shop.app")
-    wait_until(lambda: world.shell("app", "test -e /tmp/well || cat /state/seed") == "first\nsecond", 120, "a new run with the old data")
+    wait_until(lambda: world.shell("app", "test -e /tmp/well || cat /state/seed") == "first\nsecond", "a new run with the old data")
     assert world.places()["app.0"] == home

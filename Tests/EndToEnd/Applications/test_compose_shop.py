@@ -19,9 +19,10 @@ from compose_world import as_root
 from container_harness import ContainerEngine, require_containers
 from debian_images import postgres_image, python_image, redis_image
 from doors import no_request_fails, wrk
-from harness import Processes, wait_until
+from harness import Processes
 from hosts import Host
-from launch_harness import Programs, agent_flags, wait_for
+from launch_harness import Programs, agent_flags
+from waiting import no_complaint, wait_until
 
 pytestmark = [pytest.mark.long("applications"), pytest.mark.needs_root("it makes hosts and runs engines"), pytest.mark.gulpd_only("it runs no other store")]
 
@@ -44,7 +45,7 @@ class World:
                 self.engines[host.name].call("POST", "/images/load", image)
         self.members = [self.processes.start([*as_root(host), *self.gulpd(host)], host.name) for host in self.nodes]
         self.nodes[2].start("megamd", self.programs.megamd, "--endpoints", self.endpoints, "--stable-for", "1s")
-        wait_until(lambda: self.megam("nodes", check=False).count(" up ") == 3, 120, "the nodes")
+        wait_until(lambda: self.megam("nodes", check=False).count(" up ") == 3, "the nodes")
 
     def gulpd(self, host: Host) -> list[Any]:
         client, peer = f"http://{host.address}:2379", f"http://{host.address}:2380"
@@ -118,7 +119,7 @@ def test_a_compose_file_answers_by_https_through_ten_updates_a_rollback_and_a_dr
             pages = [world.visit(door) for door in world.doors * 2]
             return [page for page in pages if (page.get("version"), page.get("orders")) != (version, orders)]
 
-        wait_for(complaint, 120, f"version {version} with the orders {orders}")
+        wait_until(lambda: no_complaint(complaint()), f"version {version} with the orders {orders}")
 
     expect("0 first", [])
     assert world.visit(world.doors[1], url="http://shop.test/")["version"] == "0 first"
@@ -142,9 +143,9 @@ def test_a_compose_file_answers_by_https_through_ten_updates_a_rollback_and_a_dr
         expect(versions[-2], orders)
         drained = min(world.containers("web").values())
         world.megam("drain", drained, "--wait")
-        wait_until(lambda: drained not in world.containers("web", "worker").values(), 120, "the drained node's containers to end")
+        wait_until(lambda: drained not in world.containers("web", "worker").values(), "the drained node's containers to end")
         expect(versions[-2], orders)
-        wait_until(lambda: world.certificate()["id"] != first_certificate["id"], 120, "the renewed certificate")
+        wait_until(lambda: world.certificate()["id"] != first_certificate["id"], "the renewed certificate")
     assert world.containers("redis", "db") == stateful and world.certificate()["source"] == "acme"
     # An instance with a volume has stayed on the drained node, which `why` would report.
     world.megam("drain", drained, "--cancel")

@@ -12,9 +12,10 @@ from typing import Any
 
 import pytest
 from container_harness import ContainerEngine, busybox_layer, require_containers
-from harness import Processes, wait_until
+from harness import Processes
 from hosts import Host
-from launch_harness import Programs, agent_flags, holds_for, live_runs, process_state, wait_for
+from launch_harness import Programs, agent_flags, live_runs, process_state
+from waiting import holds_for, no_complaint, wait_until
 
 pytestmark = [pytest.mark.needs_root("it runs a container engine"), pytest.mark.parametrize("hosts", [2], indirect=True)]
 
@@ -35,7 +36,7 @@ class Node:
             "--agent-container-engine", self.engine.TCP,
         )  # fmt: skip
         self.host.start("megamd", self.programs.megamd, "--endpoints", "127.0.0.1:2379")
-        wait_until(lambda: "n1" in self.megam("nodes", check=False), 60, "the node")
+        wait_until(lambda: "n1" in self.megam("nodes", check=False), "the node")
         web = {"image": "localhost/busybox", "pull": "never", "network": "bridge", "command": ["/bin/sh", "-c", script], **fields}
         (self.host.directory / "web.yaml").write_text(json.dumps({"name": self.name, "components": {"web": web}}))
         self.megam("launch", "web.yaml", "--wait")
@@ -83,7 +84,7 @@ def test_a_check_needs_a_listener_inside_the_container(node: Node) -> None:
 @pytest.mark.long("applications")
 def test_a_store_on_loopback_is_explained(node: Node) -> None:
     node.launch('echo "store=[$MEGAM_ENDPOINTS]"; sleep 1000', listen="127.0.0.1")
-    wait_until(lambda: "store=[]" in node.megam("logs", node.name), 60, "the empty variable")
+    wait_until(lambda: "store=[]" in node.megam("logs", node.name), "the empty variable")
     assert "reaches the store only on loopback" in node.megam("logs", node.name)
 
 
@@ -91,7 +92,7 @@ def test_a_store_on_loopback_is_explained(node: Node) -> None:
 def test_the_deadline_kills_through_the_engine(node: Node) -> None:
     node.launch("sleep 1000", **{"on-disconnect": "stop"})
     node.gulpd.kill()
-    wait_for(node.engine.containers, 60, "the container to go")
+    wait_until(lambda: no_complaint(node.engine.containers()), "the container to go")
 
 
 @pytest.mark.long("applications")
@@ -118,4 +119,4 @@ def test_a_container_is_measured_with_its_network_and_reports_as_any_user(node: 
         runs = json.loads(node.megam("top", node.name, "-o", "json") or "{}").get("instances", {})
         return any(all(run["metrics"].get(name) for name in ("jobs", "memory", "network-in")) for run in runs.values())
 
-    wait_until(is_measured, 60, "the container's figures")
+    wait_until(is_measured, "the container's figures")

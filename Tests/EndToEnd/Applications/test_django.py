@@ -16,8 +16,9 @@ from typing import Any
 
 import pytest
 from container_harness import ContainerEngine, Registry, require_containers
-from harness import Processes, Server, wait_until
+from harness import Processes, Server
 from launch_harness import Answer, Programs, Site, running_site
+from waiting import wait_until
 
 pytestmark = [pytest.mark.long("applications"), pytest.mark.needs_root("it runs a container engine"), pytest.mark.gulpd_only("it tests updates")]
 
@@ -99,7 +100,7 @@ def client(shop: Shop) -> Iterator[set[str]]:
     try:
         yield releases
         last = rounds
-        wait_until(lambda: rounds > last + 4, 60, "requests after the update")
+        wait_until(lambda: rounds > last + 4, "requests after the update")
     finally:
         is_over.set()
         thread.join()
@@ -168,4 +169,4 @@ def test_a_new_password_keeps_the_volume_and_its_data(shop: Shop) -> None:
     for password, code in ("first-word", 2), ("second-word", 0):
         assert subprocess.run(psql, env=os.environ | {"PGPASSWORD": password}, capture_output=True).returncode == code
     ask(shop.endpoints("web")[0], "POST", "/orders")
-    wait_until(lambda: shop.orders()["booked"] > before["booked"], 120, "the worker to book with the new password")
+    wait_until(lambda: shop.orders()["booked"] > before["booked"], "the worker to book with the new password")

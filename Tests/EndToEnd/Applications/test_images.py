@@ -14,7 +14,8 @@ from typing import Any
 import pytest
 from container_harness import LOGIN, ContainerEngine, Registry, require_containers
 from harness import Processes, Server, free_ports
-from launch_harness import Answer, Programs, Site, running_site, tidy, wait_for
+from launch_harness import Answer, Programs, Site, running_site, tidy
+from waiting import no_complaint, wait_until
 
 pytestmark = pytest.mark.needs_root("it runs a container engine")
 long = pytest.mark.long("applications")
@@ -48,7 +49,7 @@ class App:
             found = tuple(report["outputs"].get("E") for report in self.reports())
             return "" if found == editions else f"they run {found}"
 
-        wait_for(complaint, 60, f"the editions {editions}")
+        wait_until(lambda: no_complaint(complaint()), f"the editions {editions}")
 
     def pinned(self) -> dict[str, Any]:
         return self.site.megam("show", self.name, "-o", "json").json["specification"]["components"][0]["container"]

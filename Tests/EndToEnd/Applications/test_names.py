@@ -14,10 +14,11 @@ from typing import Any
 
 import pytest
 from container_harness import busybox_layer
-from names_fleet import ASK, Fleet
-from harness import Processes, built, wait_until
+from harness import Processes, built
 from hosts import Host
 from launch_harness import Programs
+from names_fleet import ASK, Fleet
+from waiting import wait_until
 
 pytestmark = [pytest.mark.needs_root("names need the packet filter"), pytest.mark.gulpd_only("it runs no other store")]
 
@@ -80,15 +81,15 @@ def test_two_assemblies_reach_their_own_database_at_the_same_port_of_one_node(fl
     fleet.launch("shop", components, "--input", "password=open-sesame", env=shared, inputs={"password": None})
     fleet.launch("blog", {"db": DB | on("vm3"), "web": IDLE | on("vm3")})
 
-    wait_until(lambda: fleet.ask("shop.web.0", "db") == "shop.db.0 vm3", 60, "the database on another node")
-    wait_until(lambda: fleet.ask("blog.web.0", "db") == "blog.db.0 vm3", 60, "the database on the same node")
+    wait_until(lambda: fleet.ask("shop.web.0", "db") == "shop.db.0 vm3", "the database on another node")
+    wait_until(lambda: fleet.ask("blog.web.0", "db") == "blog.db.0 vm3", "the database on the same node")
     # The first assembly learns of the second while it runs.
-    wait_until(lambda: "db.blog" in fleet.hosts_file("shop.web.0"), 60, "the name of the other assembly")
-    wait_until(lambda: fleet.ask("shop.web.0", "db.blog") == "blog.db.0 vm3", 60, "the other assembly's database")
+    wait_until(lambda: "db.blog" in fleet.hosts_file("shop.web.0"), "the name of the other assembly")
+    wait_until(lambda: fleet.ask("shop.web.0", "db.blog") == "blog.db.0 vm3", "the other assembly's database")
     assert fleet.ask("shop.web.0", "main_db") == "shop.db.0 vm3"
     assert "refused" in fleet.ask("shop.web.0", "db", 5433)
 
-    wait_until(lambda: "pg://app:open-sesame@10.77.0.3:6" in fleet.megam("logs", "shop.web"), 60, "the URL in the log")
+    wait_until(lambda: "pg://app:open-sesame@10.77.0.3:6" in fleet.megam("logs", "shop.web"), "the URL in the log")
     assert "/app live" in fleet.megam("logs", "shop.web") and "@${db.host}:" in fleet.megam("show", "shop", "-o", "json")
     assert "gulpd needs root" in fleet.megam("plan", fleet.write("weak", {"web": IDLE | on("vm1")}), check=False)
 
@@ -99,7 +100,7 @@ def test_names_follow_a_move_and_need_neither_the_store_nor_gulpd(fleet: Fleet, 
     fleet.start()
     fleet.launch("tools", {"job": {"kind": "job", "command": ["true"]} | on("vm2")})
     fleet.launch("shop", {"db": DB | on("far"), "web": IDLE | on("vm2")})
-    wait_until(lambda: "shop.db.0" in fleet.ask("shop.web.0", "db"), 60, "the database")
+    wait_until(lambda: "shop.db.0" in fleet.ask("shop.web.0", "db"), "the database")
     old = fleet.ask("shop.web.0", "db").split()[1]
     new = "vm4" if old == "vm3" else "vm3"
 
@@ -108,13 +109,13 @@ def test_names_follow_a_move_and_need_neither_the_store_nor_gulpd(fleet: Fleet, 
         return processes.directory / f"{kind}.log"
 
     datagrams = follow("SOCK_DGRAM", 53)
-    wait_until(lambda: old in datagrams.read_text(), 60, "an answer by UDP")
+    wait_until(lambda: old in datagrams.read_text(), "an answer by UDP")
     fleet.megam("drain", old, "--wait")
-    wait_until(lambda: fleet.ask("shop.web.0", "db") == f"shop.db.0 {new}", 60, "the name to follow")
-    wait_until(lambda: new in datagrams.read_text(), 60, "the same UDP socket to follow")
+    wait_until(lambda: fleet.ask("shop.web.0", "db") == f"shop.db.0 {new}", "the name to follow")
+    wait_until(lambda: new in datagrams.read_text(), "the same UDP socket to follow")
 
     stream = follow("SOCK_STREAM", 5432)
-    wait_until(stream.read_text, 60, "an open connection")
+    wait_until(stream.read_text, "an open connection")
     fleet.store.kill()
     for agent in fleet.agents.values():
         agent.kill()
@@ -125,30 +126,30 @@ def test_names_follow_a_move_and_need_neither_the_store_nor_gulpd(fleet: Fleet, 
     # The new agent restarts the run without the store.
     (pid,) = fleet.nodes[0].instances()["shop.web.0"][:1]
     os.kill(pid, signal.SIGKILL)
-    wait_until(lambda: fleet.nodes[0].instances().get("shop.web.0", [pid]) != [pid] and "db" in fleet.hosts_file("shop.web.0"), 90, "a run")
+    wait_until(lambda: fleet.nodes[0].instances().get("shop.web.0", [pid]) != [pid] and "db" in fleet.hosts_file("shop.web.0"), "a run")
     assert fleet.ask("shop.web.0", "db") == f"shop.db.0 {new}"
     count = len(stream.read_text().splitlines())
-    wait_until(lambda: len(stream.read_text().splitlines()) > count + 2, 60, "more answers on the open connection")
+    wait_until(lambda: len(stream.read_text().splitlines()) > count + 2, "more answers on the open connection")
     assert set(stream.read_text().splitlines()) == {f"shop.db.0 {new}"}
 
     def nft(*arguments: str) -> str:
         return subprocess.check_output(["nsenter", f"--target={fleet.nodes[0].holder.pid}", "--net", "nft", *arguments], text=True)
 
     nft("flush", "ruleset")
-    wait_until(lambda: "gulp_names" in nft("list", "tables"), 90, "the table after a reload of the firewall")
+    wait_until(lambda: "gulp_names" in nft("list", "tables"), "the table after a reload of the firewall")
     fleet.start_store()
-    wait_until(lambda: "shop" in fleet.megam("list", check=False), 90, "the store")
+    wait_until(lambda: "shop" in fleet.megam("list", check=False), "the store")
 
     # A job that has ended keeps its names for `megam run`, also as the node's only instance.
-    wait_until(lambda: fleet.megam("nodes", check=False).count(" up ") >= 3, 90, "the nodes")
+    wait_until(lambda: fleet.megam("nodes", check=False).count(" up ") >= 3, "the nodes")
     fleet.megam("update", fleet.write("shop", {"db": DB | on("far")}), "--wait")
     state = fleet.nodes[0].directory / "data/agent/names"
-    wait_until(lambda: "shop.web.0" not in state.read_text(), 150, "the node to forget the removed instance")
+    wait_until(lambda: "shop.web.0" not in state.read_text(), "the node to forget the removed instance")
     assert fleet.megam("run", "tools.job", "--", sys.executable, "-c", ASK, "db.shop", "5432").strip() == f"shop.db.0 {new}"
 
     for name in "tools", "shop":
         fleet.megam("destroy", name, "--wait")
-    wait_until(lambda: not nft("list", "tables"), 150, "the table to go")
+    wait_until(lambda: not nft("list", "tables"), "the table to go")
     keys = fleet.first.run(built("gulpctl"), "--endpoints", fleet.url, "get", "--prefix", "/megam/names/")
     assert (keys.returncode, keys.stdout) == (0, "")
 
@@ -186,7 +187,7 @@ def test_containers_that_declare_no_port_reach_each_other(fleet: Fleet) -> None:
     fleet.launch("blog", {"db": container(serve, "vm3"), "plain": DB | on("vm3")})
 
     def gets(instance: str, address: str, expected: str) -> None:
-        wait_until(lambda: fleet.shell(instance, f"timeout 10 wget -qO- {address}") == expected, 60, f"{address} from {instance}")
+        wait_until(lambda: fleet.shell(instance, f"timeout 10 wget -qO- {address}") == expected, f"{address} from {instance}")
 
     for caller in "near", "far", "host", "db":
         for address, expected in ("db:5432", "shop.db.0"), ("db.shop:8000", "shop.db.0"), ("db.blog:5432", "blog.db.0"):
@@ -204,14 +205,14 @@ def test_containers_that_declare_no_port_reach_each_other(fleet: Fleet) -> None:
     engine, found = fleet.container("blog.db.0")
     (port,) = (one["PublicPort"] for listed in engine.containers() if listed["Id"] == found for one in listed["Ports"])
     curl = ["curl", "--noproxy", "*", "-sm", "3", f"http://{fleet.nodes[1].address}:{port}/"]
-    wait_until(lambda: fleet.nodes[0].run(*curl).stdout == "blog.db.0\n", 60, "an answer for a node of the organisation")
+    wait_until(lambda: fleet.nodes[0].run(*curl).stdout == "blog.db.0\n", "an answer for a node of the organisation")
     assert fleet.first.run(*curl).stdout == ""
 
     # Without the store, a container that restarts gets another address on its bridge.
     fleet.store.kill()
     engine, found = fleet.container("shop.db.0")
     engine.call("POST", f"/containers/{found}/kill")
-    wait_until(lambda: (fleet.container("shop.db.0") or (None, found))[1] != found, 90, "the database's next run")
+    wait_until(lambda: (fleet.container("shop.db.0") or (None, found))[1] != found, "the database's next run")
     for caller in "near", "far":
         gets(f"shop.{caller}.0", "db:5432", "shop.db.0")
 
@@ -244,7 +245,7 @@ def test_a_container_gets_shared_memory_udp_files_and_a_filled_volume(fleet: Fle
     fleet.processes.start(["nsenter", f"--target={pid}", "--net", sys.executable, "-c", listener], "datagram")
     send = f"import socket; socket.socket(type=2).sendto(b'hello', ('{fleet.nodes[0].address}', 6969))"
     log = fleet.processes.directory / "datagram.log"
-    wait_until(lambda: fleet.first.run("/usr/bin/python3", "-c", send) and "hello" in log.read_text(), 60, "a datagram")
+    wait_until(lambda: fleet.first.run("/usr/bin/python3", "-c", send) and "hello" in log.read_text(), "a datagram")
 
     assert "6969" not in fleet.megam("why", "app", check=False)
 
@@ -274,7 +275,7 @@ def test_in_a_secure_cluster_names_stay_within_their_organisation(fleet: Fleet) 
     fleet.launch("bank", {"db": db, "web": IDLE | on("vm2")}, "--organisation", "other")
 
     for assembly, other in ("shop", "bank"), ("bank", "shop"):
-        wait_until(lambda: fleet.ask(f"{assembly}.web.0", "db") == f"{assembly}.db.0 vm3", 60, f"the database of {assembly}")
+        wait_until(lambda: fleet.ask(f"{assembly}.web.0", "db") == f"{assembly}.db.0 vm3", f"the database of {assembly}")
         assert f"db.{other}" not in fleet.hosts_file(f"{assembly}.web.0")
-    wait_until(lambda: fleet.shell("shop.box.0", "timeout 10 wget -qO- files:5432/from-image") == "mine", 60, "the container")
-    wait_until(lambda: "pg://open-sesame@10.77.0.3" in fleet.megam("logs", "shop.web"), 60, "the URL in the log")
+    wait_until(lambda: fleet.shell("shop.box.0", "timeout 10 wget -qO- files:5432/from-image") == "mine", "the container")
+    wait_until(lambda: "pg://open-sesame@10.77.0.3" in fleet.megam("logs", "shop.web"), "the URL in the log")

@@ -7,10 +7,11 @@ from pathlib import Path
 
 import pytest
 from doors import echo, site_with_doors
-from harness import Processes, Server, free_ports, wait_until
+from harness import Processes, Server, free_ports
 from launch_harness import Programs
 from names_fleet import Fleet
 from test_names import CLIENT, DB, IDLE, fleet, on  # noqa: F401
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it runs no other store")
 
@@ -43,14 +44,14 @@ def test_a_route_leads_to_the_primary_through_a_failover_and_an_update(server: S
                 return None
 
         assert primaries() == ["0"]
-        with wait_until(connect, 60, "the route") as connection:
+        with wait_until(connect, "the route") as connection:
             choice.write_text("1")
             try:
                 assert connection.recv(1) == b""
             except ConnectionResetError:
                 pass
-        wait_until(connect, 60, "the route to the new primary").close()
-        wait_until(lambda: primaries() == ["1"], 60, "one primary")
+        wait_until(connect, "the route to the new primary").close()
+        wait_until(lambda: primaries() == ["1"], "one primary")
         assert site.megam("exec", f"{name}.db", "--", "sh", "-c", "echo $MEGAM_INDEX $MEGAM_COUNT").out == "1 2\n"
 
         site.megam("update", site.write({"name": name, "components": [echo("db", [{"tcp": port}], "2", count=2, primary=rule)]}), "--wait")
@@ -69,10 +70,10 @@ def test_a_connection_by_name_ends_when_its_instance_is_no_longer_the_primary(fl
     def leads(index: int) -> bool:
         return [fleet.ask("shop.web.0", name) for name in ("db", "db-replicas")] == [f"shop.db.{index} vm3", f"shop.db.{1 - index} vm3"]
 
-    wait_until(lambda: leads(0), 60, "both names")
+    wait_until(lambda: leads(0), "both names")
     processes.start([*fleet.enter("shop.web.0"), sys.executable, "-c", CLIENT, "SOCK_STREAM", "5432"], "client")
     log = processes.directory / "client.log"
-    wait_until(lambda: "shop.db.0" in log.read_text(), 60, "an open connection")
+    wait_until(lambda: "shop.db.0" in log.read_text(), "an open connection")
     choice.write_text("1")
-    wait_until(lambda: leads(1), 60, "the names to follow")
-    wait_until(lambda: "[Errno" in log.read_text(), 60, "the connection to end")
+    wait_until(lambda: leads(1), "the names to follow")
+    wait_until(lambda: "[Errno" in log.read_text(), "the connection to end")

@@ -9,11 +9,12 @@ from typing import Any
 
 import pytest
 from container_harness import LOGIN, ContainerEngine, Registry, require_containers
-from harness import Processes, Server, clean_environment, wait_until
-from launch_harness import Programs, agent_flags, end_components_in, wait_for
+from harness import Processes, Server, clean_environment
+from launch_harness import Programs, agent_flags, end_components_in
 from platform_harness import Gateway
 from sealed_values import key_id, sealed_by, sealing_keys, unseal
 from secure_cluster import SecureCluster
+from waiting import Complaint, wait_until
 
 pytestmark = [pytest.mark.gulpd_only("etcd has no authority"), pytest.mark.needs_root("it runs a container engine")]
 USER, PASSWORD = LOGIN.split(":", 1)
@@ -34,7 +35,7 @@ class Site:
         self.gateway = Gateway(processes, self.voter.client_url, str(self.folder / "gateway.db"), self.voter.program("gateway").flags).start()
         self.gateway.wait_parts(store="ok")
         self.admin = self.gateway.client()
-        wait_until(lambda: self.stored("/megam/agents/v1/alive"), 120, "the voter's agent")
+        wait_until(lambda: self.stored("/megam/agents/v1/alive"), "the voter's agent")
 
     def megam(self, *arguments: str, text: str = "", expect: int | None = 0) -> str:
         argv = [self.programs.megam, *arguments]
@@ -56,7 +57,7 @@ class Site:
         return f"{name}.yaml"
 
     def wait_said(self, words: str, *command: str) -> None:
-        wait_for(lambda: "" if words in (said := self.megam(*command, expect=None)) else said, 120, f"{command} to say {words}")
+        wait_until(lambda: words in (said := self.megam(*command, expect=None)) or Complaint(said), f"{command} to say {words}")
 
     def stored(self, prefix: str) -> dict[str, bytes]:
         records = json.loads(self.cluster.control("get", "--prefix", prefix, "-w", "json")).get("kvs", [])
@@ -83,7 +84,7 @@ def site(server: Server, programs: Programs, module_processes: Processes) -> Ite
 def test_a_login_is_sealed_and_reaches_a_later_worker(site: Site) -> None:
     site.log_in("shop", "default")
     site.cluster.add_worker("w1", *site.agent_flags, url=site.cluster.join_url("worker", "--new", "--labels", "late=yes"))
-    wait_until(lambda: site.stored("/megam/agents/w1/alive"), 120, "the worker's agent")
+    wait_until(lambda: site.stored("/megam/agents/w1/alive"), "the worker's agent")
     assert not site.holders("/megam/agents/w1/")
     # The update's pull is a preflight's.
     for command, name in ("launch", "shop/first"), ("update", "shop/second"):
@@ -100,9 +101,9 @@ def test_a_login_is_sealed_and_reaches_a_later_worker(site: Site) -> None:
     site.cluster.control("sealing-key", "rotate")
     assert {sealed_by(value) for value in site.stored("/megam/registries/").values()} == {key_id(sealing_keys(site.voter.data)[-1])}
     site.megam("registries", "rm", f"{site.registry.private}/shop")
-    wait_until(lambda: not site.holders(assignment), 60, "the worker to lose the login")
+    wait_until(lambda: not site.holders(assignment), "the worker to lose the login")
     site.log_in("shop", "default")
-    wait_until(lambda: site.holders(assignment), 60, "the worker to get it again")
+    wait_until(lambda: site.holders(assignment), "the worker to get it again")
     assert json.loads(site.engine.call("GET", f"/containers/{container}/json"))["State"]["Running"]
     site.megam("drain", "w1", expect=None)
 

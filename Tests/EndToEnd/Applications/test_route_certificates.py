@@ -16,8 +16,9 @@ from certificates import Authority
 from doors import Door, echo, site_with_doors
 from etcd3.etcdrpc import rpc_pb2
 from harness import Processes, Server, clean_environment
-from launch_harness import Answer, Programs, Site, wait_for
+from launch_harness import Answer, Programs, Site
 from platform_harness import Platform
+from waiting import Complaint, no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("certificates need nothing of the store that other tests do not try")
 
@@ -25,7 +26,7 @@ pytestmark = pytest.mark.gulpd_only("certificates need nothing of the store that
 @pytest.fixture(scope="module")
 def door(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Door]:
     with site_with_doors(server, programs, module_processes, ["n2"], agents=2, engines=1, lease=30) as doors:
-        wait_for(lambda: not doors[0].status, 60, "the door")
+        wait_until(lambda: doors[0].status, "the door")
         yield doors[0]
 
 
@@ -46,7 +47,7 @@ def served(door: Door, host: str, root: str) -> str:
 
 
 def wait_text(site: Site, words: str, *arguments: str) -> str:
-    wait_for(lambda: "" if words in (text := site.megam(*arguments, expect=None).text) else text or "nothing", 90, f"{words} in {arguments}")
+    wait_until(lambda: words in (text := site.megam(*arguments, expect=None).text) or Complaint(text or "nothing"), f"{words} in {arguments}")
     return site.megam(*arguments, expect=None).text
 
 
@@ -70,7 +71,7 @@ def test_the_authority_signs_routes_and_their_keys_reach_only_doors(site: Site, 
     assert any(b"PRIVATE KEY" in kv.value for kv in stored) != site.is_secure
 
     site.megam("certificates", "renew", "first.test")
-    wait_for(lambda: served(door, "first.test", root) == serial, 60, "another certificate")
+    wait_until(lambda: served(door, "first.test", root) != serial, "another certificate")
     site.megam("certificates", "authority", "--rotate")
     new_root = wait_text(site, "BEGIN CERTIFICATE", "certificates", "authority")
     assert new_root != root and served(door, "first.test", new_root)
@@ -162,10 +163,10 @@ def test_pebble_issues_after_an_admins_word_and_a_failure_says_why(site: Site, d
         for host in ("lost.test", "acme.test"):
             site.megam("certificates", "renew", host)
         assert served(door, "lost.test", pebble.root)
-        wait_for(lambda: served(door, "acme.test", pebble.root) == serial, 90, "the renewal")
+        wait_until(lambda: served(door, "acme.test", pebble.root) != serial, "the renewal")
     finally:
         site.megam("certificates", "acme", "rm")
-    wait_for(lambda: door.status.get("thumbprint"), 60, "the door to forget the account")
+    wait_until(lambda: no_complaint(door.status.get("thumbprint")), "the door to forget the account")
     assert served(door, "acme.test", pebble.root) and "PRIVATE KEY" not in site.engines[0].log + door.agent.log
     assert "means nothing" not in door.agent.log
 
@@ -177,7 +178,7 @@ def test_a_short_lived_certificate_is_renewed_unasked(site: Site, door: Door, pr
     try:
         site.megam("certificates", "acme", "set", pebble.url, "--trust", pebble.own.ca, "--agree")
         serial = served(door, "short.test", pebble.root)
-        wait_for(lambda: served(door, "short.test", pebble.root) == serial, 120, "the renewal")
+        wait_until(lambda: served(door, "short.test", pebble.root) != serial, "the renewal")
     finally:
         site.megam("certificates", "acme", "rm")
     # Without the service, the authority stands in for the expired certificate.
@@ -221,7 +222,7 @@ def test_a_thousand_hosts_get_their_certificates_and_the_door_loses_them_with_th
     def wait_copies(count: int) -> None:
         prefix = b"/megam/agents/n2/certificates/many"
         copies = rpc_pb2.RangeRequest(key=prefix + b"-", range_end=prefix + b".", count_only=True)
-        wait_for(lambda: "" if (found := site.ask(copies).count) == count else f"{found} are there", 300, f"{count} copies")
+        wait_until(lambda: (found := site.ask(copies).count) == count or Complaint(f"{found} are there"), f"{count} copies", seconds=300)
 
     change(site, "launch", "many", [f"many-{number}.test" for number in range(1_000)], "--wait")
     wait_copies(1_000)

@@ -11,8 +11,9 @@ import grpc
 import pytest
 from doors import Door, echo
 from harness import free_ports
-from launch_harness import component, holds_for, wait_for
+from launch_harness import component
 from test_routes import any_certificate, door, pytestmark  # noqa: F401
+from waiting import Complaint, holds_for, no_complaint, wait_until
 
 PASSWORD = "correct horse: bättery"
 LOGIN = {"Authorization": "Basic " + base64.b64encode(f"ann:{PASSWORD}".encode()).decode()}
@@ -75,7 +76,7 @@ def test_guards_redirects_wildcards_and_the_log(door: Door) -> None:  # noqa: F8
     assert [door.get(*each)[0] for each in [("users.test",), ("a.b.users.test",), ("api.users.test",), ("api.users.test", "/v1")]] == [404] * 3 + [200]
 
     door.get("shop.test", "/last?token=hidden")
-    wait_for(lambda: "" if "GET shop.test/last" in (text := site.megam("routes", "log", name).text) else text, 60, "the log")
+    wait_until(lambda: "GET shop.test/last" in (text := site.megam("routes", "log", name).text) or Complaint(text), "the log")
     log = site.megam("routes", "log", name).text
     assert f"{name}.web.0" in log and " 401 " in log and "hidden" not in log and "inner.test" not in log
 
@@ -95,7 +96,7 @@ def test_a_door_believes_only_its_trusted_proxies(door: Door) -> None:  # noqa: 
     for wrong, words in [("office", "no IP address"), ("0.0.0.0/0", "every client")]:
         assert words in site.megam("domain", "set", "--trusted-proxies", wrong, expect=None).text
     assert "10.1.0.0/16" in site.megam("domain", "set", "--trusted-proxies", f"{PROXY},10.1.0.0/16").text
-    wait_for(lambda: door.get("shop.test", source=PROXY, X_Forwarded_Proto="https")[0] != 200, 60, "the proxy to be trusted")
+    wait_until(lambda: door.get("shop.test", source=PROXY, X_Forwarded_Proto="https")[0] == 200, "the proxy to be trusted")
 
     for chain, client in [("9.9.9.9, 198.51.100.1", "198.51.100.1"), ("9.9.9.9, 2001:db8::1, 10.1.0.5", "2001:db8::1"), ("9.9.9.9, unknown", PROXY)]:
         got = seen(door, "shop.test", source=PROXY, X_Forwarded_For=chain, X_Forwarded_Proto="https")
@@ -108,12 +109,12 @@ def test_a_door_believes_only_its_trusted_proxies(door: Door) -> None:  # noqa: 
     door.wait_status(200, "shop.test", "/plain")
     assert "PROXY protocol" in site.megam("domain", "set", "--proxy-protocol").text
     request = b"PROXY TCP4 198.51.100.7 127.0.0.1 5000 80\r\nGET /plain HTTP/1.1\r\nHost: shop.test\r\nX-Forwarded-For: 9.9.9.9\r\n\r\n"
-    wait_for(lambda: b'"x-real-ip": ["198.51.100.7"]' not in exchange(door.http, PROXY, request), 60, "the PROXY protocol")
+    wait_until(lambda: b'"x-real-ip": ["198.51.100.7"]' in exchange(door.http, PROXY, request), "the PROXY protocol")
     assert b" 200 " not in exchange(door.http, STRANGER, request) and door.get("shop.test", "/plain", source=STRANGER)[0] == 200
 
     assert "PROXY protocol" in site.megam("domain", "set", "example.test").text
     assert "proxies" not in site.megam("domain", "set", "--trusted-proxies", "none").text
-    wait_for(lambda: door.get("shop.test", source=PROXY, X_Forwarded_Proto="https")[0] != 308, 60, "the trust to end")
+    wait_until(lambda: door.get("shop.test", source=PROXY, X_Forwarded_Proto="https")[0] == 308, "the trust to end")
     refused = site.megam("launch", site.write({"name": "all", "components": [echo("web", ["*.example.test"])]}), expect=None)
     assert "megam.example.test" in refused.text
 
@@ -126,11 +127,11 @@ def test_a_route_carries_grpc(door: Door) -> None:  # noqa: F811
     methods = {"Echo": grpc.stream_stream_rpc_method_handler(lambda requests, _: requests)}
     server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("test.Echo", methods)])
     site.launch("rpc", component("api", "sleep", "600", ports={"grpc": port}, health={"command": ["true"]}, routes=[plain("rpc.test", protocol="grpc")]))
-    wait_for(lambda: "proto h2" not in (door.directory / "current/haproxy.cfg").read_text(), 60, "the server")
+    wait_until(lambda: "proto h2" in (door.directory / "current/haproxy.cfg").read_text(), "the server")
     server.add_insecure_port(f"127.0.0.1:{port}")
     server.start()
     try:
-        wait_for(lambda: (door.directory / "changing").exists(), 60, "the door")
+        wait_until(lambda: no_complaint((door.directory / "changing").exists()), "the door")
         options = [("grpc.default_authority", "rpc.test"), ("grpc.enable_http_proxy", 0)]
         with grpc.insecure_channel(f"127.0.0.1:{door.http}", options) as channel:
             assert list(channel.stream_stream("/test.Echo/Echo")(iter([b"a", b"b"]), timeout=30)) == [b"a", b"b"]
@@ -184,8 +185,8 @@ def test_a_door_reports_a_dropped_run_until_its_last_request_has_ended(door: Doo
         connection.sendall(b"GET / HTTP/1.1\r\nHost: shop.test\r\nContent-Length: 1\r\n\r\n")
         holds_for(lambda: door.status.get("busyTokens"), 1, "a run in its routes is not reported")
         site.megam("scale", name, "web=0")
-        wait_for(lambda: door.status.get("busyTokens") != [server["token"]], 30, "the busy run")
+        wait_until(lambda: door.status.get("busyTokens") == [server["token"]], "the busy run")
         holds_for(lambda: door.status.get("busyTokens") != [server["token"]], 2, "the run is busy")
         connection.sendall(b"x")
         assert b" 200 " in connection.recv(100)
-        wait_for(lambda: door.status.get("busyTokens"), 20, "the run to be idle")
+        wait_until(lambda: no_complaint(door.status.get("busyTokens")), "the run to be idle")

@@ -10,8 +10,9 @@ from pathlib import Path
 import pytest
 from doors import Door, echo, no_request_fails, site_with_doors, update_roll_back_and_drain
 from harness import Processes, Server, free_ports
-from launch_harness import Programs, holds_for, wait_for
+from launch_harness import Programs
 from policy_harness import top
+from waiting import Complaint, holds_for, no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("doors need nothing of the store that other tests do not try")
 
@@ -44,7 +45,7 @@ def test_a_door_serves_hosts_paths_and_ports_beside_a_route_that_it_cannot_serve
         name = site.launch("shop", web, echo("api", [{"host": "plain.test", "path": "/api", "tls": "off"}], version="api"))
         door.wait_status(200, "plain.test")
         door.wait_status(200, "plain.test", "/api")
-        wait_for(lambda: "" if f"cannot listen at port {taken}" in (text := site.megam("why", name, expect=None).text) else text, 60, "why")
+        wait_until(lambda: f"cannot listen at port {taken}" in (text := site.megam("why", name, expect=None).text) or Complaint(text), "why")
     versions = [json.loads(door.get("Plain.test:80", path)[1])["version"] for path in ("/", "/api", "/api/x?y", "/apis")]
     assert versions == ["1", "api", "api", "1"] and door.get("other.test")[0] == 404
 
@@ -69,7 +70,7 @@ def test_a_door_serves_hosts_paths_and_ports_beside_a_route_that_it_cannot_serve
         found = [run["metrics"] for line in top(site, f"{name}.web", "--since", "1m") for run in line["instances"].values()]
         return "" if any(metrics.get("route-requests") for metrics in found) else str(found[-1:])
 
-    wait_for(lacks_traffic, 60, "the route's feedback")
+    wait_until(lambda: no_complaint(lacks_traffic()), "the route's feedback")
     site.megam("stop", name, "--wait")
     door.wait_status(503, "plain.test")
 
@@ -101,28 +102,28 @@ def test_an_old_run_serves_until_a_late_door_has_dropped_it(door: Door) -> None:
     site = door.agent.site
     web = echo("web", [{"host": "shop.test", "tls": "off"}], count=2, update={"linger": "0s"})
     name = site.launch("shop", web)
-    wait_for(lambda: (door.directory / "current/haproxy.cfg").read_text().count("\n  server ") != 2, 60, "both servers")
+    wait_until(lambda: (door.directory / "current/haproxy.cfg").read_text().count("\n  server ") == 2, "both servers")
     door.agent.freeze()
     try:
         site.megam("scale", name, "web=1")
-        wait_for(lambda: "" if "until the door on n2" in (text := site.megam("why", name, expect=None).text) else text, 25, "why")
+        wait_until(lambda: "until the door on n2" in (text := site.megam("why", name, expect=None).text) or Complaint(text), "why")
         assert len(site.assignments(name)) == 2
     finally:
         door.agent.thaw()
-    wait_for(lambda: len(site.assignments(name)) != 1, 60, "the old run to end")
+    wait_until(lambda: len(site.assignments(name)) == 1, "the old run to end")
     assert door.get("shop.test")[0] == 200
 
 
 @pytest.mark.long("applications")
 def test_a_restart_from_files_that_could_not_be_replaced_loses_no_route(door: Door) -> None:
     site = door.agent.site
-    wait_for(lambda: not door.status.get("revision"), 60, "the door")
+    wait_until(lambda: door.status.get("revision"), "the door")
     # gulpd cannot make the link to its next files while a folder has that name.
     obstacle = door.directory / "current.new"
     obstacle.mkdir()
     site.launch("shop", echo("web", [{"host": "shop.test", "tls": "off"}]))
     door.wait_status(200, "shop.test")
-    wait_for(lambda: "door-failed" not in json.dumps(door.status), 60, "the failure to be reported")
+    wait_until(lambda: "door-failed" in json.dumps(door.status), "the failure to be reported")
     door.agent.freeze()
     try:
         door.end_haproxy()
@@ -139,7 +140,7 @@ def test_a_door_serves_and_restarts_while_the_store_and_its_agent_are_down(door:
     site, tls = door.agent.site, any_certificate()
     site.launch("shop", echo("web", ["shop.test"]))
     door.wait_status(200, "shop.test", tls=tls)
-    wait_for(lambda: "changing" if (door.directory / "changing").exists() else "", 60, "the files to be saved")
+    wait_until(lambda: not (door.directory / "changing").exists(), "the files to be saved")
     for member in site.store.members:
         member.kill()
     door.agent.kill()
@@ -154,7 +155,7 @@ def test_a_door_serves_and_restarts_while_the_store_and_its_agent_are_down(door:
     door.agent.start()
     door.wait_status(200, "shop.test", tls=tls)
     site.store.start()
-    site.wait_up(90)
+    site.wait_up()
     site.launch("more", echo("web", [{"host": "more.test", "tls": "off"}]))
     door.wait_status(200, "more.test")
     assert door.reloads == 0
@@ -166,7 +167,7 @@ def test_a_door_serves_and_restarts_while_the_store_and_its_agent_are_down(door:
     door.agent.flags = tuple(flag.replace("door=true", "door=false") for flag in door.agent.flags)
     door.agent.start()
     door.wait_status(0, "more.test")
-    wait_for(door.directory.exists, 60, "the keys to be deleted")
+    wait_until(lambda: no_complaint(door.directory.exists()), "the keys to be deleted")
 
 
 @pytest.mark.long("applications")
@@ -175,5 +176,5 @@ def test_a_policy_scales_by_the_requests_of_a_route(door: Door) -> None:
     rule = {"metric": "route-requests", "target": 1, "minimum": 1, "maximum": 2, "window": "3s", "grace": "0s", "down-cooldown": "1s"}
     web = echo("web", [{"host": "shop.test", "tls": "off"}])
     name = site.launch("shop", web, policies={"traffic": {"components": ["web"], "scale": rule}})
-    wait_for(lambda: door.get("shop.test") and len(site.assignments(name)) != 2, 90, "a second instance")
-    wait_for(lambda: len(site.assignments(name)) != 1, 90, "one instance without requests")
+    wait_until(lambda: not door.get("shop.test") or len(site.assignments(name)) == 2, "a second instance")
+    wait_until(lambda: len(site.assignments(name)) == 1, "one instance without requests")

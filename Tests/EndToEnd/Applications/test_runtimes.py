@@ -17,8 +17,9 @@ from typing import Any
 
 import pytest
 from container_harness import LOGIN, ContainerEngine, Registry, require_containers
-from harness import ROOT, Processes, Server, clean_environment, wait_until
-from launch_harness import Programs, Site, holds_for, live_runs, process_environment, process_state, running_site, tidy, wait_for
+from harness import ROOT, Processes, Server, clean_environment
+from launch_harness import Programs, Site, live_runs, process_environment, process_state, running_site, tidy
+from waiting import Complaint, holds_for, no_complaint, wait_until
 
 pytestmark = pytest.mark.needs_root("it runs a container engine")
 long = pytest.mark.long("applications")
@@ -63,7 +64,7 @@ class App:
             report = self.report(component)
             return "" if report.get("state") == state and holds(report) else f"it reports {report}"
 
-        wait_for(complaint, 60, f"{component} to be {state}")
+        wait_until(lambda: no_complaint(complaint()), f"{component} to be {state}")
         return report
 
     def wait_reason(self, *words: str) -> None:
@@ -74,7 +75,7 @@ class App:
 
     def wait_log(self, text: str) -> None:
         self.wait("running")
-        wait_for(lambda: "" if text in (log := self.log()) else f"it has {log[-500:]!r}", 60, f"{text!r} in the log")
+        wait_until(lambda: text in (log := self.log()) or Complaint(f"it has {log[-500:]!r}"), f"{text!r} in the log")
 
     def restart(self) -> None:
         for command in "stop", "start":
@@ -97,7 +98,7 @@ class App:
 
 
 def wait_dead(pid: int) -> None:
-    wait_until(lambda: process_state(pid) in (None, "Z"), 60, f"process {pid} to end")
+    wait_until(lambda: process_state(pid) in (None, "Z"), f"process {pid} to end")
 
 
 def child_of(pid: int) -> int:
@@ -133,7 +134,7 @@ def app(request: pytest.FixtureRequest, shared: App) -> Iterator[App]:
         if not shared.engine.services:
             shared.engine.start()
         shared.site.megam("destroy", shared.name, "--volumes", expect=None)
-    wait_for(shared.engine.containers, 60, "no container to be left")
+    wait_until(lambda: no_complaint(shared.engine.containers()), "no container to be left")
 
 
 @long
@@ -153,9 +154,9 @@ def test_a_changed_backup_kills_the_command_of_the_old_one(app: App) -> None:
     site.megam("launch", file("sleep", seconds), "--wait")
     pid = app.wait("running")["pid"]
     site.megam("backups", "run", f"{app.name}.main.0")
-    wait_until(sleepers, 120, "the backup's command to start")
+    wait_until(sleepers, "the backup's command to start")
     site.megam("update", file("true"), "--wait")
-    wait_for(sleepers, 60, "the old command to end")
+    wait_until(lambda: no_complaint(sleepers()), "the old command to end")
     assert app.wait("running")["pid"] == pid
 
 
@@ -204,7 +205,7 @@ def test_a_run_is_adopted_with_no_line_lost_or_doubled(app: App) -> None:
     def write_lines(last: int) -> None:
         os.kill(pid, signal.SIGUSR1)
         logs = list(app.site.agents[0].data.glob(f"agent/runs/{app.name}.main.0/*/log.*"))
-        wait_until(lambda: any(f"line-{last}".encode() in log.read_bytes() for log in logs), 60, f"line {last}")
+        wait_until(lambda: any(f"line-{last}".encode() in log.read_bytes() for log in logs), f"line {last}")
 
     write_lines(2000)
     with app.dead_agent():
@@ -218,7 +219,7 @@ def test_the_deadline_kills_a_run_before_the_lease_of_a_dead_agent_ends(app: App
     app.launch(SERVE, on_disconnect="stop")
     pid = app.wait("running")["pid"]
     with app.dead_agent():
-        wait_for(lambda: app.site.keys("/megam/agents/n1/alive"), 60, "the lease to end")
+        wait_until(lambda: no_complaint(app.site.keys("/megam/agents/n1/alive")), "the lease to end")
         assert process_state(pid) in (None, "Z")
     app.wait("running", lambda report: report["pid"] != pid)
 
@@ -306,7 +307,7 @@ def test_a_run_is_sampled_and_its_metrics_reach_a_new_agent(app: App) -> None:
         memory = re.search(r'"memory": ?([\d.e+]+)', top)
         return "" if re.search(r'"jobs": ?3', top) and memory and float(memory[1]) >= 100 << 20 else f"top shows {top}"
 
-    wait_for(complaint, 60, "the samples")
+    wait_until(lambda: no_complaint(complaint()), "the samples")
 
 
 @long
@@ -357,11 +358,11 @@ def test_an_update_changes_the_runtime_and_keeps_the_volume(app: App) -> None:
 def test_stops_and_kills_of_the_agent_during_starts_leave_one_run_each(app: App) -> None:
     app.launch(SERVE, count=4)
     for _ in range(3):
-        wait_until(lambda: live_runs(app.site.tag), 60, "a guard")
+        wait_until(lambda: live_runs(app.site.tag), "a guard")
         app.site.megam("stop", app.name, "--wait")
         assert not live_runs(app.site.tag)
         app.site.megam("start", app.name)
-        wait_until(lambda: live_runs(app.site.tag), 60, "a guard")
+        wait_until(lambda: live_runs(app.site.tag), "a guard")
         with app.dead_agent():
             pass
     app.site.wait_settled(app.name)

@@ -13,8 +13,9 @@ from dataclasses import dataclass
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from harness import ROOT, Processes, Server, clean_environment
-from launch_harness import Programs, Site, running_site, wait_for
+from launch_harness import Programs, Site, running_site
 from secure_mode import administrator
+from waiting import Complaint, no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("the agents run inside the members, as in `make run`")
 
@@ -44,7 +45,7 @@ class Shop:
             self.taken += 1
 
     def wait_booked(self) -> None:
-        wait_for(lambda: "" if f": {self.taken} orders" in (text := self.ask()) else text, 90, f"{self.taken} orders")
+        wait_until(lambda: f": {self.taken} orders" in (text := self.ask()) or Complaint(text), f"{self.taken} orders")
 
 
 @pytest.fixture(scope="module")
@@ -92,7 +93,7 @@ def test_it_heals_from_the_death_of_a_run(shop: Shop, victim: str) -> None:
         report = site.report(shop.name, instance)
         return None if report["state"] == "running" and report["pid"] != pid else report
 
-    wait_for(unhealed, 90, f"{instance} to run again")
+    wait_until(lambda: no_complaint(unhealed()), f"{instance} to run again")
     shop.order(2)
     shop.wait_booked()
 

@@ -11,7 +11,8 @@ from pathlib import Path
 import pytest
 from container_harness import ContainerEngine, busybox_layer, require_containers
 from harness import Processes, Server
-from launch_harness import Answer, Programs, Site, freeze, holds_for, process_environment, process_state, running_site, thaw, wait_for
+from launch_harness import Answer, Programs, Site, freeze, process_environment, process_state, running_site, thaw
+from waiting import Complaint, holds_for, no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("it tests launches, which the store does not change")
 
@@ -67,7 +68,7 @@ class Template:
 
     def expect(self, calls: str) -> None:
         """Waits until exactly these scripts have begun since the last call."""
-        wait_for(lambda: "" if len(self.new_calls()) >= len(calls.split()) else f"only {self.new_calls()}", 60, calls)
+        wait_until(lambda: len(self.new_calls()) >= len(calls.split()) or Complaint(f"only {self.new_calls()}"), calls)
         assert self.new_calls() == calls.split()
         self.taken += len(calls.split())
 
@@ -117,7 +118,7 @@ def test_kills_repeat_no_step_and_a_dead_service_is_started_again(site: Site) ->
     (t.folder / "create").touch()
     t.expect("a0:configure")
     site.wait_up()
-    wait_for(lambda: t.report("a")["outputs"] != {"lifecycle": "configure of app"}, 60, "the step in the report")
+    wait_until(lambda: t.report("a")["outputs"] == {"lifecycle": "configure of app"}, "the step in the report")
     assert t.report("a")["state"] == "starting"
 
     os.kill(t.report("a")["pid"], signal.SIGKILL)
@@ -129,7 +130,7 @@ def test_kills_repeat_no_step_and_a_dead_service_is_started_again(site: Site) ->
 
     os.kill(int((t.folder / "pid").read_text()), signal.SIGKILL)
     t.expect("a0:start")
-    wait_for(lambda: "service of app ended by signal 9" not in str(t.report("a")), 30, "the reason")
+    wait_until(lambda: "service of app ended by signal 9" in str(t.report("a")), "the reason")
     t.do("stop")
     assert process_state(int((t.folder / "pid").read_text())) is None
     site.megam("destroy", t.name)
@@ -138,7 +139,7 @@ def test_kills_repeat_no_step_and_a_dead_service_is_started_again(site: Site) ->
     site.wait_up()
     assert site.record(t.name)["state"] == "destroying"
     (t.folder / "delete").touch()
-    wait_for(lambda: site.record(t.name), 60, "the end of the assembly")
+    wait_until(lambda: no_complaint(site.record(t.name)), "the end of the assembly")
     t.expect("")
 
 
@@ -147,15 +148,15 @@ def test_a_host_runs_when_its_attributes_are_stored_or_the_store_stays_away(site
     t.node("app", "a", start=t.script("start", 'until [ -e "$HERE/go" ]; do sleep 0.1; done\ntouch "$HERE/done"'))
     site.megam("launch", t.write())
     t.expect("a0:create a0:configure a0:start")
-    wait_for(lambda: not t.report("a").get("pid"), 60, "the runner's pid in the report")
+    wait_until(lambda: t.report("a").get("pid"), "the runner's pid in the report")
     outputs = Path(process_environment(t.report("a")["pid"])["MEGAM_OUTPUTS"])
     # In a secure cluster the runner's record goes through the agent.
     freeze(site.agents[0].process.pid)
     try:
         (t.folder / "go").touch()
-        wait_for(lambda: not (t.folder / "done").exists(), 60, "the last script to end")
+        wait_until(lambda: (t.folder / "done").exists(), "the last script to end")
         holds_for(lambda: "lifecycle=started" in outputs.read_text(), 2, "the host waits for its record")
-        wait_for(lambda: "lifecycle=started" not in outputs.read_text(), 60, "the host to run without the store")
+        wait_until(lambda: "lifecycle=started" in outputs.read_text(), "the host to run without the store")
     finally:
         thaw(site.agents[0].process.pid)
     site.wait_state(t.name, "running")
@@ -217,7 +218,7 @@ def test_a_target_hears_of_a_source_that_leaves(site: Site) -> None:
     t.do("scale", "a=2")
     t.expect("a1:create a1:configure a1:start b0:add_source>a.1")
     t.do("scale", "a=1")
-    wait_for(lambda: len(t.new_calls()) < 4, 60, "the scripts of both ends")
+    wait_until(lambda: len(t.new_calls()) >= 4, "the scripts of both ends")
     # The two hosts go on side by side.
     first, *rest = t.new_calls()
     assert (first, sorted(rest)) == ("a1:remove_target>b.0", ["a1:delete", "a1:stop", "b0:remove_source>a.1"])
@@ -268,7 +269,7 @@ def test_a_service_that_dies_at_once_never_counts_as_running(site: Site) -> None
     # It dies while the next node starts, whose service must not be taken for its successor.
     t.node("next", "a", start=t.script("next", "touch die\nwhile kill -0 $(cat pid); do sleep 0.05; done\nsleep 300 &"))
     site.megam("launch", t.write())
-    wait_for(lambda: "service of app ended with exit code 5" not in str(t.report("a")), 30, "the reason")
+    wait_until(lambda: "service of app ended with exit code 5" in str(t.report("a")), "the reason")
     assert site.record(t.name)["state"] != "running"
     t.do("destroy")
 

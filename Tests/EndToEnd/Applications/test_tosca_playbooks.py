@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 from harness import Processes, Server
-from launch_harness import Programs, Site, process_state, running_site, wait_for
+from launch_harness import Programs, Site, process_state, running_site
 from shared_data import shared_data
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it tests launches, which the store does not change")
 
@@ -163,7 +164,7 @@ def test_failures_are_named_a_service_is_supervised_and_a_dropped_node_is_delete
     assert "failed: Try it: non-zero return code: no luck with (secret)" in said, said
     write(folder, {"create.yml": play({"debug": {"msg": "no outputs"}})})
     site.megam("update", path, "--name", name)
-    wait_for(lambda: "did not set made" not in site.megam("logs", name).out, 120, "the missing output")
+    wait_until(lambda: "did not set made" in site.megam("logs", name).out, "the missing output")
     write(folder, {"create.yml": play({"set_stats": {"data": {"made": "it"}}})})
     site.megam("update", path, "--name", name, "--wait", deadline=200)
     pid = int((folder / "pid").read_text())
@@ -187,9 +188,9 @@ def test_a_node_without_ansible_says_so_and_goes_on_when_it_is_installed(site: S
         site.agents[0].kill().start()
     site.wait_up()
     site.megam("launch", path, "--name", name)
-    wait_for(lambda: "apt-get install ansible-core" not in site.megam("why", name, expect=None).text, 60, "the reason")
+    wait_until(lambda: "apt-get install ansible-core" in site.megam("why", name, expect=None).text, "the reason")
     (folder / "ansible-playbook").symlink_to(shutil.which("ansible-playbook"))
-    site.wait_state(name, "running", 120)
+    site.wait_state(name, "running")
     site.megam("destroy", name, "--wait")
     site.agents[0].kill().start()
     site.wait_up()

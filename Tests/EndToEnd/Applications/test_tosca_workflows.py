@@ -6,8 +6,9 @@ from collections.abc import Iterator
 
 import pytest
 from harness import Processes, Server
-from launch_harness import Programs, Site, process_state, running_site, wait_for
+from launch_harness import Programs, Site, process_state, running_site
 from test_tosca_lifecycle import Template
+from waiting import no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("it tests launches, which the store does not change")
 
@@ -76,7 +77,7 @@ def test_steps_run_in_order_across_hosts_and_the_exit_code_tells_the_result(site
     assert t.report("a")["restarts"] == 0
     t.do("destroy")
     # A runner that cannot reach the store in time leaves its record to its lease.
-    wait_for(lambda: site.keys(f"/app/{t.name}/"), 90, "the records of the runners to go")
+    wait_until(lambda: no_complaint(site.keys(f"/app/{t.name}/")), "the records of the runners to go")
 
 
 @pytest.mark.long("launches")
@@ -96,17 +97,17 @@ def test_a_run_outlives_gulpd_and_the_engine_and_repeats_no_step(site: Site) -> 
     t.expect("a0:stop b0:dump")
     os.kill(t.report("b")["pid"], signal.SIGKILL)
     assert "was cut off" in site.megam("workflow", t.name, "--follow", expect=3).err
-    wait_for(lambda: sorted(t.new_calls()) != ["a0:alarm", "a0:start", "b0:start"], 60, "the alarm and the two starts")
+    wait_until(lambda: sorted(t.new_calls()) == ["a0:alarm", "a0:start", "b0:start"], "the alarm and the two starts")
     t.taken += 3
 
-    wait_for(lambda: site.megam("workflow", t.name, "backup", "--detach", expect=None).code, 60, "the host to be ready again")
+    wait_until(lambda: no_complaint(site.megam("workflow", t.name, "backup", "--detach", expect=None).code), "the host to be ready again")
     t.expect("a0:stop b0:dump")
     site.megam("workflow", t.name, "backup", "--cancel")
     (t.folder / "go").touch()
-    wait_for(lambda: "b.0: succeeded" not in site.megam("workflow", t.name).out.partition("  dump:")[2], 60, "the end of the dump")
+    wait_until(lambda: "b.0: succeeded" in site.megam("workflow", t.name).out.partition("  dump:")[2], "the end of the dump")
     assert "cancelled" in site.megam("workflow", t.name, "--follow", expect=3).err
     t.expect("")
-    wait_for(lambda: t.report("a")["outputs"].get("stopped-by-workflow") != "app", 60, "the stopped node in the report")
+    wait_until(lambda: t.report("a")["outputs"].get("stopped-by-workflow") == "app", "the stopped node in the report")
 
     (t.folder / "go").unlink()
     site.megam("workflow", t.name, "backup", "--detach")

@@ -14,9 +14,10 @@ from typing import Any
 
 import pytest
 from cloud_drivers import installed
-from harness import Processes, Server, clean_environment, files_in, free_ports, wait_until
+from harness import Processes, Server, clean_environment, files_in, free_ports
 from launch_harness import Answer, Programs, Site, live_runs, running_site
 from platform_harness import Platform
+from waiting import wait_until
 
 NEVER = "0 0 29 2 *"
 PASSWORD = "correct-horse-of-the-repository"
@@ -130,7 +131,7 @@ def test_a_drain_with_data_moves_each_volume_and_deletes_only_its_original(platf
     try:
         through(platform, "drain", "n3", "--with-data", "--wait")
         assert content(folder(site, first)) == content(folder(site, second)) == before
-        wait_until(lambda: not any(files_in(site.agent("n3").data, f"**/{db}.data") for db in (first, second)), 120, "the originals to go")
+        wait_until(lambda: not any(files_in(site.agent("n3").data, f"**/{db}.data") for db in (first, second)), "the originals to go")
         assert folder(site, kept, node="n3").exists()
     finally:
         site.megam("drain", "n3", "--cancel")
@@ -198,14 +199,14 @@ def test_backups_on_another_node_are_pruned_verified_and_restored(platform: Plat
     assert content(folder(site, db)) == states[1] != states[2]
     assert (folder(site, db, "data-replaced-*") / "refuse").exists()
 
-    wait_until(lambda: backups(site, db)["backups"] == times, 120, "the repository to be read again")
+    wait_until(lambda: backups(site, db)["backups"] == times, "the repository to be read again")
     [repository] = files_in(site.agent("n1").data, f"**/backups/**/{db}")
     pack = max(repository.glob("data/*/*"), key=lambda each: each.stat().st_size)
     pack.write_bytes(bytes(pack.stat().st_size))
     assert "verification" in site.megam("backups", "run", db, "--wait", expect=1, deadline=200).err
     present = content(folder(site, db))
     site.megam("backups", "restore", db)
-    wait_until(lambda: "volumes cancel" in site.megam("why", name, expect=None).out, 200, "the restore to fail")
+    wait_until(lambda: "volumes cancel" in site.megam("why", name, expect=None).out, "the restore to fail", seconds=200)
     site.megam("volumes", "cancel", db, "--wait")
     assert content(folder(site, db)) == present
     assert all(PASSWORD not in program.log for program in site.agents + site.engines)
@@ -216,11 +217,11 @@ def test_an_instance_whose_restore_finds_no_backup_starts_empty_on_the_last_node
     with running_site(server, programs, processes, agents=2, engines=1, lease=10) as site:
         set_secret(site, site.name("young"), "word", PASSWORD)
         db = launch(site, "young", on="n2", backup={"schedule": NEVER, "to": "node:n1", "password": {"secret": "word"}})
-        wait_until(lambda: "no backup yet" in site.megam("backups", "list", site.name("young")).out, 120, "the repository to be made")
+        wait_until(lambda: "no backup yet" in site.megam("backups", "list", site.name("young")).out, "the repository to be made")
         site.agent("n2").kill()
-        wait_until(lambda: not site.keys("/megam/agents/n2/alive"), 120, "the node to be lost")
+        wait_until(lambda: not site.keys("/megam/agents/n2/alive"), "the node to be lost")
         site.megam("backups", "restore", db)
-        wait_until(lambda: "has no backup" in site.megam("why", site.name("young"), expect=None).out, 120, "the restore to fail")
+        wait_until(lambda: "has no backup" in site.megam("why", site.name("young"), expect=None).out, "the restore to fail")
         site.megam("move", db, "--without-data", "--wait")
         assert node_of(site, db) == "n1" and not list(folder(site, db).iterdir())
         site.agent("n2").start()
@@ -238,7 +239,7 @@ def s3(processes: Processes) -> str:
         with socket.socket() as probe:
             return probe.connect_ex(("127.0.0.1", port)) == 0
 
-    wait_until(listens, 200, "moto to listen")
+    wait_until(listens, "moto to listen", seconds=200)
     return f"s3:http://127.0.0.1:{port}/backups"
 
 
@@ -261,24 +262,24 @@ def test_the_application_runs_again_from_the_last_backup_after_its_databases_nod
             q "table orders" >{orders}.new && mv {orders}.new {orders} && exec sleep 600"""
         site.launch("shop", database, site.shell("web", script, binds=["db"], ready_after="10ms"))
         db = f"{name}.db.0"
-        wait_until(orders.exists, 60, "the first order")
+        wait_until(orders.exists, "the first order")
         placed, seen = orders.read_text(), backups(site, db).get("attemptedAt", "")
 
         def has_nightly_backup() -> bool:
             now = backups(site, db)
             return now.get("attemptedAt", "") > seen and now.get("verifiedAt", "") > now["attemptedAt"] and bool(now["backups"])
 
-        wait_until(has_nightly_backup, 200, "a backup by the schedule")
+        wait_until(has_nightly_backup, "a backup by the schedule", seconds=200)
 
         lost = site.agent(node_of(site, db)).kill()
         for run in (run for runs in live_runs(site.tag).values() for run in runs if run.node == lost.name):
             subprocess.run(["kill", "-KILL", str(run.guard), *map(str, run.pids)], check=False)
         shutil.rmtree(lost.data, ignore_errors=True)
-        wait_until(lambda: f"megam backups restore {db}" in site.megam("why", name, expect=None).out, 60, "why to name the command")
+        wait_until(lambda: f"megam backups restore {db}" in site.megam("why", name, expect=None).out, "why to name the command")
         orders.unlink()
 
         site.megam("backups", "restore", db, "--wait", deadline=200)
-        wait_until(lambda: orders.exists() and not site.unsettled(name), 120, "the application to run again")
+        wait_until(lambda: orders.exists() and not site.unsettled(name), "the application to run again")
         assert orders.read_text() == placed and placed.startswith("order ")
         logs = "".join(program.log for program in site.agents + site.engines)
         assert not [value for value in secrets.values() if value in logs]
@@ -291,10 +292,10 @@ def test_a_members_backups_go_to_a_bucket_and_come_back_by_restic(server: Server
         site.store.members[0].flags = [*site.store.members[0].flags, *flags]
 
     with running_site(server, programs, processes, prepare, agents_in_members=True, engines=1, lease=30) as site:
-        wait_until(lambda: "megam secrets set gulp-store password" in site.agents[0].log, 60, "the log to name the secret")
+        wait_until(lambda: "megam secrets set gulp-store password" in site.agents[0].log, "the log to name the secret")
         for secret, value in {"access-key": "dummy", "secret-key": "dummy", "password": PASSWORD}.items():
             set_secret(site, "gulp-store", secret, value)
-        wait_until(lambda: "uploaded a backup" in site.agents[0].log, 200, "an upload")
+        wait_until(lambda: "uploaded a backup" in site.agents[0].log, "an upload", seconds=200)
         assert PASSWORD not in site.agents[0].log
         keys = {"RESTIC_PASSWORD": PASSWORD, "AWS_ACCESS_KEY_ID": "dummy", "AWS_SECRET_ACCESS_KEY": "dummy", "PATH": "/usr/bin"}
         target = processes.directory / "restored"

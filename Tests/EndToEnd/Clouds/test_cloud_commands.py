@@ -11,9 +11,10 @@ from cloud_scene import TIME, delete, fake_cloud, put, put_machine
 from etcd3.etcdrpc import rpc_pb2
 from fake_cloud import FakeCloud
 from harness import Processes, Server
-from launch_harness import Agent, Programs, Site, component, running_site, wait_for
+from launch_harness import Agent, Programs, Site, component, running_site
 from platform_harness import Platform
 from test_remote_commands import Laptop
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("clouds do not depend on the kind of store")
 
@@ -23,7 +24,7 @@ IS_TOO_WIDE = "return [...document.querySelectorAll('html, dialog, .sheet')].som
 @pytest.fixture(scope="module")
 def platform(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Platform]:
     with running_site(server, programs, module_processes, agents=0, engines=1) as site, Platform(site) as made:
-        site.engines[0].stop(60)
+        site.engines[0].stop()
         yield made
 
 
@@ -296,8 +297,8 @@ def ann(platform: Platform, workers: None, site: Site, processes: Processes) -> 
     yield Laptop(processes.directory, MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.client("ann@example.org").token)
     site.megam("destroy", site.name("app"), "--wait", expect=None)
     while site.agents:
-        site.agents.pop().stop(60)
-    site.engines[0].stop(60)
+        site.agents.pop().stop()
+    site.engines[0].stop()
 
 
 def app(site: Site, cores: float) -> str:
@@ -317,7 +318,7 @@ def test_a_launch_waits_for_its_machine(ann: Laptop, cloud: FakeCloud, site: Sit
         lines = [next(launch.stdout)]
         while "waits for 1 new machine of pool workers" not in lines[-1]:
             lines.append(next(launch.stdout))
-        wait_for(lambda: not cloud.machines(), 120, "a machine")
+        wait_until(lambda: cloud.machines(), "a machine")
         assert [finding["cause"]["kind"] for finding in ann(f"why {site.name('app')} --json").json["findings"]] == ["waits-for-machine"]
         site.agents.append(Agent(site, cloud.machines()[0]["name"]).start())
         lines += launch.stdout

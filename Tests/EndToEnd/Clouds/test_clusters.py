@@ -14,9 +14,9 @@ import pytest
 from browser import Browser
 from fake_cloud import FakeCloud
 from harness import Processes, Server, built, clean_environment
-from launch_harness import wait_for
 from platform_harness import Gateway
 from secure_mode import SecureStore
+from waiting import wait_until
 
 # With the file `open` beside it, it passes the handover to the test's store, and else refuses to connect.
 SSH = """#!/bin/sh
@@ -119,7 +119,7 @@ def test_mistakes_are_found_before_a_machine_is_made(laptop: Laptop) -> None:
 @pytest.mark.parametrize("flags, gibibytes, ports", [([], 30, [22, 80, 443]), (["--disk", "50GiB", "--no-doors"], 50, [22, 443])])
 def test_the_first_machine_has_its_disk_and_ports(laptop: Laptop, processes: Processes, flags: list[str], gibibytes: int, ports: list[int]) -> None:
     processes.start([built("megam"), *laptop.create, *flags], "create", env=laptop.environment())
-    wait_for(lambda: not laptop.cloud.machines(), 60, "the machine")
+    wait_until(lambda: laptop.cloud.machines(), "the machine")
     [machine] = laptop.cloud.machines()
     assert (machine["diskBytes"], sorted(machine["publicPorts"])) == (gibibytes << 30, ports)
 
@@ -133,7 +133,7 @@ def test_an_unreachable_machine_is_deleted_and_its_console_is_shown(laptop: Lapt
 def test_a_killed_command_goes_on_and_destroy_asks(laptop: Laptop, processes: Processes) -> None:
     laptop.change_cloud(faults=[{"call": "create", "do": "lose-answer", "times": 1}])
     first = processes.start([built("megam"), *laptop.create], "create", env=laptop.environment())
-    wait_for(lambda: not any("SSH" in each["doing"] for each in laptop.clusters()), 60, "the machine")
+    wait_until(lambda: any("SSH" in each["doing"] for each in laptop.clusters()), "the machine")
     assert "another megam" in laptop.megam(*laptop.create, code=1).stderr
     first.kill()
     first.wait()
@@ -177,7 +177,7 @@ def test_a_platform_goes_on_after_a_change_of_leader(laptop: Laptop, store: Secu
     for wrong, status in (({"cloud": "fog"}, 404), ({"machines": 0}, 400), ({"name": "Shop"}, 400)):
         assert admin.post("/v2/clusters", json=order | wrong).status_code == status
     assert admin.ok("POST", "/v2/clusters", json=order)["state"] == "creating"
-    wait_for(lambda: "SSH" not in admin.ok("GET", "/v2/clusters/shop")["doing"], 60, "the machine")
+    wait_until(lambda: "SSH" in admin.ok("GET", "/v2/clusters/shop")["doing"], "the machine")
     assert admin.post("/v2/clusters", json=order | {"machines": 5}).json()["cause"]["code"] == "name-taken"
     assert admin.delete("/v2/clouds/sky").json()["cause"] == {"code": "in-use", "subject": "cluster", "name": "shop"}
     assert "PRIVATE KEY" in admin.ok("POST", "/v2/clusters/shop/entry")["keys"]["client"]["secret"]
@@ -216,7 +216,7 @@ def test_ssh_takes_the_address_from_a_dead_machine(laptop: Laptop, processes: Pr
 
     laptop.change_cloud(abilities=["address"])
     creation = processes.start([built("megam"), *laptop.create], "create", env=laptop.environment())
-    wait_for(lambda: not holder(), 60, "the address")
+    wait_until(lambda: holder(), "the address")
     creation.kill()
     creation.wait()
     [first] = laptop.cloud.machines()

@@ -17,11 +17,12 @@ import pytest
 import requests
 from certificates import Authority
 from cloud_drivers import DEADLINE, Driver, forget_real_clouds, installed, keep_a_pool
-from harness import ROOT, Processes, Server, built, free_ports, wait_until
-from launch_harness import Programs, wait_for
+from harness import ROOT, Processes, Server, built, free_ports
+from launch_harness import Programs
 from platform_harness import Gateway
 from secure_mode import SecureStore
 from test_clusters import Laptop
+from waiting import no_complaint, wait_until
 
 pytestmark = [pytest.mark.long("clouds"), pytest.mark.gulpd_only("the drivers do not depend on the kind of store")]
 
@@ -70,7 +71,7 @@ class Moto:
             with socket.socket() as probe:
                 return probe.connect_ex(("127.0.0.1", port)) == 0
 
-        wait_until(listens, 300, "moto listens")
+        wait_until(listens, "moto listens", seconds=300)
         self.keys = {"admin": {"aws_access_key_id": "dummy", "aws_secret_access_key": "dummy"}}
         # moto evaluates only a policy's actions. EC2RoleTests evaluates its resources and conditions.
         blocks = re.findall(r"```json\n(.*?)```", (ROOT / "docs/operate/clouds.md").read_text(), re.DOTALL)
@@ -294,7 +295,7 @@ def test_a_session_creates_a_cluster_that_lives_on_its_role(moto: Moto, store: S
 
     order = ["clusters", "create", "shop", "--cloud", "aws", "--packages", str(laptop.packages)]
     creator = processes.start([built("megam"), *order], "create", env=laptop.environment())
-    wait_for(lambda: len(moto.profiles()) < 3 and creator.poll() is None, DEADLINE, "three voters with the role")
+    wait_until(lambda: len(moto.profiles()) >= 3 or creator.poll() is not None, "three voters with the role", seconds=DEADLINE)
     creator.kill()
     creator.wait()
     [role] = set(moto.profiles().values())
@@ -317,7 +318,7 @@ def test_a_session_creates_a_cluster_that_lives_on_its_role(moto: Moto, store: S
     assert "serves only its own cluster" in laptop.megam(*second, code=1).stderr
 
     destroyer = processes.start([built("megam"), "clusters", "destroy", "shop", "--yes"], "destroy", env=laptop.environment())
-    wait_for(moto.instances, DEADLINE, "the machines to go")
+    wait_until(lambda: no_complaint(moto.instances()), "the machines to go", seconds=DEADLINE)
     # It would clean up only after EC2's listing delay of five minutes.
     destroyer.kill()
     Driver("ec2", role.split("-")[1], "t3.small")("cleanUp")
@@ -355,9 +356,9 @@ def say_no(processes: Processes, argv: list[str | Path], environment: dict[str, 
             screen.extend(person.read(1 << 16) or b"")
             return "" if words in screen else repr(screen)
 
-        wait_for(lambda: lacks(b"Type yes"), DEADLINE, "the question")
+        wait_until(lambda: no_complaint(lacks(b"Type yes")), "the question", seconds=DEADLINE)
         person.write(b"no\n")
-        wait_for(lambda: lacks(b"--yes"), DEADLINE, "the refusal")
+        wait_until(lambda: no_complaint(lacks(b"--yes")), "the refusal", seconds=DEADLINE)
         assert asking.wait(DEADLINE) == 1
         return bytes(screen) + (person.read(1 << 16) or b"")
 
@@ -373,7 +374,7 @@ def test_the_copy_of_a_key_needs_a_yes_or_gets_a_warning(moto: Moto, processes: 
 
     creator = processes.start(argv, "create", env=environment)
     log = processes.directory / "create.log"
-    wait_for(lambda: "waiting for SSH" not in log.read_text(), DEADLINE, "the first machine")
+    wait_until(lambda: "waiting for SSH" in log.read_text(), "the first machine", seconds=DEADLINE)
     creator.kill()
     assert re.search("warning: .*copy of your access key", log.read_text()) and not moto.profiles()
     [instance] = moto.instances().values()

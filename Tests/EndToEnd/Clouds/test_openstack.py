@@ -2,7 +2,6 @@
 
 import base64
 import json
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -10,8 +9,9 @@ from typing import Any
 import pytest
 from cloud_drivers import DEADLINE, Driver, forget_real_clouds, installed, keep_a_pool
 from harness import Processes, Server
-from launch_harness import Programs, Site, running_site, wait_for
+from launch_harness import Programs, Site, running_site
 from openstack_lab import PASSWORD, OpenStackLab
+from waiting import no_complaint, wait_until
 
 pytestmark = [pytest.mark.long("clouds"), pytest.mark.gulpd_only("the drivers do not depend on the kind of store")]
 
@@ -202,11 +202,10 @@ def test_a_pool_heals_after_its_default_image_is_withdrawn(
 
     def wait_running(image: str) -> None:
         def other() -> str:
-            time.sleep(1)
             found = [(one["status"], one["image"]["id"]) for one in servers()]
             return "" if found == [("ACTIVE", image)] else str(found)
 
-        wait_for(other, DEADLINE, f"one server of the image {image}")
+        wait_until(lambda: no_complaint(other()), f"one server of the image {image}", seconds=DEADLINE)
 
     def prepare(site: Site) -> None:
         site.engines[0].flags = ("--packages", str(tmp_path))
@@ -224,6 +223,6 @@ def test_a_pool_heals_after_its_default_image_is_withdrawn(
         lab.call("DELETE", "nova", f"servers/{servers()[0]['id']}")
         wait_running(new)
         site.megam("pools", "rm", "web", "--yes")
-        wait_for(servers, DEADLINE, "the machine to go")
+        wait_until(lambda: no_complaint(servers()), "the machine to go", seconds=DEADLINE)
         driver("cleanUp", owner=site.keys("/megam/cloud/owner")["/megam/cloud/owner"].value["id"])
     lab.call("DELETE", "glance", f"images/{new}")

@@ -9,14 +9,14 @@ import pytest
 from etcd3.etcdrpc import rpc_pb2
 from fake_cloud import FakeCloud
 from harness import Processes, Server
-from launch_harness import Agent, Programs, Site, component, running_site, wait_for
+from launch_harness import Agent, Programs, Site, component, running_site
+from waiting import no_complaint, wait_until
 
 pytestmark = [
     pytest.mark.gulpd_only("pools do not depend on the kind of store"),
     pytest.mark.open_cluster("the tests write the store's keys and start agents without join URLs"),
 ]
 
-DEADLINE = 120
 ROOT = "/megam/cloud/"
 
 
@@ -54,7 +54,7 @@ class Pool:
             found = self.machines
             return "" if sorted(machine["state"] for machine in found) == list(states) else f"{found} {self.status}"
 
-        wait_for(other, DEADLINE, f"the machines to be {states}")
+        wait_until(lambda: no_complaint(other()), f"the machines to be {states}")
         return self.machines
 
     def wait_nothing_left(self) -> None:
@@ -63,7 +63,7 @@ class Pool:
             keys = [key for key in self.site.keys("/") if f"/{self.name}-" in key and "/deletions/" not in key]
             return keys + self.cloud.machines()
 
-        wait_for(left, DEADLINE, "every trace of the machines to go")
+        wait_until(lambda: no_complaint(left()), "every trace of the machines to go")
 
     def logged(self, text: str) -> list[str]:
         """Waits for the engine to log the text about this pool, and returns those lines."""
@@ -71,7 +71,7 @@ class Pool:
         def lines() -> list[str]:
             return [line for line in self.site.engines[0].log.splitlines() if text in line and self.name in line]
 
-        wait_for(lambda: not lines(), DEADLINE, f"the engine to log '{text}'")
+        wait_until(lambda: lines(), f"the engine to log '{text}'")
         return lines()
 
     def join(self, machine: dict) -> Agent:
@@ -104,7 +104,7 @@ def test_a_refusal_gives_one_message_and_leaves_nothing(site: Site, kind: str, a
     pool.wait_nothing_left()
     assert len(pool.logged(advice)) == 1
     pool.set(0)
-    wait_for(lambda: pool.status.get("problem"), DEADLINE, "the problem to go")
+    wait_until(lambda: no_complaint(pool.status.get("problem")), "the problem to go")
 
 
 def test_a_withdrawn_default_image_is_followed_by_the_newest(site: Site) -> None:
@@ -133,7 +133,7 @@ def launch_on_a_new_machine(pool: Pool) -> tuple[str, dict]:
     """Returns the assembly's name and its machine."""
     pool.set(0, maximum=1, idleSeconds=1)
     name = pool.site.launch("app", component("web", "/bin/sleep", "1000"), wait=False, expect=None)
-    wait_for(lambda: not pool.cloud.machines(), DEADLINE, "a machine")
+    wait_until(lambda: pool.cloud.machines(), "a machine")
     [machine] = pool.wait_states("booting")
     pool.join(machine)
     pool.wait_states("ready")
@@ -168,7 +168,7 @@ def test_the_only_node_is_replaced_when_it_dies_though_the_engine_brakes(site: S
     pool = Pool(site, "dying")
     name, first = launch_on_a_new_machine(pool)
     site.agents[-1].kill()
-    wait_for(lambda: "brake" not in site.keys("/megam/engine/status")["/megam/engine/status"].value, DEADLINE, "the brake")
+    wait_until(lambda: "brake" in site.keys("/megam/engine/status")["/megam/engine/status"].value, "the brake")
     with pool.cloud.edit() as state:
         state["machines"][0]["state"] = "stopped"
     [second] = [machine for machine in pool.wait_states("booting", "draining") if machine["state"] == "booting"]
@@ -186,11 +186,11 @@ def test_an_engine_that_is_killed_while_it_creates_leaves_no_machine_twice(site:
         state["faults"].append({"call": "create", "do": "lose-answer", "times": 2})
         state["faults"].append({"call": "create", "do": "crash", "times": 2})
     pool.set(8)
-    wait_for(lambda: not pool.cloud.machines(), DEADLINE, "the first machine")
+    wait_until(lambda: pool.cloud.machines(), "the first machine")
     site.engines[0].kill().start()
     machines = pool.wait_states(*["booting"] * 8)
     assert sorted(machine["name"] for machine in pool.cloud.machines()) == [machine["name"] for machine in machines]
     pool.set(0)
-    wait_for(lambda: len(pool.cloud.machines()) == 8, DEADLINE, "the first deletion")
+    wait_until(lambda: len(pool.cloud.machines()) != 8, "the first deletion")
     site.engines[0].kill().start()
     pool.wait_nothing_left()

@@ -19,9 +19,10 @@ from typing import Any
 import pytest
 import requests
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Processes, Server, clean_environment, wait_until
-from launch_harness import Programs, Site, freeze, running_site, thaw, wait_for
+from harness import ROOT, Processes, Server, clean_environment
+from launch_harness import Programs, Site, freeze, running_site, thaw
 from platform_harness import Client, Gateway, Platform, program
+from waiting import no_complaint, wait_until
 
 PASSWORD = "café horse battery"
 FILE = "name: tiny\ninputs: {seconds: 600}\ncomponents:\n  web:\n    command: sleep ${seconds}\n"
@@ -96,9 +97,9 @@ def test_a_first_run_on_gateways_that_start_together(platform: Platform, site: S
     # A process ends with the thread that started it, so the threads must outlive the gateways.
     starters = ThreadPoolExecutor(2)
     a, b = starters.map(Gateway.start, [Gateway(site.processes, site.store.endpoints, database) for _ in range(2)])
-    wait_for(lambda: "token=" not in a.log_text(), 30, "the link")
+    wait_until(lambda: "token=" in a.log_text(), "the link")
     link = re.search(re.escape(a.url) + r"/#/login\?token=(\w+)", a.log_text())[1]
-    wait_for(lambda: "token=" not in b.log_text(), 30, "the other gateway's link")
+    wait_until(lambda: "token=" in b.log_text(), "the other gateway's link")
     assert not is_in(a.url, link)
     answers = together(lambda gateway: log_in(gateway.url, token=link), [a, b] * 3)
     assert sorted(answer.status_code for answer in answers) == [201] + [401] * 5
@@ -188,7 +189,7 @@ def test_the_audit_is_kept_unless_a_retention_is_set(platform: Platform) -> None
     platform.add_gateway().kill()
     assert is_kept(old)
     shortening = platform.add_gateway("--audit-retention", "90d")
-    wait_for(lambda: is_kept(old), 60, "the old entry to be deleted")
+    wait_until(lambda: no_complaint(is_kept(old)), "the old entry to be deleted")
     shortening.kill()
     assert is_kept(recent)
     assert "at least a day" in run(program("megam-gateway"), "--audit-retention", "6m", expect=2)
@@ -208,7 +209,7 @@ def test_the_end_of_a_credential_reaches_every_gateway(platform: Platform, secon
     }[end]
     actor.ok(method, path, json=body)
     assert not is_in(platform.url, token)
-    wait_for(lambda: is_in(second.url, token), 30, "the other gateway to refuse it")
+    wait_until(lambda: no_complaint(is_in(second.url, token)), "the other gateway to refuse it")
 
 
 def test_credentials_expire_and_no_secret_is_kept(platform: Platform, second: Gateway) -> None:
@@ -352,7 +353,7 @@ def test_the_store_has_the_ssh_keys_once_there_is_a_cloud(site: Site, platform: 
 
     def wait_for_copies(*expected: dict) -> None:
         copies = f"/megam/cloud/ssh-keys/{name}"
-        wait_for(lambda: tuple(entry.value for entry in site.keys(copies).values()) != expected, 60, f"the copies {expected}")
+        wait_until(lambda: tuple(entry.value for entry in site.keys(copies).values()) == expected, f"the copies {expected}")
 
     wait_for_copies()
     store, cloud = site.store.members[0].kv, b"/megam/cloud/clouds/a"
@@ -361,7 +362,7 @@ def test_the_store_has_the_ssh_keys_once_there_is_a_cloud(site: Site, platform: 
     of_admins = "/megam/cloud/ssh-keys/@admins"
     assert line not in str([entry.value for entry in site.keys(of_admins).values()])
     own = platform.admin.ok("POST", "/v2/ssh-keys", json={"publicKey": line})
-    wait_until(lambda: own["publicKey"] in str([entry.value for entry in site.keys(of_admins).values()]), 60, "the admins' copy")
+    wait_until(lambda: own["publicKey"] in str([entry.value for entry in site.keys(of_admins).values()]), "the admins' copy")
     platform.admin.ok("DELETE", f"/v2/ssh-keys/{own['id']}")
     client.ok("DELETE", f"/v2/ssh-keys/{key['id']}")
     wait_for_copies()

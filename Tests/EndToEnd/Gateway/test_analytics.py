@@ -15,8 +15,9 @@ from typing import Any
 import pytest
 from analytics_harness import Printer, figure
 from harness import Processes, Server, clean_environment, released_gulpd
-from launch_harness import Programs, running_site, wait_for
+from launch_harness import Programs, running_site
 from platform_harness import Client, Platform, Service, program
+from waiting import Complaint, no_complaint, wait_until
 
 LOGS = "/v2/search/logs"
 LINES = [
@@ -54,12 +55,12 @@ def whole_log(client: Client, name: str, **filters: Any) -> list[str]:
 
 
 def wait_found(platform: Platform, name: str, text: str) -> None:
-    wait_for(lambda: not platform.admin.items(LOGS, assembly=name, text=text), 60, f"a line with {text}")
+    wait_until(lambda: platform.admin.items(LOGS, assembly=name, text=text), f"a line with {text}")
 
 
 def wait_health(service: Service, words: str) -> None:
     with Client(service.url) as client:
-        wait_for(lambda: words not in (text := client.get("/health").text) and text, 60, f"/health to say {words}")
+        wait_until(lambda: words in (text := client.get("/health").text) or Complaint(text), f"/health to say {words}")
 
 
 def run(name: str, *arguments: Any, **environment: str) -> subprocess.CompletedProcess[str]:
@@ -109,7 +110,7 @@ def test_last_words_outlive_a_destroy_and_stay_in_their_organisation(platform: P
         web = site.shell("web", f"trap 'echo {word} ${{password}}; exit' TERM; echo up; sleep 1000 & wait")
         file = site.write({"name": name, "inputs": {"password": "hunter22"}, "components": [web]})
         client.ok("POST", "/v2/assemblies", json={"text": file.read_text()})
-        wait_for(lambda client=client: not whole_log(client, name), 60, "the first line")
+        wait_until(lambda client=client: whole_log(client, name), "the first line")
         site.megam("destroy", name, "--wait")
     assert whole_log(admin, name, text="secret") == ["first (secret)", "second (secret)"]
     assert whole_log(ann, name, text="secret") == ["second (secret)"]
@@ -126,10 +127,10 @@ def test_kills_lose_and_double_nothing(platform: Platform) -> None:
         before = figure(platform.analytics, "lines_total")
         for printer in printers:
             printer.print(lines[start : start + 1500])
-        wait_for(lambda before=before: figure(platform.analytics, "lines_total") == before, 60, "the first of them")
+        wait_until(lambda before=before: figure(platform.analytics, "lines_total") != before, "the first of them")
         platform.analytics.kill().start()
     for component in "ab":
-        wait_for(lambda own=component: not whole_log(platform.admin, name, component=own, text="5999"), 60, "the last line")
+        wait_until(lambda own=component: whole_log(platform.admin, name, component=own, text="5999"), "the last line")
         assert whole_log(platform.admin, name, component=component) == lines
     assert platform.admin.ok("GET", LOGS, params={"assembly": name, "text": "nowhere"})["timedOut"]
     oldest, newest = (platform.admin.items(LOGS, assembly=name, text="11*", order=order) for order in ["oldest", "newest"])
@@ -150,9 +151,9 @@ def test_an_absence_is_made_up_for_and_its_gaps_are_marked(platform: Platform) -
     unseen = site.launch("unseen", crash, wait=False)
     scaled = site.launch("scaled", site.shell("web", "echo up; exec sleep 1000", count=2, ready_after="10ms"))
     site.megam("scale", scaled, "web=1", "--wait")
-    wait_for(lambda: (site.report(unseen, f"{unseen}.web.0") or {}).get("state") != "failed", 60, "the last attempt")
+    wait_until(lambda: (site.report(unseen, f"{unseen}.web.0") or {}).get("state") == "failed", "the last attempt")
     platform.analytics.start()
-    wait_for(lambda: whole_log(admin, scaled, text="up") != ["up", "up"], 60, "the lines of both instances")
+    wait_until(lambda: whole_log(admin, scaled, text="up") == ["up", "up"], "the lines of both instances")
     wait_found(platform, doomed, '"gap: the node deleted this log"')
     wait_found(platform, unseen, '"attempts 1 to 2"')
     wait_found(platform, reborn, "again")
@@ -171,7 +172,7 @@ def test_logs_that_are_moved_or_rotated_in_an_absence(server: Server, programs: 
         web = site.shell("web", "trap 'echo bye; exit' TERM; echo up; sleep 1000 & wait", ready_after="10ms")
         moved, rotated = site.launch("moved", web), site.launch("big", printer.component)
         printer.print(["up"])
-        wait_for(lambda: len(admin.items(LOGS, text="up")) < 2, 60, "the first lines")
+        wait_until(lambda: len(admin.items(LOGS, text="up")) >= 2, "the first lines")
         home = admin.items(LOGS, assembly=moved)[0]["node"]
         assert platform.analytics.stop() == 0
         printer.print([" " * 65536] * 330 + ["last"])
@@ -185,7 +186,7 @@ def test_logs_that_are_moved_or_rotated_in_an_absence(server: Server, programs: 
 
         wait_found(platform, rotated, "last")
         assert story(rotated, text='"kept no more"', level="warn") == ["gap:"]
-        wait_for(lambda: len(admin.items(LOGS, text="up")) < 4, 60, "the lines of all runs")
+        wait_until(lambda: len(admin.items(LOGS, text="up")) >= 4, "the lines of all runs")
         assert story(moved, node=home) == ["up", "bye", "attempt", "up"] and story(moved, node=away) == ["up", "bye", "attempt"]
 
 
@@ -198,7 +199,7 @@ def test_samples_outlast_the_agents_memory(platform: Platform) -> None:
         series = client.ok("GET", "/v2/search/samples", params={"metric": "memory", **filters})["series"]
         return [each["subject"] for each in series if each["points"][0][1] > 0]
 
-    wait_for(lambda: subjects(assembly=name) != [f"{name}.web"], 60, "a graph")
+    wait_until(lambda: subjects(assembly=name) == [f"{name}.web"], "a graph")
     assert subjects(node="n1") == ["n1"]
     admin.ok("POST", "/v2/organisations", json={"name": "other"})
     for organisation in ["default", "other"]:
@@ -246,7 +247,7 @@ def test_there_is_one_analytics_or_none(platform: Platform) -> None:
     assert first.stop() == 0 and (directory / "samples-1.sqlite.damaged").exists()
     wait_health(second, "true")
     site.launch("ticks", site.shell("web", "while sleep 0.2; do echo tick; done"), wait=False)
-    wait_for((directory / "lines-1.sqlite").exists, 60, "the first segment to be too old")
+    wait_until(lambda: no_complaint((directory / "lines-1.sqlite").exists()), "the first segment to be too old")
     assert second.stop() == 0 and run(first.name, *first.flags, "--retire").returncode == 0
     assert platform.admin.ok("GET", LOGS) == {"analytics": "none", "items": []}
     assert "has no analytics" in site.megam("search", expect=1).err

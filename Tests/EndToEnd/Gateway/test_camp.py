@@ -15,8 +15,9 @@ import pytest
 import requests
 from archives import mutated, tar, zipped
 from harness import ROOT, Processes, Server
-from launch_harness import Programs, running_site, wait_for
+from launch_harness import Programs, running_site
 from platform_harness import Client, Platform
+from waiting import Complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -69,7 +70,7 @@ def create(client: Client, collection: str, request: dict, **query: str) -> dict
 
 
 def await_value(client: Client, uri: str, attribute: str, wanted: Any) -> None:
-    wait_for(lambda: None if (seen := client.get(uri).json()).get(attribute) == wanted else seen, 60, f"{attribute} = {wanted}")
+    wait_until(lambda: (seen := client.get(uri).json()).get(attribute) == wanted or Complaint(seen), f"{attribute} = {wanted}")
 
 
 def components(client: Client, name: str) -> list[dict]:
@@ -261,4 +262,4 @@ def test_the_example_of_the_manual(platform: Platform, admin: Client, tmp_path: 
     (tmp_path / "camp.yaml").write_text(blocks["yaml"])
     subprocess.run(["sh", "-ec", blocks["sh"]], cwd=tmp_path, env={"PATH": os.environ["PATH"], "URL": platform.url, "KEY": admin.token}, check=True)
     await_value(admin, f"{ASSEMBLIES}/greeter/components/talk/sensors/running", "value", 3)
-    wait_for(lambda: "good day" not in admin.get("/v2/assemblies/greeter/logs").text, 60, "the greeting in the log")
+    wait_until(lambda: "good day" in admin.get("/v2/assemblies/greeter/logs").text, "the greeting in the log")

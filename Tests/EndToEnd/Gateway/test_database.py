@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 from harness import Cluster, Processes, Server, clean_environment
-from launch_harness import wait_for
 from platform_harness import Client, Gateway, Postgres, program
+from waiting import no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("the database does not depend on the kind of store")
 
@@ -47,7 +47,7 @@ def test_a_gateway_finds_its_database_behind_two_dead_hosts(server: Server, proc
     def unnamed_hosts() -> bool:
         return not any(all(f"port {port} failed" in line for port in ports) for line in gateway.log_text().splitlines())
 
-    wait_for(unnamed_hosts, 60, "a line of the log that names every host")
+    wait_until(lambda: no_complaint(unnamed_hosts()), "a line of the log that names every host")
     postgres.start()
     gateway.wait_parts(database="ok")
     assert "hunter2" not in gateway.log_text()

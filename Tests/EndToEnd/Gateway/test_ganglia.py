@@ -10,8 +10,9 @@ from xml.etree import ElementTree
 import pytest
 from harness import ROOT, free_ports
 from hosts import Host
-from launch_harness import Programs, wait_for
+from launch_harness import Programs
 from platform_harness import program
+from waiting import no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agent")
 
@@ -68,30 +69,30 @@ def test_gmetad_gets_the_figures_through_gmond_and_without_it(hosts: list[Host],
     host.start("engine", programs.megamd)
     flags = from_manual("megam-analytics --gmond").split()[1:]
     analytics = host.start("analytics", program("megam-analytics"), *flags, "--gmond-interval=1s")
-    wait_for(lambda: "megam/n1/megam_instances" not in read(host, OURS), 60, "the first node")
+    wait_until(lambda: "megam/n1/megam_instances" in read(host, OURS), "the first node")
     launch = host.run(programs.megam, "launch", "shop.yaml")
     assert launch.returncode == 0, launch.stderr
 
     log = host.processes.directory / "analytics.log"
-    wait_for(lambda: "cannot send to gmond" not in log.read_text(), 60, "a word on the missing gmond")
+    wait_until(lambda: "cannot send to gmond" in log.read_text(), "a word on the missing gmond")
     gmond = start_gmond()
-    wait_for(lacks(GMOND, "pushed"), 60, "the figures in gmond")
+    wait_until(lambda: no_complaint(lacks(GMOND, "pushed")()), "the figures in gmond")
     assert log.read_text().count("cannot send to gmond") == 1
     gmond.kill()
     gmond.wait()
     start_gmond()
-    wait_for(lacks(GMOND, "pushed"), 60, "the figures in a restarted gmond")
+    wait_until(lambda: no_complaint(lacks(GMOND, "pushed")()), "the figures in a restarted gmond")
 
     host.start("gmetad", "/usr/sbin/gmetad", "--debug=1", "--conf", "gmetad.conf")
     for cluster in ("pushed", "megam"):
-        wait_for(lacks(GMETAD, cluster), 60, "the figures in gmetad")
-        wait_for(lambda: not (host.directory / cluster / "n1/megam_memory.rrd").exists(), 60, "a file for graphs")
+        wait_until(lambda: no_complaint(lacks(GMETAD, cluster)()), "the figures in gmetad")
+        wait_until(lambda: (host.directory / cluster / "n1/megam_memory.rrd").exists(), "a file for graphs")
 
     twin = host.run(program("megam-analytics"), *flags, "--listen=127.0.0.1:0", "--data-dir=twin")
     assert twin.returncode == 1 and "--ganglia-listen: cannot listen" in twin.stderr
     assert host.run(program("megam-analytics"), "--data-dir=twin").returncode == 1, "its own port is taken too"
     second.terminate()
-    wait_for(lambda: {name.split("/")[1] for name in read(host, OURS)} != {"n1"}, 60, "the silent node's figures to go")
+    wait_until(lambda: {name.split("/")[1] for name in read(host, OURS)} == {"n1"}, "the silent node's figures to go")
     analytics.terminate()
     assert analytics.wait(30) == 0
 

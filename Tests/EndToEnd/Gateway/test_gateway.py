@@ -4,7 +4,7 @@ import json
 
 import pytest
 from gateway import Gateway, b64, own_values_named, same
-from harness import wait_until
+from waiting import wait_until
 from web_socket import WebSocket
 
 key, value = b64("key"), b64("value")
@@ -170,8 +170,8 @@ def test_a_stream_ends_with_its_client(pair):
 
     with gateway.stream("/v3/watch", {"create_request": {"key": key}}) as stream:
         assert stream.lines(1)[0]["result"]["created"]
-        wait_until(lambda: watchers() == 1, 20, "the watch to be counted")
-    wait_until(lambda: watchers() == 0, 20, "the watch to end")
+        wait_until(lambda: watchers() == 1, "the watch to be counted")
+    wait_until(lambda: watchers() == 0, "the watch to end")
 
 
 @pytest.mark.long("store")

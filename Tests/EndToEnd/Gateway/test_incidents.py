@@ -9,18 +9,18 @@ from typing import Any
 import pytest
 from browser import Browser
 from certificates import Authority
-from harness import ROOT, Processes, Server, wait_until
-from launch_harness import Programs, Site, holds_for, running_site, tidy
+from harness import ROOT, Processes, Server
+from launch_harness import Programs, Site, running_site, tidy
 from page_scene import FLAGS, faults_of_views
 from platform_harness import Client, Platform
 from prometheus_client.parser import text_string_to_metric_families
 from receivers import MailServer, WebReceiver
 from standardwebhooks import Webhook, WebhookVerificationError
+from waiting import holds_for, wait_until
 
 pytestmark = pytest.mark.gulpd_only("incidents do not depend on the kind of store")
 
 SECRET = "correct-horse-battery"
-PATIENCE = 120
 
 
 @pytest.fixture(scope="module")
@@ -46,7 +46,7 @@ def platform(server: Server, programs: Programs, module_processes: Processes, au
 @pytest.fixture
 def site(platform: Platform) -> Iterator[Site]:
     """Each test begins without channels, assemblies or open incidents."""
-    wait_until(lambda: not platform.admin.items("/v2/incidents"), PATIENCE, "the last test's incidents to close")
+    wait_until(lambda: not platform.admin.items("/v2/incidents"), "the last test's incidents to close")
     with tidy(platform.site) as site:
         yield site
         for each in platform.admin.items("/v2/channels"):
@@ -78,7 +78,7 @@ def open_incident(site: Site, kind: str) -> dict[str, Any]:
     def found() -> list[dict[str, Any]]:
         return [each for each in site.megam("incidents", "--json").json if each["kind"] == kind]
 
-    wait_until(found, PATIENCE, f"an incident {kind}")
+    wait_until(found, f"an incident {kind}")
     return found()[0]
 
 
@@ -96,7 +96,7 @@ def test_a_crash_loop_reaches_each_kind_of_channel_without_its_secret(site: Site
         inputs = {"password": {"default": SECRET, "secret": True}}
         name = site.launch("shop", site.shell("web", script, env={"WORD": "${password}"}, ready_after="10ms"), inputs=inputs)
         switch.touch()
-        wait_until(lambda: len(mail.mails) > 1 and web.story("/hook", secret) and len(web.accepted("/slack") + web.accepted("/ntfy")) > 3, PATIENCE, "the messages")
+        wait_until(lambda: len(mail.mails) > 1 and web.story("/hook", secret) and len(web.accepted("/slack") + web.accepted("/ntfy")) > 3, "the messages")
         assert web.story("/hook", secret) == ["opened crash-loop"] and mail.subjects[1] == f"Incident: {name} keeps crashing"
         text = mail.mails[1].get_content()
         assert "exit code 3" in text and "| <!channel> no login with (secret)" in text and f"megam logs {name}.web.0" in text
@@ -110,7 +110,7 @@ def test_a_crash_loop_reaches_each_kind_of_channel_without_its_secret(site: Site
             Webhook(secret).verify(web.accepted("/hook")[1].body + b" ", web.accepted("/hook")[1].headers)
 
         site.megam("stop", name)
-        wait_until(lambda: len(mail.mails) > 2 and len(web.story("/hook", secret)) > 1, PATIENCE, "the end")
+        wait_until(lambda: len(mail.mails) > 2 and len(web.story("/hook", secret)) > 1, "the end")
         assert web.story("/hook", secret) == ["opened crash-loop", "closed crash-loop"]
         assert mail.subjects[2:] == [f"Ended: the crash loop of {name}"] and mail.mails[1]["References"] == mail.mails[2]["References"]
 
@@ -126,7 +126,7 @@ def test_a_lost_node_is_foreseen_and_is_one_incident_that_outlasts_the_leader(si
     for name, components in files.items():
         site.megam("launch", site.write({"name": site.name(name), "components": components}), "--organisation", name, "--wait")
     database = f"{site.name('red')}.db.0"
-    wait_until(lambda: site.keys("/megam/volumes/n3/"), PATIENCE, "the volume's record")
+    wait_until(lambda: site.keys("/megam/volumes/n3/"), "the volume's record")
     forecast = site.megam("what-if", "lose", "b", "--json").json
     assert forecast == platform.admin.ok("GET", "/v2/what-if?lose=n3") and forecast["keepsQuorum"]
     assert [each["instance"] for each in forecast["stranded"] + forecast["volumes"]] == [database] * 2
@@ -140,12 +140,12 @@ def test_a_lost_node_is_foreseen_and_is_one_incident_that_outlasts_the_leader(si
     web.status = 503
     site.agent("n3").kill()
     incident = open_incident(site, "node-lost")
-    wait_until(lambda: "HTTP 503" in site.megam("notify").out and red.items("/v2/incidents"), PATIENCE, "a failed delivery")
+    wait_until(lambda: "HTTP 503" in site.megam("notify").out and red.items("/v2/incidents"), "a failed delivery")
     (move,) = forecast["moves"]
     assert (move["to"], move["instance"]) in site.assignments()
     site.leading_engine().kill()
     web.status = 200
-    wait_until(lambda: web.story("/all", secrets["all"]) and web.story("/red", secrets["red"]), PATIENCE, "the next leader's deliveries")
+    wait_until(lambda: web.story("/all", secrets["all"]) and web.story("/red", secrets["red"]), "the next leader's deliveries")
     assert len({call.headers["webhook-id"] for call in web.calls if call.path == "/all"}) == 2
     assert database in web.events("/red", secrets["red"])[-1]["data"]["text"]
     assert blue.items("/v2/incidents") == [] and blue.get(f"/v2/incidents/{incident['id']}").status_code == 404
@@ -161,15 +161,15 @@ def test_a_lost_node_is_foreseen_and_is_one_incident_that_outlasts_the_leader(si
     assert subprocess.run([ROOT / ".build-promtool/promtool", "check", "metrics"], input=page, text=True).returncode == 0
 
     site.megam("stop", site.name("red"))
-    wait_until(lambda: len(web.story("/red", secrets["red"])) > 1, PATIENCE, "the end for the organisation")
+    wait_until(lambda: len(web.story("/red", secrets["red"])) > 1, "the end for the organisation")
     assert len(web.story("/all", secrets["all"])) == 1 and open_incident(site, "node-lost")["affected"] == []
     site.agent("n3").start()
-    wait_until(lambda: len(web.story("/all", secrets["all"])) > 1, PATIENCE, "the end")
+    wait_until(lambda: len(web.story("/all", secrets["all"])) > 1, "the end")
     story = ["opened node-lost", "closed node-lost"]
     assert [web.story(f"/{name}", secret) for name, secret in secrets.items()] == [story, story, []]
 
     site.megam("destroy", site.name("red"), "--volumes", "--wait")
-    wait_until(lambda: platform.admin.delete("/v2/organisations/red").ok, PATIENCE, "the organisation's removal")
+    wait_until(lambda: platform.admin.delete("/v2/organisations/red").ok, "the organisation's removal")
     assert site.name("red") not in str(site.keys("/megam/incidents/")) and not site.keys("/megam/incidents/channels/red/")
 
 
@@ -186,29 +186,29 @@ def test_a_failed_release_and_a_failed_job_are_told_with_their_last_lines(site: 
     update("echo bad import; sleep 0.5; exit 1", 3)
     assert open_incident(site, "rolled-back")["lastLines"] == ["bad import"]
     update("exec sleep 1002", 0)
-    wait_until(lambda: len(web.story("/hook", secret)) > 1, PATIENCE, "the end")
+    wait_until(lambda: len(web.story("/hook", secret)) > 1, "the end")
     assert web.story("/hook", secret) == ["opened rolled-back", "closed rolled-back"]
 
     site.megam("start", name, "--again", "report")
     incident = open_incident(site, "job-failed")
     assert incident["lastLines"] == ["no such table"] and "exit code 4" in incident["text"]
-    wait_until(lambda: len(web.story("/hook", secret)) > 2, PATIENCE, "its message")
+    wait_until(lambda: len(web.story("/hook", secret)) > 2, "its message")
     site.megam("incidents", "silence", incident["id"], "--for", "1h")
     assert "silenced" in site.megam("incidents").out
     late = add_webhook(site, web, "late")
     holds_for(lambda: web.story("/late", late), 2, "a silenced incident must not be told")
     site.megam("incidents", "silence", incident["id"], "--cancel")
-    wait_until(lambda: web.story("/late", late) == ["opened job-failed"], PATIENCE, "the new channel to hear of it")
+    wait_until(lambda: web.story("/late", late) == ["opened job-failed"], "the new channel to hear of it")
 
 
 def test_a_heartbeat_writes_nothing_and_ends_with_the_last_engine(site: Site, web: WebReceiver) -> None:
     site.megam("notify", "add", "heartbeat", f"{web.url}/ping", "--every", "1s")
     revision, count = site.revision(), len(web.calls)
-    wait_until(lambda: len(web.calls) > count + 4, PATIENCE, "more beats")
+    wait_until(lambda: len(web.calls) > count + 4, "more beats")
     assert site.revision() == revision
     for engine in site.engines:
         engine.kill()
-    wait_until(lambda: "none leads" in site.megam("status").out, PATIENCE, "the status to miss the engine")
+    wait_until(lambda: "none leads" in site.megam("status").out, "the status to miss the engine")
     count = len(web.calls)
     holds_for(lambda: len(web.calls) > count, 2, "the beats must stop")
 
@@ -267,7 +267,7 @@ def test_the_page_shows_the_status_silences_an_incident_and_adds_a_channel(site:
         page.confirm("Close")
         page.see("Last message")
         page.see("<b>connection refused</b>")
-        wait_until(lambda: web.story("/page", secret), PATIENCE, "the message")
+        wait_until(lambda: web.story("/page", secret), "the message")
         yield "incidents"
         page.driver.get(web.events("/page", secret)[-1]["data"]["link"])
         page.see(f"Incident {number}", "h1")

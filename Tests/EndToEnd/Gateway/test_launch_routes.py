@@ -13,9 +13,10 @@ from typing import Any
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from harness import Processes, Server, free_ports
-from launch_harness import Programs, running_site, wait_for
+from launch_harness import Programs, running_site
 from platform_harness import Client, Events, Platform
 from requests import ReadTimeout, Response
+from waiting import no_complaint, wait_until
 
 SECRETS = ["first-Zq7x", "second-Zq7x", "usual-Zq7x"]
 VAULT = """
@@ -64,7 +65,7 @@ def wait(client: Client, path: str, holds: Callable[[Any], Any]) -> Any:
         seen.append(client.ok("GET", path))
         return "" if holds(seen[-1]) else str(seen[-1])
 
-    wait_for(complaint, 60, path)
+    wait_until(lambda: no_complaint(complaint()), path)
     return seen[-1]
 
 
@@ -279,7 +280,7 @@ def test_an_assembly_through_its_life(world: World) -> None:
         graphs = wait(client, f"{path}/feedback?metric=healthy&since=1m", lambda f: "2]]" in str(f["series"]))
         assert graphs["latest"][f"{name}.web.1"] == {"healthy": 1}
         trial = {"text": GROW}
-        wait_for(lambda: not client.ok("POST", f"{path}/policy-test", json=trial)["decisions"], 60, "a decision")
+        wait_until(lambda: client.ok("POST", f"{path}/policy-test", json=trial)["decisions"], "a decision")
         assert client.ok("GET", path)["rollbackTo"] == done(client, "POST", f"{path}/rollback")["restores"] == 1
 
         move = done(client, "POST", f"/v2/instances/{name}.web.0/move")
@@ -336,12 +337,12 @@ def test_queues_keep_their_name_even_after_the_requests_are_dropped(world: World
     again = {"text": PLAIN, "name": name}
     wait(client, f"/v2/queues?assembly={name}", lambda page: page["items"])
     done(client, "DELETE", path)
-    wait_for(lambda: site.keys(f"/megam/assemblies/{name}/"), 60, "the destroy")
+    wait_until(lambda: no_complaint(site.keys(f"/megam/assemblies/{name}/")), "the destroy")
     assert [world.outsider.post(to, json=again).status_code for to in ("/v2/plan", "/v2/assemblies")] == [409, 409]
     assert f"queues of {name}" in admin.delete("/v2/organisations/acme").text
     client.ok("POST", "/v2/assemblies", json=again)
     done(client, "DELETE", path)
-    wait_for(lambda: site.keys(f"/megam/assemblies/{name}/"), 60, "the destroy")
+    wait_until(lambda: no_complaint(site.keys(f"/megam/assemblies/{name}/")), "the destroy")
     for request in client.items("/v2/requests", assembly=name):
         site.store.members[0].kv.DeleteRange(rpc_pb2.DeleteRangeRequest(key=f"/megam/requests/{request['id']}".encode()), timeout=30)
     assert "ask an admin" in world.outsider.post("/v2/assemblies", json=again).text
@@ -379,7 +380,7 @@ def test_a_long_replay_ends_when_its_client_leaves(world: World) -> None:
     path = f"/v2/assemblies/{world.vault}/policy-test"
     with pytest.raises(ReadTimeout):
         world.viewer.post(path, json={"recording": json.dumps(month)}, timeout=(60, 0.5))
-    wait_for(lambda: 'policy-test",status="499"' not in world.viewer.get("/metrics").text, 60, "the replay to end")
+    wait_until(lambda: 'policy-test",status="499"' in world.viewer.get("/metrics").text, "the replay to end")
     world.viewer.ok("POST", path, json={"recording": json.dumps(month | {"spanMilliseconds": 1_000})})
 
 

@@ -21,9 +21,10 @@ from certificates import Authority
 from cloud_scene import TIME, delete, fake_cloud, put, put_machine, without_engines
 from gateway_rights import REFUSED, Probes
 from harness import Processes, Server, clean_environment
-from launch_harness import Programs, Site, running_site, wait_for
+from launch_harness import Programs, Site, running_site
 from page_scene import zipped
 from platform_harness import Events, Platform
+from waiting import Complaint, no_complaint, wait_until
 
 CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance"
 STREAM = "text/event-stream"
@@ -177,7 +178,7 @@ def tour_incidents(tour: Tour, site: Site) -> None:
     """A release that is rolled back opens an incident at once."""
     call, name = tour.call, site.launch("broken", site.shell("web", "exec sleep 1000", ready_after="10ms"))
     site.megam("update", site.write({"name": name, "components": [site.shell("web", "exit 1")]}), "--wait", expect=3)
-    wait_for(lambda: "rolled-back" not in tour.client.get("/v2/incidents").text, 120, "an incident")
+    wait_until(lambda: "rolled-back" in tour.client.get("/v2/incidents").text, "an incident")
     number = next(each["id"] for each in call("GET /v2/incidents")["items"] if each["kind"] == "rolled-back")
     call("GET /v2/incidents/{incident}", incident=number)
     call("POST /v2/incidents/{incident}/silence", incident=number)
@@ -212,7 +213,7 @@ def tour_upkeep(tour: Tour) -> None:
 
 def tour_certificates(tour: Tour, site: Site) -> None:
     def wait_for_authority() -> None:
-        wait_for(lambda: not tour.client.get("/v2/route-authority").ok, 60, "the authority of routes")
+        wait_until(lambda: tour.client.get("/v2/route-authority").ok, "the authority of routes")
 
     wait_for_authority()
     tour.call("PUT /v2/domain")
@@ -256,18 +257,18 @@ def tour_volumes(tour: Tour, site: Site) -> None:
     tour.client.ok("PUT", f"/v2/secrets/{name}/word", json={"value": "of-the-repository"})
     tour.change("POST /v2/assemblies", {"text": text, "name": name})
     tour.call("POST /v2/instances/{id}/backup", id=instance)
-    wait_for(lambda: not tour.call("GET /v2/assemblies/{name}/backups", name=name)["items"][0]["backups"], 180, "a backup")
+    wait_until(lambda: tour.call("GET /v2/assemblies/{name}/backups", name=name)["items"][0]["backups"], "a backup")
     export = tour.call(f"POST {volumes}/exports", volume=volume)
     tour.call(f"GET {volumes}/exports/{{transfer}}", volume=volume, transfer=export["id"], node=export["node"])
     # Without its password the restore cannot end before it is called off.
     tour.client.ok("DELETE", f"/v2/secrets/{name}/word")
     tour.call("POST /v2/instances/{id}/restore", id=instance)
-    wait_for(lambda: not any("seed" in each.value for each in site.assignments(name).values()), 60, "the restore to begin")
+    wait_until(lambda: any("seed" in each.value for each in site.assignments(name).values()), "the restore to begin")
     tour.change("POST /v2/instances/{id}/keep-data", id=instance)
     tour.call(f"PUT {volumes}/imports/{{transfer}}", {"offset": 0, "data": base64.b64encode(bytes(10240)).decode()}, volume=volume)
     tour.change(f"POST {volumes}/imports/{{transfer}}", volume=volume)
     tour.change("DELETE /v2/assemblies/{name}", name=name, volumes="true")
-    wait_for(lambda: tour.call("GET /v2/volumes", assembly=name)["items"], 60, "its volumes to be deleted")
+    wait_until(lambda: no_complaint(tour.call("GET /v2/volumes", assembly=name)["items"]), "its volumes to be deleted")
 
 
 @pytest.fixture(scope="module")
@@ -289,15 +290,15 @@ def tour(platform: Platform) -> Tour:
     tour_incidents(tour, platform.site)
     tour_volumes(tour, platform.site)
     launch = change("POST /v2/assemblies", {"text": text})["launch"]
-    wait_for(lambda: sum(len(each["givenUp"].get("default", [])) for each in call("GET /v2/queues")["items"]) < 2, 60, "two given up")
-    wait_for(lambda: not call("GET /v2/search/logs")["items"], 60, "the analytics to have lines")
+    wait_until(lambda: sum(len(each["givenUp"].get("default", [])) for each in call("GET /v2/queues")["items"]) >= 2, "two given up")
+    wait_until(lambda: call("GET /v2/search/logs")["items"], "the analytics to have lines")
     call("GET /v2/search/logs/around", id=call("GET /v2/search/logs")["items"][0]["id"])
     tour_certificates(tour, platform.site)
     tour_commands(tour, platform.site)
     call(f"GET {shop}/progress/stream", launch=launch, after=launch)
     change(f"PUT {shop}/policies/{{policy}}")
     replay = f"/v2/assemblies/{platform.site.name('shop')}/policy-test"
-    wait_for(lambda: "" if (answer := tour.client.post(replay)).ok else answer.text, 60, "feedback to replay")
+    wait_until(lambda: (answer := tour.client.post(replay)).ok or Complaint(answer.text), "feedback to replay")
     for line in sorted(tour.left):
         if re.match("GET|PATCH|PUT .*members|POST .*(plan|policy-test|stream)", line):
             call(line)
@@ -322,11 +323,11 @@ def tour(platform: Platform) -> Tour:
     call("DELETE /v2/nodes/{node}/drain")
     change(f"DELETE {shop}")
     tour_workflows(tour, platform.site)
-    wait_for(lambda: not any("reservedUntil" in each for each in call("GET /v2/routes")["items"]), 60, "the host name without a route")
+    wait_until(lambda: any("reservedUntil" in each for each in call("GET /v2/routes")["items"]), "the host name without a route")
     call("POST /v2/hosts/{host}/release")
     volume = next(each for each in call("GET /v2/volumes")["items"] if each["kind"] == "volume")
     call("POST /v2/volumes/delete", {"directories": [volume["directory"]], "node": volume["node"]})
-    wait_for(lambda: call("POST /v2/nodes/{node}/retire", {"abandonVolumes": True})["stage"] != "retired", 60, "the retirement")
+    wait_until(lambda: call("POST /v2/nodes/{node}/retire", {"abandonVolumes": True})["stage"] == "retired", "the retirement")
     call("POST /v2/nodes/{node}/adopt")
     platform.site.wait_up()
 

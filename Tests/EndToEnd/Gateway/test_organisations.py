@@ -8,11 +8,12 @@ from pathlib import Path
 
 import pytest
 from browser import Browser
-from harness import Processes, Server, wait_until
+from harness import Processes, Server
 from launch_harness import Programs, Site, freeze, running_site, thaw
 from platform_harness import Platform
 from test_remote_commands import Laptop
 from test_secrets import member
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -106,7 +107,7 @@ def test_a_quota_holds_against_launches_at_once_and_only_admins_change_it(platfo
     def states() -> list[str]:
         return sorted((site.record(name) or {}).get("state", "") for name in names)
 
-    wait_until(lambda: states() == ["preerror"] * 3 + ["running"], 120, "one launch to run")
+    wait_until(lambda: states() == ["preerror"] * 3 + ["running"], "one launch to run")
     waiting = next(name for name in names if site.record(name)["state"] == "preerror")
     finding = owner.ok("GET", f"/v2/assemblies/{waiting}/why")["findings"][0]
     assert {"kind": "instance-quota", "used": 2, "needed": 2, "capacity": 3}.items() <= finding["cause"].items()
@@ -114,7 +115,7 @@ def test_a_quota_holds_against_launches_at_once_and_only_admins_change_it(platfo
     refused = owner.post("/v2/assemblies", json={"text": FILE, "name": site.name("late")}).json()["cause"]
     assert refused == {"code": "quota-exceeded", "subject": "quota", "name": "instances", "organisation": acme, "limit": 3, "used": 2, "needed": 2}
     platform.admin.ok("POST", f"{path}/set-quota", json={"instances": "4"})
-    wait_until(lambda: states() == ["preerror"] * 2 + ["running"] * 2, 120, "a second launch to run")
+    wait_until(lambda: states() == ["preerror"] * 2 + ["running"] * 2, "a second launch to run")
 
 
 def test_a_viewer_cannot_confirm_a_guessed_secret(platform: Platform, site: Site, tmp_path: Path) -> None:

@@ -16,11 +16,12 @@ import pytest
 from analytics_harness import Printer, figure
 from certificates import Authority, Identity
 from harness import Processes, Server, clean_environment, free_ports
-from launch_harness import Programs, running_site, wait_for
+from launch_harness import Programs, running_site
 from opentelemetry.proto.collector.logs.v1.logs_service_pb2 import ExportLogsServiceRequest, ExportLogsServiceResponse
 from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceRequest
 from opentelemetry.proto.logs.v1.logs_pb2 import SEVERITY_NUMBER_ERROR
 from platform_harness import Client, Platform, Service, program
+from waiting import Complaint, wait_until
 
 VICTORIA = Path(__file__).parents[3] / ".build-victoria/usr/bin/victoria-metrics"
 TOKEN = "Bearer s3cr3t-t0ken"
@@ -97,7 +98,7 @@ class Receiver:
 
 
 def wait_figure(analytics: Service, name: str, value: int) -> None:
-    wait_for(lambda: (now := figure(analytics, name + '{signal="logs"}')) != value and f"it is {now}", 90, f"{name} to be {value}")
+    wait_until(lambda: (now := figure(analytics, name + '{signal="logs"}')) == value or Complaint(f"it is {now}"), f"{name} to be {value}")
 
 
 def test_the_export_loses_nothing_while_either_side_is_down(server: Server, programs: Programs, processes: Processes) -> None:
@@ -115,7 +116,7 @@ def test_the_export_loses_nothing_while_either_side_is_down(server: Server, prog
             def detail() -> str:
                 return platform.admin.ok("GET", "/v2/health")["parts"]["analytics"].get("detail", "none")
 
-            wait_for(lambda: words not in (text := detail()) and text, 90, f"the status to say {words}")
+            wait_until(lambda: words in (text := detail()) or Complaint(text), f"the status to say {words}")
 
         with receiver:
             name = site.launch("shop", printer.component, inputs={"password": "hunter22"})
@@ -150,7 +151,7 @@ def test_the_export_loses_nothing_while_either_side_is_down(server: Server, prog
             def memory() -> list[Any]:
                 return [metric for _, metric in receiver.metrics if metric.name == "megam.instance.memory"]
 
-            wait_for(lambda: not memory(), 90, "a sample")
+            wait_until(lambda: memory(), "a sample")
         (point,) = memory()[0].gauge.data_points
         assert memory()[0].unit == "By" and point.as_double > 0 and point.start_time_unix_nano < point.time_unix_nano
         assert abs(point.time_unix_nano - record.time_unix_nano) < 600e9 and "gzip" in receiver.encodings
@@ -185,12 +186,12 @@ def test_victoria_metrics_gets_the_samples_of_its_absence(server: Server, progra
         Platform(site, analytics=True, analytics_flags=flags) as platform,
     ):
         name = site.launch("shop", Printer(site).component)
-        wait_for(lambda: figure(platform.analytics, 'otlp_lag_seconds{signal="metrics"}') < 65, 240, "a minute of samples to wait")
+        wait_until(lambda: figure(platform.analytics, 'otlp_lag_seconds{signal="metrics"}') >= 65, "a minute of samples to wait", seconds=240)
         platform.analytics.kill()
         restart = time.time()
         victoria.start()
         platform.analytics.start()
-        wait_for(lambda: not victoria.series("megam_instance_memory_bytes"), 90, "the samples")
+        wait_until(lambda: victoria.series("megam_instance_memory_bytes"), "the samples")
         (series,) = victoria.series("megam_instance_memory_bytes")
         assert series["metric"]["service_namespace"] == name and series["metric"]["host_name"] == "n1"
         assert min(series["timestamps"]) / 1000 < restart and min(series["values"]) > 0

@@ -15,11 +15,12 @@ from pathlib import Path
 
 import pytest
 from browser import Browser
-from harness import ROOT, Processes, Server, wait_until
+from harness import ROOT, Processes, Server
 from launch_harness import Programs, process_environment, running_site
 from page_scene import FILES, FLAGS, SHOP, SSH_KEY, faults_of_views, launch, script, set_scene, tour, zipped
 from platform_harness import Client, Platform, Service, program
 from selenium.webdriver import Keys
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("the page does not depend on the kind of store")
 
@@ -84,7 +85,7 @@ def page(stranger: Browser, platform: Platform) -> Iterator[Browser]:
     yield stranger
     for assembly in platform.admin.items("/v2/assemblies"):
         platform.admin.delete(f"/v2/assemblies/{assembly['name']}?volumes=true")
-    wait_until(lambda: not platform.admin.items("/v2/assemblies"), 60, "the assemblies to go")
+    wait_until(lambda: not platform.admin.items("/v2/assemblies"), "the assemblies to go")
 
 
 def greeter(platform: Platform) -> dict:
@@ -94,7 +95,7 @@ def greeter(platform: Platform) -> dict:
 def test_from_the_printed_link_to_destroy(stranger: Browser, platform: Platform) -> None:
     """It comes first, because the gateway prints its link only until somebody has logged in."""
     page = stranger
-    page.log_in(wait_until(lambda: re.search(r"http://\S+token=[\w-]+", platform.gateway.log_text()), 30, "the link")[0])
+    page.log_in(wait_until(lambda: re.search(r"http://\S+token=[\w-]+", platform.gateway.log_text()), "the link")[0])
     assert "token" not in page.driver.current_url
     page.see("Nothing is launched yet")
 
@@ -198,7 +199,7 @@ def test_text_of_users_stays_text(page: Browser, platform: Platform) -> None:
     platform.admin.ok("POST", "/v2/people", json={"email": "o'hara+x@example.org", "name": HOSTILE})
     platform.admin.ok("POST", "/v2/keys", json={"name": HOSTILE})
     platform.admin.ok("POST", "/v2/catalogue", json={"text": text, "description": HOSTILE})
-    wait_until(lambda: platform.admin.items("/v2/search/logs", text="onerror"), 60, "the line to be kept")
+    wait_until(lambda: platform.admin.items("/v2/search/logs", text="onerror"), "the line to be kept")
     views = ["", "assemblies/hostile/timeline", "assemblies/hostile/log?text=<img", "logs?text=onerror", "catalogue", "account"]
     for view in [*views, "people/o'hara+x@example.org", "assemblies/" + HOSTILE.replace("/", "%2F")]:
         page.go(f"#/{view}")
@@ -472,7 +473,7 @@ def test_an_admin_edits_and_deletes_people_and_organisations(page: Browser, plat
 @pytest.mark.long("gateway")
 def test_the_kept_past_has_pages_times_and_graphs(page: Browser, platform: Platform) -> None:
     launch(platform, script("past", "seq -f 'item %g' 150; exec sleep 999"))
-    wait_until(lambda: platform.admin.ok("GET", "/v2/search/samples?assembly=past")["series"], 150, "a minute of samples")
+    wait_until(lambda: platform.admin.ok("GET", "/v2/search/samples?assembly=past")["series"], "a minute of samples")
     page.go("#/logs?assembly=past&text=item&span=between&from=2020-01-01T00:00")
     page.press("Older lines")
     page.see("150 lines")
@@ -562,7 +563,7 @@ def test_it_says_what_it_cannot_show_and_recovers(page: Browser, platform: Platf
         "store": (platform.site.store.members, "assemblies/steady/revisions", "the revisions", "Launched"),
     }[part]
     launch(platform, script("steady", COUNTING))
-    wait_until(lambda: platform.admin.items("/v2/search/logs", text="tick", assembly="steady"), 60, "a line to be kept")
+    wait_until(lambda: platform.admin.items("/v2/search/logs", text="tick", assembly="steady"), "a line to be kept")
     pid = platform.site.report("steady", "steady.web.0")["pid"]
     page.go("#/assemblies/steady")
     page.run("window.isFirstLoad = true")

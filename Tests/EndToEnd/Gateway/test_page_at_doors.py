@@ -22,8 +22,9 @@ from discovery_harness import run
 from doors import Door, echo
 from etcd3.etcdrpc import rpc_pb2
 from harness import Processes, Server, built, clean_environment, free_ports
-from launch_harness import Agent, Answer, Engine, Programs, Site, wait_for
+from launch_harness import Agent, Answer, Engine, Programs, Site
 from platform_harness import Client, Gateway
+from waiting import no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("it needs a secure cluster")
 
@@ -105,7 +106,7 @@ class Front:
             findings = self.site.megam("why", self.site.name(name), "--json", expect=None).json["findings"]
             return {each["cause"]["kind"] for each in findings} ^ set(kinds)
 
-        wait_for(differences, 90, f"the findings {kinds}")
+        wait_until(lambda: no_complaint(differences()), f"the findings {kinds}")
 
 
 def unverified() -> ssl.SSLContext:
@@ -172,11 +173,11 @@ def test_the_doors_pass_over_a_gateway_without_its_database(front: Front) -> Non
         return {front.call(IP, IP, "/v2/health?strict=true", source=f"127.0.1.{number}") for number in range(1, 30)}
 
     try:
-        wait_for(lambda: "server g1" not in (front.door.directory / "current/haproxy.cfg").read_text(), 60, "the second gateway")
-        wait_for(lambda: (front.door.directory / "changing").exists() or statuses() != {200}, 60, "all clients at the healthy gateway")
+        wait_until(lambda: "server g1" in (front.door.directory / "current/haproxy.cfg").read_text(), "the second gateway")
+        wait_until(lambda: no_complaint((front.door.directory / "changing").exists() or statuses() != {200}), "all clients at the healthy gateway")
         # If none is healthy, the gateways still answer for themselves.
         front.gateway.stop()
-        wait_for(lambda: {front.call(IP, IP, source=f"127.0.1.{number}") for number in range(1, 5)} != {200}, 60, "the gateway that is left")
+        wait_until(lambda: {front.call(IP, IP, source=f"127.0.1.{number}") for number in range(1, 5)} == {200}, "the gateway that is left")
     finally:
         broken.stop()
         for key in (f"/megam/hosts/gateways/{IP}:{broken.port}", f"/megam/hosts/keys/gateways/{IP}:{broken.port}"):
@@ -188,7 +189,7 @@ def test_the_doors_pass_over_a_gateway_without_its_database(front: Front) -> Non
 def test_allow_from_guards_the_page_and_no_route(front: Front) -> None:
     (port,) = free_ports(1)
     front.change("launch", "open", ["open.test", {"tcp": port}], "--wait")
-    wait_for(lambda: front.door.status.get("tcpPorts") != [port], 60, "the door to report its port")
+    wait_until(lambda: front.door.status.get("tcpPorts") == [port], "the door to report its port")
     assert "tcpPorts" not in front.worker.status
     front.set_entrance(allowFrom=["127.0.0.8/30"])
     front.door.wait_status(403, IP, tls=front.tls())
@@ -197,7 +198,7 @@ def test_allow_from_guards_the_page_and_no_route(front: Front) -> None:
         for host in (IP, PAGE.upper() + ":1"):
             assert (front.call(sni, host, X_Forwarded_For="127.0.0.9"), front.call(sni, host, source="127.0.0.9")) == (403, 200)
     front.set_entrance(allowFrom=["unreadable"])
-    wait_for(lambda: front.call(IP, IP, source="127.0.0.9") != 403, 60, "the page to close")
+    wait_until(lambda: front.call(IP, IP, source="127.0.0.9") == 403, "the page to close")
     for door in (front.door, front.worker):
         door.wait_status(200, "open.test", tls=unverified())
     assert [front.worker.get(host, tls=unverified())[0] for host in (IP, PAGE)] == [0, 0]
@@ -292,7 +293,7 @@ def test_only_admins_give_the_page_a_certificate_and_read_the_clouds_words(front
     admin.ok("POST", "/v2/certificates", json=upload)
     front.door.wait_status(200, PAGE, tls=trusting)
     link = f"https://{PAGE}:{front.door.https}/#/login"
-    wait_for(lambda: not admin.ok("POST", "/v2/people/ann@corp.test/link")["link"].startswith(link), 60, "links to have the name")
+    wait_until(lambda: admin.ok("POST", "/v2/people/ann@corp.test/link")["link"].startswith(link), "links to have the name")
     for holder in ("@admins", "default"):
         admin.ok("DELETE", "/v2/certificates/wildcard-corp-test", params={"organisation": holder})
 
@@ -333,5 +334,5 @@ def test_the_page_outlasts_a_new_address_a_gateway_and_the_authority(front: Fron
     former, former_keys = front.tls(), link_keys()
     run(built("gulpctl"), f"--endpoints={front.site.store.endpoints}", "--command-timeout=60s", "authority", "rotate")
     front.door.wait_status(0, IP, tls=former)
-    wait_for(lambda: link_keys() == former_keys, 60, "new keys between door and gateway")
+    wait_until(lambda: link_keys() != former_keys, "new keys between door and gateway")
     front.door.wait_status(200, IP, tls=front.tls())

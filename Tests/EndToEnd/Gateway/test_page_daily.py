@@ -16,12 +16,13 @@ from browser import Browser
 from certificates import Authority
 from container_harness import ContainerEngine, require_containers
 from doors import Door, site_with_doors
-from harness import ROOT, Processes, Server, wait_until
+from harness import ROOT, Processes, Server
 from launch_harness import Programs, Site, running_site
 from page_daily_scene import DATABASE, JOB, NOTES, daily_tour, set_daily_scene, type_line
 from page_scene import FLAGS, faults_of_views, launch, script, zipped
 from platform_harness import Client, Platform
 from selenium.webdriver import ActionChains, Keys
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("the page does not depend on the kind of store")
 
@@ -53,7 +54,7 @@ def page(browser: Browser, platform: Platform) -> Iterator[Browser]:
     browser.driver.get(platform.url)
     for assembly in platform.admin.items("/v2/assemblies"):
         platform.admin.delete(f"/v2/assemblies/{assembly['name']}?volumes=true")
-    wait_until(lambda: not platform.admin.items("/v2/assemblies"), 60, "the assemblies to go")
+    wait_until(lambda: not platform.admin.items("/v2/assemblies"), "the assemblies to go")
     assert errors == []
 
 
@@ -257,7 +258,7 @@ def test_the_console_resizes_runs_beside_and_ends_with_its_tab(page: Browser, pl
     page.wait(lambda: 60 < int(page.text(".output").split()[-1]) < int(columns), "fewer columns")
     page.resize(1280, 900)
     page.press("Status")
-    wait_until(lambda: not Path(f"/proc/{pid}").exists(), 60, "the command to end")
+    wait_until(lambda: not Path(f"/proc/{pid}").exists(), "the command to end")
 
 
 def test_the_manual_is_in_the_program_and_links_only_to_itself(page: Browser, platform: Platform) -> None:

@@ -17,11 +17,12 @@ from typing import Any
 
 import pytest
 from discovery_harness import make_certificate, web_server
-from harness import ROOT, Processes, Server, clean_environment, files_in, wait_until
+from harness import ROOT, Processes, Server, clean_environment, files_in
 from hosts import Host
 from launch_harness import Answer, Programs, Site, agent_flags, running_site
 from platform_harness import Client, Platform, program
 from secure_mode import administrator
+from waiting import wait_until
 
 SHOP = """
 inputs: {word: Hello}
@@ -85,7 +86,7 @@ class Laptop:
             (self.home / name).write_text(text)
 
     def wait_output(self, line: str, text: str) -> None:
-        wait_until(lambda: text in self(line, None).out, 60, f"megam {line} to say {text}")
+        wait_until(lambda: text in self(line, None).out, f"megam {line} to say {text}")
 
 
 @pytest.fixture(scope="module")
@@ -261,18 +262,18 @@ def test_streams_go_on_through_restarts(platform: Platform, site: Site, direct: 
 
     def wait_more(command: str, text: str) -> None:
         known = said(command).count(text)
-        wait_until(lambda: said(command).count(text) > known, 60, f"{command} to say {text} again")
+        wait_until(lambda: said(command).count(text) > known, f"{command} to say {text} again")
 
     launch = start(f"launch {file} --wait")
     direct.wait_output(f"logs {name}.web.1", "3\n")
     assert "was not running within" in remote(f"start {name} --wait --wait-timeout 300ms", 4).err
     logs, events, top = start(f"logs {name} -f --tail 2"), start(f"events {name} -w"), start(f"top {name} -w --timeout 1s")
-    wait_until(lambda: said("logs") and said("events") and said("top"), 60, "the streams to begin")
+    wait_until(lambda: said("logs") and said("events") and said("top"), "the streams to begin")
     platform.gateway.kill()
     assert "cannot be reached" in remote("list --timeout 100ms", 5).err
     gate.touch()
     site.wait_state(name, "running")
-    wait_until(lambda: "waiting for it" in said("top"), 60, "top to notice")
+    wait_until(lambda: "waiting for it" in said("top"), "top to notice")
     platform.gateway.start()
     assert launch.wait(60) == 0, said("launch")
     wait_more("logs", "web.1 |")
@@ -299,7 +300,7 @@ def test_an_upload_outlasts_its_gateway(platform: Platform, site: Site, remote: 
     remote.write({"vault.yaml": VAULT, "public/large": large})
     line = f"launch vault.yaml --name {name} --input password={SECRET} --wait --timeout 60s"
     launch = processes.start(remote.argv + line.split(), "launch", env=remote.environment)
-    wait_until(lambda: files_in(site.agents[0].data, "**/*.part"), 60, "the upload to begin")
+    wait_until(lambda: files_in(site.agents[0].data, "**/*.part"), "the upload to begin")
     platform.gateway.kill().start()
     assert launch.wait(240) == 0
     remote.wait_output(f"logs {name}", hashlib.sha256(large.encode()).hexdigest())

@@ -11,8 +11,9 @@ from collections.abc import Iterator
 import pytest
 from discovery_harness import make_certificate
 from harness import ROOT, Processes, Server, clean_environment, free_ports
-from launch_harness import Programs, running_site, wait_for
+from launch_harness import Programs, running_site
 from platform_harness import Client, Gateway, Platform, program
+from waiting import limited_to, wait_until
 
 FRIEND = "https://page.example"
 
@@ -32,9 +33,9 @@ def send_head(gateway: Gateway, line: str, *headers: str) -> socket.socket:
     return connection
 
 
-def wait_streams(gateway: Gateway, count: int, deadline: float = 60) -> None:
+def wait_streams(gateway: Gateway, count: int) -> None:
     line = f"megam_gateway_open_streams {count}\n"
-    wait_for(lambda: line not in Client(gateway.url).get("/metrics").text, deadline, line)
+    wait_until(lambda: line in Client(gateway.url).get("/metrics").text, line)
 
 
 @pytest.mark.parametrize(
@@ -118,7 +119,7 @@ def test_uploads_share_a_budget_that_returns_when_they_break_off(platform: Platf
         for upload in uploads:
             upload.sendall(bytes(65 << 20))
         assert select.select(uploads, [], [], 60)[0][0].recv(100).split()[1] == b"429"
-    wait_for(lambda: not platform.admin.post("/v2/check", json={"text": "#" * 70_000}).ok, 60, "the budget to return")
+    wait_until(lambda: platform.admin.post("/v2/check", json={"text": "#" * 70_000}).ok, "the budget to return")
 
 
 def test_a_stranger_cannot_fill_the_budget_of_uploads(platform: Platform) -> None:
@@ -144,7 +145,7 @@ def test_a_body_that_breaks_off_changes_nothing(platform: Platform) -> None:
     def statuses() -> list[int]:
         return [each["status"] for each in admin.items("/v2/audit") if each["path"] == "/v2/people" and "status" in each]
 
-    wait_for(lambda: not statuses(), 60, "the call to be audited")
+    wait_until(lambda: statuses(), "the call to be audited")
     assert statuses() == [400]
 
 
@@ -174,8 +175,8 @@ def test_a_stream_ends_when_its_client_leaves_or_logs_out(platform: Platform) ->
     with client.events("/v2/stream") as events:
         with client.events("/v2/stream"):
             wait_streams(platform.gateway, 2)
-        # A failed heartbeat would end it too, but later.
-        wait_streams(platform.gateway, 1, deadline=14)
+        with limited_to(14, because="a failed heartbeat would end the stream too, but later"):
+            wait_streams(platform.gateway, 1)
         client.ok("DELETE", "/v2/session")
         assert events.until(lambda event: event.name == "problem").data["status"] == 401
         assert list(events) == []

@@ -19,10 +19,11 @@ import grpc
 import pytest
 import requests
 from etcd3.etcdrpc import rpc_pb2
-from harness import Processes, Server, clean_environment, wait_until
+from harness import Processes, Server, clean_environment
 from launch_harness import freeze, thaw
 from platform_harness import Client, Gateway, program
 from secure_mode import SecureStore
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it needs a secure cluster")
 
@@ -122,7 +123,7 @@ def test_a_used_database_is_taken_over_and_outlasts_its_gateway(fleet: Fleet) ->
     for name in "one", "two":
         before = fleet.stored(LOG + b"checkpoint-pieces/").keys()
         Client(second.url, token).ok("POST", "/v2/catalogue", json={"name": name, "base64": archive(700_000), "fileName": "tiny.tar.gz"})
-        wait_until(lambda before=before: not before & fleet.stored(LOG + b"checkpoint-pieces/").keys(), 90, "a checkpoint")
+        wait_until(lambda before=before: not before & fleet.stored(LOG + b"checkpoint-pieces/").keys(), "a checkpoint")
     assert earliest not in fleet.stored() and not any(b"example.org" in value or b"INSERT" in value for value in fleet.stored().values())
 
     tables = ["people", "credentials", "catalogue", "audit"]
@@ -245,7 +246,7 @@ def test_no_acknowledged_change_is_lost_under_kills_and_freezes(server: Server, 
 
         def make_progress() -> None:
             before = len(revoked)
-            wait_until(lambda: len(revoked) > before + 3 or any(each.done() for each in workers), 180, "more changes")
+            wait_until(lambda: len(revoked) > before + 3 or any(each.done() for each in workers), "more changes")
 
         with ThreadPoolExecutor(3) as pool:
             workers = [pool.submit(work, worker) for worker in range(3)]
@@ -260,7 +261,7 @@ def test_no_acknowledged_change_is_lost_under_kills_and_freezes(server: Server, 
                         make_progress()
                     finally:
                         heal()
-                    member.wait_ready(120)
+                    member.wait_ready()
                     # Each gateway loses its disk once.
                     for path in processes.directory.glob(f"g{turn}.db*"):
                         path.unlink()

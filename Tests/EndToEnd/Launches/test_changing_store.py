@@ -8,10 +8,11 @@ import pytest
 from analytics_harness import Printer
 from harness import Processes, Server, free_ports
 from hosts import Host
-from launch_harness import Programs, Site, live_runs, running_site, wait_for
+from launch_harness import Programs, Site, live_runs, running_site
 from platform_harness import Platform
 from proxy_harness import Proxy
 from snapshots import founder_flags, put, save, snapshot
+from waiting import wait_until
 
 pytestmark = [
     pytest.mark.gulpd_only("it is about gulp's own programs"),
@@ -60,7 +61,7 @@ def test_all_programs_read_a_restored_store_anew(site: Site, gulpctl: str, flags
         kept = site.runs(early)
         site.processes.start([site.programs.megam, "--endpoints", site.agents[0].endpoints[0], "events", "--all", "--from=0", "-w"], "events")
         events = site.processes.directory / "events.log"
-        wait_for(lambda: late not in events.read_text(), 60, "the follower to show the events")
+        wait_until(lambda: late in events.read_text(), "the follower to show the events")
         assert len(platform.admin.items("/v2/assemblies")) == 2
 
         site.store.kill_all()
@@ -71,13 +72,13 @@ def test_all_programs_read_a_restored_store_anew(site: Site, gulpctl: str, flags
 
         printer = Printer(site)
         after = site.launch("after", printer.component)
-        wait_for(lambda: f"{late}.web.0" in live_runs(site.tag), 60, "the instance that the snapshot lacks to stop")
+        wait_until(lambda: f"{late}.web.0" not in live_runs(site.tag), "the instance that the snapshot lacks to stop")
         assert site.wait_settled(early) == kept
         assert site.report(early, f"{early}.web.0")["generation"] == 1
         assert [row["name"] for row in platform.admin.items("/v2/assemblies")] == [after, early]
         printer.print(["printed after the restore"])
-        wait_for(lambda: "after the restore" not in site.megam("search", "printed", expect=None).out, 60, "the analytics to keep a line")
-        wait_for(lambda: after not in events.read_text(), 60, "the follower to show the new events")
+        wait_until(lambda: "after the restore" in site.megam("search", "printed", expect=None).out, "the analytics to keep a line")
+        wait_until(lambda: after in events.read_text(), "the follower to show the new events")
         assert "restored or replaced" in events.read_text()
         logs = [site.agents[0].log, site.engines[0].log, platform.gateway.log_text(), platform.analytics.log_text()]
         assert [NOTICE in log for log in logs] == [True] * 4
@@ -116,7 +117,7 @@ def test_an_agent_and_an_engine_follow_a_host_name_to_its_new_address(hosts: lis
     first = start_store()
     node.boot("agent", programs.gulpd, "--data-dir", "data", "--agent", "--agent-endpoints", endpoint)
     control.boot("engine", programs.megamd, "--endpoints", endpoint)
-    wait_for(lambda: " up " not in store.run(programs.megam, "--endpoints", "127.0.0.1:2379", "nodes").stdout, 60, "the node")
+    wait_until(lambda: " up " in store.run(programs.megam, "--endpoints", "127.0.0.1:2379", "nodes").stdout, "the node")
     launch("before")
     # The old address goes first, so nobody is told that the connections have ended.
     store.move("10.77.0.99")

@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 from hosts import Host, ip
-from launch_harness import Programs, holds_for, process_environment, wait_for
+from launch_harness import Programs, process_environment
+from waiting import holds_for, no_complaint, wait_until
 
 pytestmark = [
     pytest.mark.needs_root("it makes hosts out of network namespaces"),
@@ -35,7 +36,7 @@ class Scene:
         )  # fmt: skip
         self.store.start("engine", programs.megamd, "--endpoints", self.endpoint)
         self.boot(self.original)
-        wait_for(lambda: self.store.run(programs.megam, "--endpoints", self.endpoint, "nodes").stdout.count(" up ") != 2, 60, "two nodes")
+        wait_until(lambda: self.store.run(programs.megam, "--endpoints", self.endpoint, "nodes").stdout.count(" up ") == 2, "two nodes")
         (self.store.directory / "ledger.yaml").write_text(ASSEMBLY)
         self.megam("launch", "ledger.yaml", "--wait")
         subprocess.run(["cp", "-a", self.original.directory / "data", self.clone.directory], check=True)
@@ -64,7 +65,7 @@ class Scene:
             warning = self.megam("nodes").stderr
             return "" if f"db at {duplicate.address}:2390" in warning and words in warning else f"it says '{warning}'"
 
-        wait_for(complaint, 60, f"megam nodes to say '{words}' of {duplicate.name}")
+        wait_until(lambda: no_complaint(complaint()), f"megam nodes to say '{words}' of {duplicate.name}")
 
 
 @pytest.fixture
@@ -82,7 +83,7 @@ def test_a_clone_is_shown_and_takes_the_node_only_by_a_persons_word(scene: Scene
     scene.wait_warning(scene.clone, "which was registered")
     assert not scene.runs_elsewhere_than()
     scene.megam("nodes", "adopt", "db")
-    wait_for(lambda: scene.runs_elsewhere_than(scene.clone), 60, "the clone to run the database")
+    wait_until(lambda: no_complaint(scene.runs_elsewhere_than(scene.clone)), "the clone to run the database")
     assert not scene.megam("nodes").stderr
 
 
@@ -90,7 +91,7 @@ def test_a_clone_is_shown_and_takes_the_node_only_by_a_persons_word(scene: Scene
 def test_a_clone_starts_nothing_after_a_reboot_without_the_store(scene: Scene) -> None:
     scene.boot(scene.clone)
     log = scene.clone.processes.directory / f"{scene.clone.name}.log"
-    wait_for(lambda: "another agent is registered" not in log.read_text(), 60, "the clone to notice the original")
+    wait_until(lambda: "another agent is registered" in log.read_text(), "the clone to notice the original")
     scene.switch_off(scene.clone)
     ip(scene.clone.holder, "link set eth0 down")
     scene.boot(scene.clone)
@@ -102,13 +103,13 @@ def test_a_clone_starts_nothing_after_a_reboot_without_the_store(scene: Scene) -
 def test_an_original_whose_node_was_taken_while_it_was_away_stops_its_instances(scene: Scene) -> None:
     ip(scene.original.holder, "link set eth0 down")
     scene.boot(scene.clone)
-    wait_for(lambda: scene.runs_elsewhere_than(scene.original, scene.clone), 60, "the clone to take the node")
+    wait_until(lambda: no_complaint(scene.runs_elsewhere_than(scene.original, scene.clone)), "the clone to take the node")
     ip(scene.original.holder, "link set eth0 up")
     scene.wait_warning(scene.original, "it takes the node over when that agent has stopped")
-    wait_for(lambda: scene.runs_elsewhere_than(scene.clone), 60, "the database to run once")
+    wait_until(lambda: no_complaint(scene.runs_elsewhere_than(scene.clone)), "the database to run once")
 
     scene.switch_off(scene.clone)
-    wait_for(lambda: scene.runs_elsewhere_than(scene.original), 60, "the original to get its node back")
+    wait_until(lambda: no_complaint(scene.runs_elsewhere_than(scene.original)), "the original to get its node back")
 
 
 def test_a_machine_that_reboots_with_another_address_gets_its_node_back(scene: Scene) -> None:
@@ -120,7 +121,7 @@ def test_a_machine_that_reboots_with_another_address_gets_its_node_back(scene: S
         hosts = [process_environment(pid).get("DB_HOST") for pid in scene.store.instances().get("ledger.web.0", [])]
         return "" if set(hosts) == {"10.77.0.99"} else f"it has {hosts}"
 
-    wait_for(unbound, 60, "the bound component to get the new address")
+    wait_until(lambda: no_complaint(unbound()), "the bound component to get the new address")
     assert not scene.runs_elsewhere_than(scene.original)
     listed = json.loads(scene.megam("nodes", "-o", "json").stdout)
     assert listed["nodes"][0]["record"]["agentAddress"] == "10.77.0.99:2390" and not listed["refusals"]

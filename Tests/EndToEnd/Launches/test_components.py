@@ -12,19 +12,10 @@ from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Processes, Server, files_in, in_venv, wait_until
+from harness import ROOT, Processes, Server, files_in, in_venv
 from identity import USER
-from launch_harness import (
-    Programs,
-    Site,
-    component,
-    holds_for,
-    process_environment,
-    process_state,
-    running_site,
-    tidy,
-    wait_for,
-)
+from launch_harness import Programs, Site, component, process_environment, process_state, running_site, tidy
+from waiting import holds_for, no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("it tests the agent")
 
@@ -78,7 +69,7 @@ def reported(site: Site, name: str, part: str, holds: Callable[[dict], object] =
         report = site.report(name, f"{name}.{part}.0")
         return "" if report and holds(report) else f"it is {report}"
 
-    wait_for(differs, 60, f"a report of {part}")
+    wait_until(lambda: no_complaint(differs()), f"a report of {part}")
     return report
 
 
@@ -93,7 +84,7 @@ def work(report: dict) -> Path:
 def variable(report: dict, name: str) -> str:
     # The environment is empty for a moment while a shell becomes its last command.
     found: dict[str, str] = {}
-    wait_until(lambda: found.update(process_environment(report["pid"])) or found, 30, "an environment")
+    wait_until(lambda: found.update(process_environment(report["pid"])) or found, "an environment")
     return found[name]
 
 
@@ -135,7 +126,7 @@ def test_checks_tell_their_answers_and_cost_no_write_while_nothing_changes(site:
     before = site.keys("/megam/reports/") | site.keys("/megam/volumes/")
     restart_agent(site)
     revision, asked = site.revision(), len(lines(work(web) / "asked"))
-    wait_until(lambda: len(lines(work(web) / "asked")) > asked + 8, 60, "more probes")
+    wait_until(lambda: len(lines(work(web) / "asked")) > asked + 8, "more probes")
     assert site.keys("/megam/reports/") | site.keys("/megam/volumes/") == before
     assert site.revision() == revision
 
@@ -166,10 +157,10 @@ def test_checks_that_get_no_answer_fail_and_leave_no_process(site: Site) -> None
     for part, told in [("closed", "Connection refused"), ("frozen", "no answer within 300 ms"), ("slow", "not end within")]:
         reported(site, name, part, lambda r, told=told: told in r.get("unhealthy", ""))
     slow, endless = (work(reported(site, name, part, lambda r: "pid" in r)) / "children" for part in ("slow", "endless"))
-    wait_until(lambda: len(lines(slow)) > 1 and lines(endless), 60, "the commands to run")
+    wait_until(lambda: len(lines(slow)) > 1 and lines(endless), "the commands to run")
     assert process_state(lines(slow)[0]) is None
     site.agents[0].kill()
-    wait_until(lambda: process_state(lines(endless)[0]) is None, 30, "the command to end with its gulpd")
+    wait_until(lambda: process_state(lines(endless)[0]) is None, "the command to end with its gulpd")
 
 
 def test_ports_stay_through_restarts_and_updates_and_a_retired_directory_goes(site: Site) -> None:
@@ -189,7 +180,7 @@ def test_ports_stay_through_restarts_and_updates_and_a_retired_directory_goes(si
     assert (updated["revision"], variable(updated, "MEGAM_REVISION")) == (2, "2")
     with urllib.request.urlopen(f"http://{ADDRESS}:{variable(updated, 'MEGAM_PORT_HTTP')}/", timeout=30) as answer:
         assert answer.read() == b"fine"
-    wait_until(lambda: not retired.exists(), 60, "the directory of the second instance to go")
+    wait_until(lambda: not retired.exists(), "the directory of the second instance to go")
 
 
 def test_a_change_of_a_binding_restarts_signals_or_is_ignored(site: Site) -> None:
@@ -210,7 +201,7 @@ def test_a_change_of_a_binding_restarts_signals_or_is_ignored(site: Site) -> Non
     again = replaced(site, name, "restarts", restarts)
     assert variable(again, "DB_SCHEMA") == "2" and "failures" not in again
     for file in (work(hears) / "heard", Path(variable(ignores, "MEGAM_BINDINGS"))):
-        wait_until(lambda file=file: "DB_SCHEMA=2" in lines(file), 60, f"the new value in {file}")
+        wait_until(lambda file=file: "DB_SCHEMA=2" in lines(file), f"the new value in {file}")
     for part, old in [("hears", hears), ("ignores", ignores), ("job", job)]:
         report = site.report(name, f"{name}.{part}.0")
         assert (report["since"], report["restarts"]) == (old["since"], 0)
@@ -248,7 +239,7 @@ def test_a_volume_outlasts_all_but_an_order_and_never_begins_empty_by_itself(sit
     restart_agent(site)
     update(site, name, {**db, "env": {"NEW": "1"}})
     site.megam("destroy", name, "--wait")
-    wait_until(lambda: site.keys(key)[key].value["bytes"] >= 100_000, 60, "the size")
+    wait_until(lambda: site.keys(key)[key].value["bytes"] >= 100_000, "the size")
     site.launch("volume", db)
     assert variable(reported(site, name, "db"), "MEGAM_VOLUME_DATA") == str(volume) and (volume / "table").exists()
 
@@ -259,7 +250,7 @@ def test_a_volume_outlasts_all_but_an_order_and_never_begins_empty_by_itself(sit
         os.kill(pid, signal.SIGKILL)
         site.agents[0].start()
         reported(site, name, "db", lambda r: "volume data is missing" in r.get("reason", ""))
-        wait_until(lambda: site.keys(key)[key].value.get("isMissing"), 60, "the record to say so")
+        wait_until(lambda: site.keys(key)[key].value.get("isMissing"), "the record to say so")
         holds_for(volume.exists, 0.3, "it must stay missing")
 
     lose()
@@ -272,7 +263,7 @@ def test_a_volume_outlasts_all_but_an_order_and_never_begins_empty_by_itself(sit
     (volume / "closed" / "inner").mkdir(parents=True)
     (volume / "closed").chmod(0o500)
     site.megam("destroy", name, "--volumes", "--wait")
-    wait_until(lambda: not list(volume.parent.parent.iterdir()), 60, "the volume to go")
+    wait_until(lambda: not list(volume.parent.parent.iterdir()), "the volume to go")
 
 
 def test_a_component_reads_writes_and_watches_the_store(site: Site) -> None:
@@ -281,7 +272,7 @@ def test_a_component_reads_writes_and_watches_the_store(site: Site) -> None:
     seen = work(reported(site, name, "app")) / "seen"
     put(site, f"/app/{name}/b", "watched")
     expected = [f"/app/{name}/a", "written", "PUT", f"/app/{name}/b", "watched"]
-    wait_until(lambda: lines(seen) == expected, 60, "the component to see both keys")
+    wait_until(lambda: lines(seen) == expected, "the component to see both keys")
 
 
 @pytest.mark.needs_root("the agent changes users")

@@ -10,9 +10,10 @@ from typing import Any
 
 import pytest
 from harness import Processes, Server
-from launch_harness import Programs, Site, running_site, wait_for
+from launch_harness import Programs, Site, running_site
 from platform_harness import Platform
 from snapshots import founder_flags, save, snapshot
+from waiting import no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("it is about gulp's own programs")
 
@@ -23,7 +24,7 @@ def site(server: Server, programs: Programs, processes: Processes) -> Iterator[S
         yield site
 
 
-def wait_runs(site: Site, name: str, states: str, deadline: float = 60) -> list[dict[str, Any]]:
+def wait_runs(site: Site, name: str, states: str) -> list[dict[str, Any]]:
     """Waits until the states of the job's runs match a pattern, and returns the runs."""
     runs: list[dict[str, Any]] = []
 
@@ -31,7 +32,7 @@ def wait_runs(site: Site, name: str, states: str, deadline: float = 60) -> list[
         runs[:] = site.megam("schedules", name, "--json", expect=None).json["items"][0]["runs"]
         return "" if re.fullmatch(states, " ".join(run["state"] for run in runs)) else str(runs)
 
-    wait_for(differs, deadline, f"the runs to be {states}")
+    wait_until(lambda: no_complaint(differs()), f"the runs to be {states}")
     return runs
 
 
@@ -53,7 +54,7 @@ def test_a_day_with_an_application(site: Site) -> None:
     file = site.write({"name": name, "components": [web, db, job]})
 
     site.megam("restart", f"{name}.web", "--wait")
-    wait_for(lambda: site.megam("logs", f"{name}.web").out.count("up 2") != 2, 60, "both instances to have a new run")
+    wait_until(lambda: site.megam("logs", f"{name}.web").out.count("up 2") == 2, "both instances to have a new run")
     assert not site.megam("plan", file, "--json").json["changed"]
     assert "nothing to change" in site.megam("update", file).out
     assert "no earlier revision" in site.megam("rollback", name, expect=1).text
@@ -69,13 +70,13 @@ def test_a_day_with_an_application(site: Site) -> None:
     shown = site.megam("show", name, "--json").json
     assert shown["state"]["state"] == "running" and not site.assignments(name)
     site.megam("scale", name, "db=1", "--wait")
-    wait_for(lambda: "xx\n" not in site.megam("logs", f"{name}.db").out, 60, "the volume to have both starts")
+    wait_until(lambda: "xx\n" in site.megam("logs", f"{name}.db").out, "the volume to have both starts")
 
     assert re.search(r"report +0 3 29 2 \* \(Asia/Tokyo\) +skip +run +\d+-02-28T18:00:00Z", site.megam("schedules", name).out)
     site.megam("start", name, "--again", "report")
     (run,) = wait_runs(site, name, "failed")
     assert run["code"] == 3 and run["isManual"]
-    wait_for(lambda: f"due {run['due']}" not in site.megam("logs", f"{name}.report").out, 60, "the log of the ended run")
+    wait_until(lambda: f"due {run['due']}" in site.megam("logs", f"{name}.report").out, "the log of the ended run")
     assert [each["cause"]["kind"] for each in site.megam("why", name, "--json", expect=None).json["findings"]] == ["run-failed"]
 
     with Platform(site) as platform:
@@ -110,7 +111,7 @@ def test_each_minute_has_one_run_while_engines_die(server: Server, programs: Pro
             leader = site.leading_engine()
             leader.kill()
             leader.start()
-            wait_runs(site, name, " ".join(["succeeded"] * count) + ".*", deadline=150)
+            wait_runs(site, name, " ".join(["succeeded"] * count) + ".*")
         runs = wait_runs(site, name, "succeeded( succeeded)+")
         times = [run["due"] for run in runs]
         assert started.read_text().split()[: len(times)] == times
@@ -126,19 +127,19 @@ def test_a_restore_repeats_no_run(site: Site, gulpctl: str) -> None:
     script = f"echo $MEGAM_DUE >> {started}; until [ -e {go} ]; do sleep 0.1; done"
     name = site.launch("jobs", site.shell("tick", script, kind="job", schedule={"cron": "* * * * *", "overlap": "wait"}))
     site.megam("start", name, "--again", "tick")
-    wait_for(lambda: not started.exists(), 60, "the first run")
+    wait_until(lambda: started.exists(), "the first run")
     file = save(gulpctl, site.store.leader())
     go.touch()
-    wait_runs(site, name, "succeeded succeeded.*", deadline=150)
+    wait_runs(site, name, "succeeded succeeded.*")
 
     site.store.kill_all()
     for member in site.store.members:
         member.data = member.data.with_name(f"restored-{member.name}")
         snapshot(gulpctl, "restore", file, *founder_flags(dataclasses.replace(member, flags=[])))
     site.store.start()
-    site.wait_up(deadline=90)
+    site.wait_up()
 
-    wait_runs(site, name, "(unknown|lost) unknown.*", deadline=150)
+    wait_runs(site, name, "(unknown|lost) unknown.*")
     site.megam("start", name, "--again", "tick")
     wait_runs(site, name, ".* succeeded")
     times = started.read_text().split()

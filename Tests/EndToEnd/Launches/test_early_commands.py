@@ -7,8 +7,9 @@ from contextlib import closing
 
 import pytest
 from discovery_harness import run
-from harness import Cluster, Processes, Server, built, wait_until
+from harness import Cluster, Processes, Server, built
 from secure_cluster import SecureCluster
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd serves nobody before it is ready")
 
@@ -25,7 +26,7 @@ def test_a_discovery_url_waits_for_the_first_leader(make_cluster: Callable[..., 
         url = pool.submit(run, *command, "discovery", "new")
         # On a busy machine a short timeout may end a call before its answer, so the command is repeated.
         hasty = [*command, f"--command-timeout={HEAD_START_SECONDS}s", "discovery", "new"]
-        wait_until(lambda: "other founders" in run(*hasty, expect=1), 30, "the reason")
+        wait_until(lambda: "other founders" in run(*hasty, expect=1), "the reason")
         second.start()
         assert url.result().startswith((first.client_url, second.client_url))
 
@@ -37,7 +38,7 @@ def test_commands_wait_for_the_authority(server: Server, processes: Processes) -
         # The store is without this record until the first founder has written it.
         state = cluster.control("get", STATE, "--print-value-only")
         assert cluster.control("del", STATE) == "1"
-        wait_until(lambda: "not ready yet" in cluster.attempt("--command-timeout=3s", "join-url", "worker").stderr, 30, "the reason")
+        wait_until(lambda: "not ready yet" in cluster.attempt("--command-timeout=3s", "join-url", "worker").stderr, "the reason")
 
         url = pool.submit(cluster.attempt, "join-url", "worker")
         launch = pool.submit(run, built("megam"), f"--endpoints={cluster.endpoints}", *cluster.admin.flags, "launch", assembly)

@@ -7,10 +7,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from harness import Processes, Server, wait_until
+from harness import Processes, Server
 from identity import USER
-from launch_harness import Programs, Site, holds_for, process_environment, running_site, tidy
+from launch_harness import Programs, Site, process_environment, running_site, tidy
 from policy_harness import python, reporter, top
+from waiting import holds_for, wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -65,10 +66,10 @@ def test_a_whole_process_tree_is_counted_once_and_the_store_sees_nothing(site: S
         return any(metrics.get("cpu") == 0 and metrics["memory"] > 48 << 20 for _, metrics in watched())
 
     # The work follows a rest, over which it must not be averaged.
-    wait_until(lambda: sum(metrics.get("cpu") == 0 for _, metrics in watched()) >= 3, 60, "the run to rest")
+    wait_until(lambda: sum(metrics.get("cpu") == 0 for _, metrics in watched()) >= 3, "the run to rest")
     revision, pid = site.revision(), site.report(name, instance)["pid"]
     os.kill(pid, signal.SIGUSR1)
-    wait_until(has_finished, 60, "the orphan's memory")
+    wait_until(has_finished, "the orphan's memory")
     lines.terminate()
 
     # The kernel's own account of the run: each living process with the children that it has waited for.
@@ -87,7 +88,7 @@ def test_reports_arrive_by_a_long_path_and_after_a_restart_and_then_the_sampler_
     file.write_text("jobs 7\nnonsense\nrestarts 9")
     name = site.launch("long" * 12, reporter("name" * 12, file))
     instance = f"{name}.{'name' * 12}.0"
-    wait_until(lambda: latest(site, instance).get("jobs") == 7, 60, "the report")
+    wait_until(lambda: latest(site, instance).get("jobs") == 7, "the report")
     assert "jobs=7\n" in site.megam("top").out and agent.log.count("dropping metrics") == 1
     link = Path(process_environment(site.report(name, instance)["pid"])["MEGAM_METRICS"]).parent
 
@@ -96,17 +97,17 @@ def test_reports_arrive_by_a_long_path_and_after_a_restart_and_then_the_sampler_
     file.write_text("jobs 8")
     agent.start()
     site.wait_up()
-    wait_until(lambda: latest(site, instance).items() >= {("jobs", 8), ("restarts", 0), ("healthy", 1)}, 60, "the next report")
+    wait_until(lambda: latest(site, instance).items() >= {("jobs", 8), ("restarts", 0), ("healthy", 1)}, "the next report")
 
     assert link.is_symlink()
     site.destroy_all()
-    wait_until(lambda: not link.is_symlink(), 60, "the link to go")
+    wait_until(lambda: not link.is_symlink(), "the link to go")
     thread = next(task for task in Path(f"/proc/{agent.process.pid}/task").iterdir() if (task / "comm").read_text() == "feedback\n")
 
     def sleeps() -> int:
         return int((thread / "status").read_text().split("\nvoluntary_ctxt_switches:")[1].split()[0])
 
-    wait_until(lambda: "(sleeping)" in (thread / "status").read_text(), 60, "the last tick")
+    wait_until(lambda: "(sleeping)" in (thread / "status").read_text(), "the last tick")
     before = sleeps()
     holds_for(lambda: "it woke" * (sleeps() > before + 1), 2.5, "the sampler sleeps without runs")
 
@@ -118,7 +119,7 @@ out = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 for number in range(301): out.sendto(b"jobs %d" % number, os.environ["MEGAM_METRICS"])
 time.sleep(300)"""
     name = site.launch("flood", python("c", flood))
-    wait_until(lambda: latest(site, f"{name}.c.0").get("jobs") == 300, 60, "the last report")
+    wait_until(lambda: latest(site, f"{name}.c.0").get("jobs") == 300, "the last report")
 
 
 @pytest.mark.needs_root("it runs a component as another user")
@@ -128,4 +129,4 @@ def test_another_user_can_report(server: Server, programs: Programs, processes: 
     file.write_text("jobs 7")
     with running_site(server, programs, processes, agents=1, engines=1, lease=30) as site:
         name = site.launch("user", reporter("a", file, user=USER))
-        wait_until(lambda: latest(site, f"{name}.a.0").get("jobs") == 7, 60, "the report")
+        wait_until(lambda: latest(site, f"{name}.a.0").get("jobs") == 7, "the report")

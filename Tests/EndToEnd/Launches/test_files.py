@@ -10,18 +10,18 @@ import re
 import shutil
 import subprocess
 import tarfile
-import time
 import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Processes, Server, files_in, free_ports, wait_until
+from harness import ROOT, Processes, Server, files_in, free_ports
 from hosts import Host
-from launch_harness import Agent, Programs, Site, holds_for, running_site
+from launch_harness import Agent, Programs, Site, running_site
 from proxy_harness import metric
 from test_hosts import Cluster
+from waiting import holds_for, limited_to, wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -161,15 +161,15 @@ def test_files_outlast_dead_and_damaged_holders(hosts: list[Host], programs: Pro
     damage(copies(second)[damaged])
     agents[dead].kill()
     nodes.remove(dead)
-    wait_until(lambda: len(copies(second)) == 3 and is_everywhere(third), 60, "three copies again")
+    wait_until(lambda: len(copies(second)) == 3 and is_everywhere(third), "three copies again")
 
     for path in copies(third).values():
         damage(path)
     cluster.megam(desk, "start", "greeter")
     reason = r"no node can give the files \w+ \(vm\d, vm\d: its copy is damaged.*megam update"
-    wait_until(lambda: re.search(reason, cluster.megam(desk, "show", "greeter")), 60, "the reason")
+    wait_until(lambda: re.search(reason, cluster.megam(desk, "show", "greeter")), "the reason")
     assert update("third") == third and is_everywhere(third)
-    wait_until(lambda: json.loads(cluster.megam(desk, "list", "-o", "json"))[0]["state"]["state"] == "running", 90, "the start")
+    wait_until(lambda: json.loads(cluster.megam(desk, "list", "-o", "json"))[0]["state"]["state"] == "running", "the start")
     assert_greets("third")
 
     cluster.megam(desk, "stop", "greeter", "--wait")
@@ -179,7 +179,7 @@ def test_files_outlast_dead_and_damaged_holders(hosts: list[Host], programs: Pro
     assert is_everywhere(second)
 
     cluster.megam(desk, "destroy", "greeter")
-    wait_until(lambda: not copies(second), 60, "the unused files to go")
+    wait_until(lambda: not copies(second), "the unused files to go")
 
 
 @pytest.mark.long("launches")
@@ -199,7 +199,7 @@ def test_files_belong_to_the_user_and_no_foreign_store_has_them_dropped(server: 
             store.DeleteRange(rpc_pb2.DeleteRangeRequest(key=key.encode()))
         holds_for(lambda: not copy.exists(), 8, "the store is another cluster's")
         store.Put(rpc_pb2.PutRequest(key=b"/megam/cluster", value=json.dumps(identity).encode()))
-        wait_until(lambda: not copy.exists(), 60, "the unused files to go")
+        wait_until(lambda: not copy.exists(), "the unused files to go")
 
 
 @pytest.mark.long("launches")
@@ -227,14 +227,14 @@ def test_holders_in_a_large_fleet_watch_only_each_other(server: Server, programs
 
         def is_quiet() -> bool:
             ranges, transactions = calls("Range"), calls("Txn")
-            wait_until(lambda: time.sleep(0.3) or calls("Txn") >= transactions + 8, 60, "two rounds of each holder")
+            wait_until(lambda: calls("Txn") >= transactions + 8, "two rounds of each holder")
             return calls("Range") == ranges
 
         def holders() -> list[Agent]:
             return [agent for agent in site.agents if agent.is_running and files_in(agent.data, "**/files/*/*")]
 
-        wait_until(is_quiet, 60, "the holders to stop reading all nodes")
+        wait_until(is_quiet, "the holders to stop reading all nodes")
         for agent in holders()[2:]:
             agent.kill()
-        # The next regular read of all nodes is 105 s away.
-        wait_until(lambda: len(holders()) == 3, 60, "three copies again")
+        with limited_to(60, because="the next regular read of all nodes is 105 s away"):
+            wait_until(lambda: len(holders()) == 3, "three copies again")

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 from hosts import part
-from launch_harness import component, holds_for, wait_for
+from launch_harness import component
+from waiting import Complaint, holds_for, no_complaint, wait_until
 
 pytestmark = [
     pytest.mark.needs_root("it makes hosts out of network namespaces"),
@@ -54,7 +55,7 @@ class Cluster:
         return {node["record"]["name"]: node["record"]["address"] for node in nodes if node["up"]}
 
     def wait_nodes(self, expected):
-        wait_for(lambda: "" if self.nodes() == expected else f"they are {self.nodes()}", 60, f"the nodes {expected}")
+        wait_until(lambda: self.nodes() == expected or Complaint(f"they are {self.nodes()}"), f"the nodes {expected}")
 
 
 @pytest.fixture
@@ -77,9 +78,8 @@ def test_components_and_their_logs_are_found_from_every_host(cluster, hosts, pro
     for host in hosts:
         said = set(re.findall(r"I run on (\w+)", cluster.megam(host, "logs", "web")))
         assert said == {"vm1", "vm2", "vm3"}, f"on {host.name}"
-        wait_for(
-            lambda: "" if all(f"url=http://{each.address}/" in cluster.megam(host, "show", "web") for each in hosts) else "not",
-            30,
+        wait_until(
+            lambda: all(f"url=http://{each.address}/" in cluster.megam(host, "show", "web") for each in hosts),
             f"megam show on {host.name} to name all hosts",
         )  # fmt: skip
 
@@ -103,14 +103,14 @@ def test_an_agent_whose_name_is_taken_says_where_the_other_is_and_what_to_do(clu
         lines = [line for line in cluster.log(hosts[2]).splitlines() if "registered as this node" in line]
         return "" if lines and f"{hosts[1].address}:2390" in lines[0] and "--name" in lines[0] else f"it says {lines}"
 
-    wait_for(complaint, 60, "the second agent to say why it waits")
+    wait_until(lambda: no_complaint(complaint()), "the second agent to say why it waits")
 
 
 def test_an_agent_that_others_cannot_reach_says_so(cluster, hosts, programs):
     cluster.start_member(hosts[0], hosts[:1])
     endpoints = f"http://{hosts[0].address}:2379"
     hosts[1].start(hosts[1].name, programs.gulpd, "--data-dir", "data", "--agent", "--agent-endpoints", endpoints)
-    wait_for(lambda: "" if "--agent-listen-address" in cluster.log(hosts[1]) else "not yet", 60, "a warning")
+    wait_until(lambda: "--agent-listen-address" in cluster.log(hosts[1]), "a warning")
     assert "--agent-listen-address" not in cluster.log(hosts[0])
 
 
@@ -138,7 +138,7 @@ def test_who_loses_a_lock_hears_of_it_before_another_has_it(cluster, hosts, gulp
     lock = [gulpctl, "--endpoints", f"{hosts[0].address}:2379", "lock", "--ttl", "6", "L"]
     first = hosts[1].start("first", *lock)
     first_log = hosts[1].processes.directory / "first.log"
-    wait_for(lambda: "" if first_log.read_text().startswith("L/") else "not yet", 30, "the first to have the lock")
+    wait_until(lambda: first_log.read_text().startswith("L/"), "the first to have the lock")
     second = hosts[0].start("second", *lock)
     part(*hosts[:2])
     log = hosts[0].processes.directory / "second.log"
@@ -148,7 +148,7 @@ def test_who_loses_a_lock_hears_of_it_before_another_has_it(cluster, hosts, gulp
             return ""
         return "not yet"
 
-    wait_for(second_has_it, 60, "the second to have the lock")
+    wait_until(lambda: no_complaint(second_has_it()), "the second to have the lock")
     assert first.poll() is not None, "the first still believes that it has the lock"
     assert "session expired" in first_log.read_text()
     second.terminate()

@@ -12,10 +12,11 @@ import pytest
 from discovery_harness import Seeker, control
 from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
-from harness import Cluster, Member, Processes, Server, wait_until
-from launch_harness import freeze, running_site, wait_for
+from harness import Cluster, Member, Processes, Server
+from launch_harness import freeze, running_site
 from proxy_harness import Proxy, metric
 from secure_cluster import SecureCluster
+from waiting import no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -53,7 +54,7 @@ def test_idle_agents_engines_and_clients_sleep(server, programs, gulpctl, proces
             return f"they wake so often a second: {busy}" if busy else ""
 
         # The work after a start may take a while.
-        wait_for(restless, 60, "the programs to come to rest")
+        wait_until(lambda: no_complaint(restless()), "the programs to come to rest")
         assert all(process.poll() is None for process in idle.values())
 
 
@@ -69,7 +70,6 @@ def wait_until_only_renewals(read_page: Callable[[], str], renewals: int) -> Non
 
     def complaint() -> str:
         nonlocal start
-        time.sleep(0.3)
         now = traffic(read_page())
         calls, messages, renewed = (new - old for old, new in zip(start, now))
         # A start, or an answer that a busy machine delays, causes calls. The count then begins again.
@@ -79,12 +79,12 @@ def wait_until_only_renewals(read_page: Callable[[], str], renewals: int) -> Non
             return ""
         return f"{calls} calls and {messages} messages for {renewed} renewals"
 
-    wait_for(complaint, WAIT, "the node to do nothing but renew")
+    wait_until(lambda: no_complaint(complaint()), "the node to do nothing but renew")
 
 
 def test_an_idle_node_only_renews_and_still_hears_of_its_promotion(make_cluster: MakeCluster, server: Server, processes: Processes) -> None:
     voter = make_cluster(1).start().members[0]
-    node = Seeker.make(server, processes, "node", f"--join={voter.endpoint}", *AGENT).start().wait_ready(WAIT)
+    node = Seeker.make(server, processes, "node", f"--join={voter.endpoint}", *AGENT).start().wait_ready()
     # Five renewals take longer than the five seconds after which a proxy would poll.
     wait_until_only_renewals(lambda: voter.http("/metrics", timeout=30)[1], renewals=5)
     # The wait for this is shorter than the ten minutes after which the proxy reads the list anyway.
@@ -97,7 +97,7 @@ def test_an_idle_machine_of_a_secure_cluster_only_renews(server: Server, process
     cluster = SecureCluster(server, processes).start()
     voter = cluster.voters[0]
     cluster.add_voter("standby", *AGENT)
-    wait_until(lambda: cluster.control("get", "--prefix", "--keys-only", "/gulp/standbys/"), WAIT, "the offer")
+    wait_until(lambda: cluster.control("get", "--prefix", "--keys-only", "/gulp/standbys/"), "the offer")
 
     # Eight renewals include one of the offer's lease.
     wait_until_only_renewals(lambda: voter.http("/metrics", timeout=30)[1], renewals=8)
@@ -147,7 +147,7 @@ def test_a_proxy_in_a_herd_leaves_a_failed_leader(make_cluster: MakeCluster, fau
     leader.process.send_signal(fault)
     if fault == signal.SIGSTOP:
         assert renewer.renew(7) == 600
-    wait_until(lambda: proxy.upstream() not in (None, leader.endpoint) and metric(proxy, "etcd_server_has_leader"), WAIT, "another voter")
+    wait_until(lambda: proxy.upstream() not in (None, leader.endpoint) and metric(proxy, "etcd_server_has_leader"), "another voter")
     assert Renewer(proxy).renew(7) == 600
 
 
@@ -156,7 +156,7 @@ def open_watch_streams(member: Member, count: int) -> hostile.Attacker:
     request = pb.WatchRequest(create_request=pb.WatchCreateRequest(key=b"k")).SerializeToString()
     crowd = hostile.Attacker(member.client_port)
     crowd.send(*(hostile.call("Watch/Watch", stream, request, ends=False) for stream in hostile.streams(count)))
-    wait_until(lambda: metric(member, "etcd_debugging_mvcc_watch_stream_total") == count, WAIT, "the watch streams")
+    wait_until(lambda: metric(member, "etcd_debugging_mvcc_watch_stream_total") == count, "the watch streams")
     return crowd
 
 
@@ -167,7 +167,7 @@ def test_a_proxy_warns_of_a_lease_that_its_herd_would_outlast(make_cluster: Make
     for seconds, proxy in proxies.items():
         stubs.LeaseStub(member.channel).LeaseGrant(pb.LeaseGrantRequest(ID=seconds, TTL=seconds), timeout=WAIT)
         assert Renewer(proxy).renew(seconds) == seconds
-    wait_until(lambda: "raise --agent-lease-ttl" in proxies[10].log, WAIT, "the warning")
+    wait_until(lambda: "raise --agent-lease-ttl" in proxies[10].log, "the warning")
     assert "--agent-lease-ttl" not in proxies[600].log
     crowd.close()
 

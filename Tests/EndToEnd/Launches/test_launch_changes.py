@@ -11,7 +11,8 @@ from pathlib import Path
 
 import pytest
 from harness import ROOT, Processes, Server, files_in
-from launch_harness import MOVE_SECONDS, Programs, Site, process_environment, running_site, tidy, wait_for
+from launch_harness import Programs, Site, process_environment, running_site, tidy
+from waiting import no_complaint, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -85,7 +86,7 @@ def wait_said(site: Site, arguments: list, *patterns: str) -> None:
         text = site.megam(*arguments).text
         return "" if all(re.search(pattern, text) for pattern in patterns) else f"it says: {text}"
 
-    wait_for(missing, MOVE_SECONDS, f"megam {arguments} to say {patterns}")
+    wait_until(lambda: no_complaint(missing()), f"megam {arguments} to say {patterns}")
 
 
 def test_an_update_does_what_its_plan_says(site: Site) -> None:
@@ -157,7 +158,7 @@ def test_the_next_engine_finishes_an_update_and_a_rollback(site: Site) -> None:
     def not_followed() -> str:
         return "" if sorted(re.findall(r"\| (web.\d=\d)", log.read_text())) == expected else f"{log.read_text()}."
 
-    wait_for(not_followed, 30, "megam logs -f to show each start once")
+    wait_until(lambda: no_complaint(not_followed()), "megam logs -f to show each start once")
 
 
 def test_a_drained_node_keeps_only_volumes_and_gets_nothing_new(site: Site) -> None:
@@ -184,7 +185,7 @@ def test_a_volume_outlasts_its_node_a_move_and_its_assembly(site: Site) -> None:
     db, volume = f"{name}.db.0", f"{name}.db.0:data"
     home = places(site, name)[db]
     site.agent(home).kill()
-    wait_for(lambda: site.keys(f"/megam/agents/{home}/alive"), MOVE_SECONDS, "the node to be lost")
+    wait_until(lambda: no_complaint(site.keys(f"/megam/agents/{home}/alive")), "the node to be lost")
     assert f"megam move {db} --without-data" in site.megam("why", name).out
     assert "in use" in site.megam("volumes", "rm", volume, expect=1).err
     assert "--without-data" in site.megam("move", db, expect=1).err
@@ -203,7 +204,7 @@ def test_a_volume_outlasts_its_node_a_move_and_its_assembly(site: Site) -> None:
     for node, command in ((away, ["volumes", "rm", volume, "--node", away]), (home, ["destroy", name, "--volumes"])):
         (data,) = [path for path in files_in(site.agent(node).data, "**/seen") if name in str(path)]
         site.megam(*command)
-        wait_for(data.exists, 30, f"the volume on {node} to go")
+        wait_until(lambda: no_complaint(data.exists()), f"the volume on {node} to go")
 
 
 def test_why_explains_a_launch_until_it_is_mended(site: Site) -> None:
@@ -248,7 +249,7 @@ def test_a_change_whose_answer_is_lost_is_made_once(site: Site) -> None:
                 while data := (source := select.select(list(other), [], [])[0][0]).recv(65536):
                     other[source].sendall(data)
                     if b"/megam/requests/" in data and not lost.is_set():
-                        wait_for(lambda: site.keys(key)[key].value["generation"] == 1, 30, "the change")
+                        wait_until(lambda: site.keys(key)[key].value["generation"] != 1, "the change")
                         return lost.set()
 
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as relay:

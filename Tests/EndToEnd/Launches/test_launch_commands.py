@@ -11,16 +11,9 @@ import urllib.request
 
 import pytest
 from harness import ROOT, clean_environment, free_ports
-from launch_harness import (
-    MOVE_SECONDS,
-    identities,
-    live_runs,
-    process_state,
-    running_site,
-    tidy,
-    wait_for,
-)
+from launch_harness import identities, live_runs, process_state, running_site, tidy
 from stamps import assert_no_overlap, stamped_runs
+from waiting import no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("its members are agents, too")
 
@@ -56,7 +49,7 @@ def test_launch_list_show_nodes_and_destroy(site):
         missing = [word for word in wanted if word not in shown]
         return f"{missing} are not in\n{shown}" if missing else ""
 
-    wait_for(not_shown, 15, "megam show to tell where what runs and what it says of itself")
+    wait_until(lambda: no_complaint(not_shown()), "megam show to tell where what runs and what it says of itself")
     shown = json.dumps(site.megam("show", name, "-o", "json").json)
     assert '"PORT": "10"' in shown, shown
 
@@ -85,7 +78,7 @@ def test_a_stopped_assembly_keeps_its_places_and_starts_again_there(site):
     site.megam("start", name, "--wait")
     after = site.wait_settled(name)
     assert {i: run.node for i, run in after.items()} == {i: run.node for i, run in before.items()}
-    wait_for(lambda: first.items() & identities(site, name).items(), 10, "new runs of all instances")
+    wait_until(lambda: no_complaint(first.items() & identities(site, name).items()), "new runs of all instances")
     for kind in ("keep", "stop"):
         assert_no_overlap(site.stamps, f"{name}.{kind}")
 
@@ -131,12 +124,12 @@ class Following:
     def text(self):
         return self.log.read_text() if self.log.exists() else ""
 
-    def wait_for(self, pattern, deadline=20):
+    def wait_for(self, pattern):
         def missing():
             assert self.process.poll() is None, f"it ended with {self.process.returncode}:\n{self.text}"
             return "" if re.search(pattern, self.text, re.MULTILINE) else f"there is only\n{self.text[-2000:]}"
 
-        wait_for(missing, deadline, f"{' '.join(map(str, self.argv[3:]))} to print {pattern}")
+        wait_until(lambda: no_complaint(missing()), f"{' '.join(map(str, self.argv[3:]))} to print {pattern}")
 
     def end(self):
         self.process.send_signal(signal.SIGINT)
@@ -157,14 +150,14 @@ def test_logs_are_followed_through_restarts_of_the_component_and_of_its_node(sit
         report = site.report(name, instance)
         return "" if report and report["state"] == "running" and report["pid"] != first else f"it reports {report}"
 
-    wait_for(not_again, 20, "the component to run again")
+    wait_until(lambda: no_complaint(not_again()), "the component to run again")
     second = site.report(name, instance)["pid"]
     following.wait_for(rf"line {second}-20$")
     # gulpd killed and back: the component writes on meanwhile, and nothing is missed or told twice.
     agent = site.agent(live_runs(site.tag)[instance][0].node)
     agent.kill()
     agent.start()
-    wait_for(site.missing, 30, "the agent to be back")
+    wait_until(lambda: no_complaint(site.missing()), "the agent to be back")
     count = max(int(n) for n in re.findall(rf"line {second}-(\d+)$", following.text, re.MULTILINE))
     following.wait_for(rf"line {second}-{count + 200}$")
     for pid in (first, second):
@@ -280,7 +273,7 @@ def test_the_sample_answers_from_both_instances_also_after_one_s_node_died(site)
                 return f"{url} shows neither {instance} nor {run.node}:\n{page}"
         return site.unsettled(name)
 
-    wait_for(silent, 20, "both instances to answer by HTTP")
+    wait_until(lambda: no_complaint(silent()), "both instances to answer by HTTP")
     victim = site.agent(next(iter(before.values())).node)
     victim.kill()
     # The whole machine: what ran there dies with it.
@@ -288,8 +281,8 @@ def test_the_sample_answers_from_both_instances_also_after_one_s_node_died(site)
         for pid in [run.guard, *run.pids]:
             if process_state(pid):
                 os.kill(pid, signal.SIGKILL)
-    wait_for(lambda: site.moved(name, [victim]), MOVE_SECONDS, f"both to run without {victim}")
-    wait_for(silent, 20, "both instances to answer by HTTP again")
+    wait_until(lambda: no_complaint(site.moved(name, [victim])), f"both to run without {victim}")
+    wait_until(lambda: no_complaint(silent()), "both instances to answer by HTTP again")
     victim.start()
-    wait_for(lambda: site.missing(), 30, f"{victim} to be back")
-    wait_for(silent, 20, "both instances to answer by HTTP")
+    wait_until(lambda: no_complaint(site.missing()), f"{victim} to be back")
+    wait_until(lambda: no_complaint(silent()), "both instances to answer by HTTP")

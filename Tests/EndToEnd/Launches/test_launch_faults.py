@@ -10,20 +10,9 @@ import signal
 import time
 
 import pytest
-from launch_harness import (
-    LEASE_SECONDS,
-    MOVE_SECONDS,
-    Agent,
-    freeze,
-    holds_for,
-    live_runs,
-    process_state,
-    running_site,
-    thaw,
-    tidy,
-    wait_for,
-)
+from launch_harness import LEASE_SECONDS, Agent, freeze, live_runs, process_state, running_site, thaw, tidy
 from stamps import assert_no_overlap, overlaps, stamped_runs
+from waiting import Complaint, holds_for, no_complaint, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -71,19 +60,19 @@ def test_agents_killed_or_frozen_beyond_their_lease_lose_their_components_to_oth
     dead.kill()
     late.kill()
     frozen.freeze()
-    wait_for(lambda: site.moved(name, lost), MOVE_SECONDS, f"all of {lost} to run elsewhere")
+    wait_until(lambda: no_complaint(site.moved(name, lost)), f"all of {lost} to run elsewhere")
     assert_uninterrupted(before, site.runs(name), but_on=lost)
 
     frozen.thaw()
     late.start()
-    wait_for(lambda: site.unsettled(name), 60, f"one of each to run on live nodes, with {late} and {frozen} back")
+    wait_until(lambda: no_complaint(site.unsettled(name)), f"one of each to run on live nodes, with {late} and {frozen} back")
     assert_uninterrupted(before, site.runs(name), but_on=lost)
     # Without its gulpd nobody ends a `keep`; a `stop` its guard has ended.
     beside = {i for i, runs in live_runs(site.tag).items() for run in runs if run.node == dead.name}
     assert beside == {i for i, run in before.items() if run.node == dead.name and ".keep." in i}
 
     dead.start()
-    wait_for(lambda: site.unsettled(name), 60, f"one of each to run, with {dead} back")
+    wait_until(lambda: no_complaint(site.unsettled(name)), f"one of each to run, with {dead} back")
     assert_uninterrupted(before, site.runs(name), but_on=lost)
     assert_no_overlap(site.stamps, f"{name}.stop")
     # The same stamps show two runs of `keep`, so they would show those of `stop`.
@@ -102,8 +91,8 @@ def test_an_agent_back_before_its_lease_ends_takes_up_what_it_ran(server, progra
             victim.kill().start()
             assert other.stop() == 0
             other.start()
-            wait_for(lambda: site.missing(), 20, "the agents to be registered")
-            wait_for(lambda: site.unsettled(name), 20, "one of each to run")
+            wait_until(lambda: no_complaint(site.missing()), "the agents to be registered")
+            wait_until(lambda: no_complaint(site.unsettled(name)), "one of each to run")
         # Past the lease that the dead ones left behind.
         holds_for(lambda: site.unsettled(name), lease + 1, "the agents that are back keep what they run")
         assert_uninterrupted(before, site.runs(name))
@@ -120,8 +109,8 @@ def test_a_machine_back_before_its_lease_ends_runs_again_what_it_ran(site):
                 with contextlib.suppress(ProcessLookupError):
                     os.kill(pid, signal.SIGKILL)
     agent.start()
-    wait_for(site.missing, 20, f"{agent} to be registered")
-    after = site.wait_settled(name, LEASE_SECONDS + 5)
+    wait_until(lambda: no_complaint(site.missing()), f"{agent} to be registered")
+    after = site.wait_settled(name)
     assert {i: run.node for i, run in after.items()} == {i: run.node for i, run in before.items()}
     assert_uninterrupted(before, after, but_on=[agent])
     assert_no_overlap(site.stamps, f"{name}.stop")
@@ -148,7 +137,7 @@ def test_a_second_agent_of_one_name_waits_for_the_lease_of_the_first(site):
     name, before = launch_both(site, "twin", 10)
     (agent,) = agents_with_both(site, before, 1)
     twin = Twin(site, agent.name).start()
-    wait_for(lambda: "" if "another agent" in twin.said else twin.said, 20, "the twin to say that it waits")
+    wait_until(lambda: "another agent" in twin.said or Complaint(twin.said), "the twin to say that it waits")
     holds_for(lambda: site.unsettled(name), LEASE_SECONDS + 2, "the twin changes nothing")
     assert_uninterrupted(before, site.runs(name))
     twin.stop()
@@ -180,7 +169,7 @@ def test_guards_and_components_killed_are_run_again_and_frozen_ones_are_left_alo
         again = [i for i in killed_guards + killed if i not in runs or runs[i].marker == before[i].marker]
         return f"{again} do not run again" if again else site.unsettled(name)
 
-    wait_for(not_yet, 30, "what was killed to run again")
+    wait_until(lambda: no_complaint(not_yet()), "what was killed to run again")
     holds_for(lambda: site.unsettled(name), LEASE_SECONDS + 2, "frozen guards and components are left alone")
     for process in stopped:
         thaw(process)
@@ -214,9 +203,9 @@ def test_the_leading_engine_killed_or_frozen_is_followed_by_another_that_goes_on
         leader = site.leading_engine()
         return f"{leader} leads" if leader in (None, old) else ""
 
-    wait_for(same_leader, 30, f"another engine than {old} to lead")
+    wait_until(lambda: no_complaint(same_leader()), f"another engine than {old} to lead")
     for other in (first, second):
-        wait_for(lambda: site.unsettled(other), 30, f"{other} to run")
+        wait_until(lambda: no_complaint(site.unsettled(other)), f"{other} to run")
     new = site.leading_engine()
     if strike == "killed":
         old.start()
@@ -243,13 +232,13 @@ def test_a_machine_frozen_whole_runs_on_for_a_moment_only_with_a_lower_token(sit
     agent.freeze()
     for pid in guards + components:
         freeze(pid)
-    wait_for(lambda: site.moved(name, [agent]), MOVE_SECONDS, f"all of {agent} to run elsewhere")
+    wait_until(lambda: no_complaint(site.moved(name, [agent])), f"all of {agent} to run elsewhere")
     thawed = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
     # The worst order: what should be dead comes first.
     for pid in components + guards:
         thaw(pid)
     agent.thaw()
-    wait_for(lambda: site.unsettled(name), 60, "one of each to run")
+    wait_until(lambda: no_complaint(site.unsettled(name)), "one of each to run")
     assert_uninterrupted(before, site.runs(name), but_on=[agent])
     for instance, runs in stamped_runs(site.stamps).items():
         if instance.startswith(f"{name}.stop."):
@@ -279,7 +268,7 @@ def test_nine_of_ten_agents_silenced_at_once_hold_the_brake(site):
             return "there is none"
         return "" if set(held["nodes"]) == {agent.name for agent in silent} else f"it is {held}"
 
-    wait_for(unheld, MOVE_SECONDS, "the brake, naming nine nodes")
+    wait_until(lambda: no_complaint(unheld()), "the brake, naming nine nodes")
     said = site.megam("nodes").text
     assert "brake" in said.lower() or brake(site)["reason"] in said, said
     holds_for(unheld, 5, "the brake holds and nothing is moved")
@@ -289,7 +278,7 @@ def test_nine_of_ten_agents_silenced_at_once_hold_the_brake(site):
 
     for agent in silent:
         agent.thaw()
-    wait_for(lambda: brake(site), 30, "the brake to be released")
+    wait_until(lambda: no_complaint(brake(site)), "the brake to be released")
     after = site.wait_settled(name)
     assert set(site.assignments(name)) == places
     assert_uninterrupted({i: run for i, run in before.items() if ".keep." in i}, after)
@@ -307,7 +296,7 @@ def test_two_of_ten_agents_silenced_at_once_lose_their_components_to_others(site
         assert not brake(site), f"the brake holds: {brake(site)}"
         return site.moved(name, silent)
 
-    wait_for(not_moved, MOVE_SECONDS, f"all of {silent} to run elsewhere")
+    wait_until(lambda: no_complaint(not_moved()), f"all of {silent} to run elsewhere")
     for agent in silent:
         agent.thaw()
     after = site.wait_settled(name)

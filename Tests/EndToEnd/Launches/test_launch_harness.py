@@ -5,20 +5,9 @@ from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import clean_environment, wait_until
-from launch_harness import (
-    LiveRun,
-    Programs,
-    Site,
-    end_runs,
-    freeze,
-    holds_for,
-    live_runs,
-    process_environment,
-    process_state,
-    thaw,
-    wait_for,
-)
+from harness import clean_environment
+from launch_harness import LiveRun, Programs, Site, end_runs, freeze, live_runs, process_environment, process_state, thaw
+from waiting import wait_until
 
 pytestmark = pytest.mark.open_cluster("it tests the harness")
 
@@ -26,8 +15,8 @@ pytestmark = pytest.mark.open_cluster("it tests the harness")
 def start(processes, marker, **environment):
     process = processes.start(["sleep", "1000"], "sleep", env=clean_environment(GULP_RUN=marker, **environment))
     # The wrappers before sleep have the marker too, and the environment reads empty during each exec.
-    wait_until(lambda: Path(f"/proc/{process.pid}/comm").read_text() == "sleep\n", 5, "the process to be sleep")
-    wait_until(lambda: process_environment(process.pid).get("GULP_RUN") == marker, 5, "its environment")
+    wait_until(lambda: Path(f"/proc/{process.pid}/comm").read_text() == "sleep\n", "the process to be sleep")
+    wait_until(lambda: process_environment(process.pid).get("GULP_RUN") == marker, "its environment")
     return process
 
 
@@ -52,26 +41,16 @@ def test_the_runs_of_a_site_are_found_and_ended_and_no_others(processes):
 
 def test_a_frozen_process_is_seen_as_such_until_it_is_thawed(processes):
     process = start(processes, "-")
-    wait_for(lambda: process_state(process.pid) != "S", 5, "the process to sleep")
+    wait_until(lambda: process_state(process.pid) == "S", "the process to sleep")
     freeze(process.pid)
     assert process_state(process.pid) == "T"
     thaw(process.pid)
-    wait_for(lambda: process_state(process.pid) != "S", 5, "the process to go on")
+    wait_until(lambda: process_state(process.pid) == "S", "the process to go on")
     process.kill()
-    wait_for(lambda: process_state(process.pid) != "Z", 5, "the process to end")
+    wait_until(lambda: process_state(process.pid) == "Z", "the process to end")
     assert process_environment(process.pid) == {}
     process.wait(5)
     assert process_state(process.pid) is None
-
-
-def test_waiting_and_holding_fail_with_the_complaint():
-    complaints = iter(["first", "second", ""])
-    wait_for(lambda: next(complaints), 5, "an end of complaints")
-    with pytest.raises(AssertionError, match="in vain for peace: there is war"):
-        wait_for(lambda: "there is war", 0.2, "peace")
-    complaints = iter(["", "", "it rains"])
-    with pytest.raises(AssertionError, match="the sun shines, but it rains"):
-        holds_for(lambda: next(complaints), 5, "the sun shines")
 
 
 def test_what_lies_in_the_store_is_read_and_what_is_left_behind_is_seen(server, processes):

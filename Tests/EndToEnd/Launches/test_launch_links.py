@@ -5,18 +5,9 @@ from pathlib import Path
 
 import pytest
 from harness import free_ports
-from launch_harness import (
-    LEASE_SECONDS,
-    MOVE_SECONDS,
-    Program,
-    holds_for,
-    live_runs,
-    process_state,
-    running_site,
-    tidy,
-    wait_for,
-)
+from launch_harness import LEASE_SECONDS, Program, live_runs, process_state, running_site, tidy
 from stamps import assert_no_overlap, overlaps, stamped_runs
+from waiting import holds_for, no_complaint, wait_until
 
 pytestmark = pytest.mark.open_cluster("a worker finds the members itself, and would go past the links")
 
@@ -75,13 +66,13 @@ def test_an_agent_cut_off_ends_what_must_not_run_twice_and_keeps_the_rest(site, 
     kinds = {i.split(".")[1]: i for i, run in before.items() if run.node == agent.name}
     assert set(kinds) == {"keep", "stop"}, f"the instances are not spread: {before}"
     getattr(agent.link, how)()
-    wait_for(lambda: site.moved(name, [agent]), MOVE_SECONDS, f"all of {agent} to run elsewhere")
+    wait_until(lambda: no_complaint(site.moved(name, [agent])), f"all of {agent} to run elsewhere")
     here = {i for i, runs in live_runs(site.tag).items() for run in runs if run.node == agent.name}
     assert here == {kinds["keep"]}, f"{agent} is cut off and runs {here}"
     assert process_state(before[kinds["keep"]].pid) in ("S", "R"), "`keep` was interrupted"
 
     agent.link.thaw() if how == "freeze" else agent.link.start()
-    wait_for(lambda: site.unsettled(name), 60, f"one of each to run with {agent} connected again")
+    wait_until(lambda: no_complaint(site.unsettled(name)), f"one of each to run with {agent} connected again")
     assert_no_overlap(site.stamps, f"{name}.stop")
     # The same stamps show the two runs of `keep`.
     assert overlaps(stamped_runs(site.stamps)[kinds["keep"]])
@@ -116,8 +107,8 @@ def test_a_leading_engine_cut_off_is_followed_by_another_and_does_nothing_when_i
         leader = site.leading_engine()
         return f"{leader} leads" if leader in (None, old) else ""
 
-    wait_for(same_leader, 30, f"another engine than {old} to lead")
-    wait_for(lambda: site.unsettled(late), 30, f"{late} to run")
+    wait_until(lambda: no_complaint(same_leader()), f"another engine than {old} to lead")
+    wait_until(lambda: no_complaint(site.unsettled(late)), f"{late} to run")
     new = site.leading_engine()
     old.link.thaw() if how == "freeze" else old.link.start()
 

@@ -5,14 +5,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from launch_harness import (
-    Agent,
-    holds_for,
-    live_runs,
-    running_site,
-    tidy,
-    wait_for,
-)
+from launch_harness import Agent, live_runs, running_site, tidy
+from waiting import holds_for, no_complaint, wait_until
 
 # A launch, its assignments, states, events and reports; some instances more than once.
 WRITES_OF_A_FAILURE = 40
@@ -79,7 +73,7 @@ def test_a_launch_that_no_node_can_take_says_why_and_goes_on_when_one_can(site):
         suitable.stop()
         site.agents.remove(suitable)
         alive = "/megam/agents/fast/alive"
-        wait_for(lambda: [k for k in site.keys("/megam/agents/") if k == alive], 20, "the lease of fast to end")
+        wait_until(lambda: no_complaint([k for k in site.keys("/megam/agents/") if k == alive]), "the lease of fast to end")
         site.megam("nodes", "forget", "fast")
 
 
@@ -111,7 +105,7 @@ def test_a_command_that_does_not_exist_fails_at_once(site):
         report = site.report(name, f"{name}.right.0")
         return "" if report and report["state"] == "running" else f"it reports {report}"
 
-    wait_for(not_right, 20, "the other component to run all the same")
+    wait_until(lambda: no_complaint(not_right()), "the other component to run all the same")
     assert_quiet(site)
 
 
@@ -132,7 +126,7 @@ def test_a_crash_loop_backs_off_and_ends_with_a_reason(site):
     # Mended and started, it is tried again with a count of its own.
     mended.touch()
     site.megam("start", name, "--wait")
-    wait_for(lambda: site.unsettled(name), 20, f"{name} to run once it is mended")
+    wait_until(lambda: no_complaint(site.unsettled(name)), f"{name} to run once it is mended")
     assert site.record(name).get("reason") is None
 
 
@@ -145,7 +139,7 @@ def test_a_crash_loop_that_may_go_on_writes_ever_more_seldom(site):
         return "" if report and report["restarts"] >= 4 else f"it reports {report}"
 
     with Writes(site):
-        wait_for(few, 20, "four restarts")
+        wait_until(lambda: no_complaint(few()), "four restarts")
     # The fifth pause is 1.6 s, the sixth 3.2 s, the seventh 6.4 s.
     with Writes(site, most=15):
         time.sleep(QUIET_SECONDS)
@@ -221,4 +215,4 @@ def test_a_wait_that_times_out_names_the_exit_code_and_the_last_lines(site):
         said = site.megam("start", name, "--wait", "--wait-timeout", "2s", expect=4).err
         return "" if "exit code 98" in said and "it wrote: address already in use" in said else said
 
-    wait_for(lacks_the_reason, 60, "a time-out that names the reason")
+    wait_until(lambda: no_complaint(lacks_the_reason()), "a time-out that names the reason")

@@ -5,18 +5,9 @@ import time
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from launch_harness import (
-    LEASE_SECONDS,
-    freeze,
-    holds_for,
-    live_runs,
-    process_state,
-    running_site,
-    thaw,
-    tidy,
-    wait_for,
-)
+from launch_harness import LEASE_SECONDS, freeze, live_runs, process_state, running_site, thaw, tidy
 from stamps import assert_no_overlap
+from waiting import holds_for, no_complaint, wait_until
 
 OUTAGE_SECONDS = 120
 # An orderly end waits for no store.
@@ -62,7 +53,7 @@ def test_no_component_that_keeps_is_interrupted_by_a_long_time_without_a_store(s
     def stop_alive():
         return [run for i, runs in live_runs(site.tag).items() if ".stop." in i for run in runs if run.pids]
 
-    wait_for(stop_alive, LEASE_SECONDS + 10, "all `stop` to be ended by their deadlines")
+    wait_until(lambda: no_complaint(stop_alive()), "all `stop` to be ended by their deadlines")
     # Agents and engines may come and go meanwhile.
     killed, ended, _, frozen = site.agents
     killed.kill().start()
@@ -94,7 +85,7 @@ def test_members_killed_all_at_once_and_in_turn_interrupt_nothing(site):
     for _ in range(2):
         leader = site.store.leader()
         leader.kill()
-        wait_for(lambda: site.unsettled(name), 30, "one of each to run without the store's leader")
+        wait_until(lambda: no_complaint(site.unsettled(name)), "one of each to run without the store's leader")
         leader.start().wait_ready()
     after = site.wait_settled(name)
     for instance, run in of_kind(before, "keep").items():
@@ -144,7 +135,7 @@ def test_what_was_compacted_while_an_engine_and_an_agent_were_deaf_is_read_anew(
 
         agent.freeze()
         placed = site.launch("placed", site.stamper("placed", 2), wait=False)
-        wait_for(lambda: "" if len(site.assignments(placed)) == 2 else "it is not", 20, f"{placed} to be placed")
+        wait_until(lambda: len(site.assignments(placed)) == 2, f"{placed} to be placed")
         engine.freeze()
         site.store.kill_all()
         site.store.start()
@@ -157,13 +148,13 @@ def test_what_was_compacted_while_an_engine_and_an_agent_were_deaf_is_read_anew(
         kv.Compact(rpc_pb2.CompactionRequest(revision=revision, physical=True), timeout=10)
         for member in site.store.members:
             # A follower that has not applied the compaction yet would still show the changes.
-            wait_for(lambda: compaction_lacks(member, revision), 20, f"{member} to be compacted")
+            wait_until(lambda: no_complaint(compaction_lacks(member, revision)), f"{member} to be compacted")
         engine.thaw()
         agent.thaw()
 
         for name in (placed, late, kept):
-            wait_for(lambda: site.unsettled(name), 25, f"{name} to run as wanted")
-        wait_for(lambda: list(site.keys(f"/megam/assemblies/{gone}/")), 25, f"{gone} to be destroyed")
+            wait_until(lambda: no_complaint(site.unsettled(name)), f"{name} to run as wanted")
+        wait_until(lambda: no_complaint(list(site.keys(f"/megam/assemblies/{gone}/"))), f"{gone} to be destroyed")
         assert site.keys("/megam/engine/")["/megam/engine/status"] == since, "another leadership has begun"
         now = site.keys("/megam/agents/")[f"/megam/agents/{agent}/alive"]
         assert now == presence, "the agent has registered anew"

@@ -9,12 +9,12 @@ import time
 from concurrent.futures import ThreadPoolExecutor, wait
 
 import pytest
-from launch_harness import running_site, wait_for
+from launch_harness import running_site
 from stamps import assert_no_overlap, stamped_runs
+from waiting import no_complaint, wait_until
 
 LAUNCHES = 20
 AT_ONCE = 4
-STATE_SECONDS = 90
 
 
 @pytest.fixture
@@ -68,21 +68,21 @@ class Life:
                 self.get_there()
             self.site.megam("destroy", self.name)
             prefix = f"/megam/assemblies/{self.name}/"
-            wait_for(lambda: list(self.site.keys(prefix)), STATE_SECONDS, f"{self.name} to be destroyed")
+            wait_until(lambda: no_complaint(list(self.site.keys(prefix))), f"{self.name} to be destroyed")
 
     def get_there(self):
         if self.kind == "good":
-            wait_for(lambda: self.site.unsettled(self.name), STATE_SECONDS, f"{self.name} to run as wanted")
+            wait_until(lambda: no_complaint(self.site.unsettled(self.name)), f"{self.name} to run as wanted")
         else:
             state = "preerror" if self.kind == "impossible" else "posterror"
-            assert self.site.wait_state(self.name, state, STATE_SECONDS)["reason"]
+            assert self.site.wait_state(self.name, state)["reason"]
         if self.pauses:
             self.site.megam("stop", self.name)
-            self.site.wait_state(self.name, "stopped", STATE_SECONDS)
+            self.site.wait_state(self.name, "stopped")
             running = list(self.site.runs(self.name))
             assert not running, f"{running} run though {self.name} is stopped"
             self.site.megam("start", self.name)
-            wait_for(lambda: self.site.unsettled(self.name), STATE_SECONDS, f"{self.name} to run again")
+            wait_until(lambda: no_complaint(self.site.unsettled(self.name)), f"{self.name} to run again")
 
 
 @pytest.mark.long("launches")
@@ -103,7 +103,7 @@ def test_twenty_launches_end_where_they_should_while_engines_die(server, program
         assert not failed, "\n".join(failed)
         print(f"{kills} kills of engines")
         assert kills >= 3, "the engines were hardly killed"
-        wait_for(site.left_behind, 30, "nothing to be left running or lying in the store")
+        wait_until(lambda: no_complaint(site.left_behind()), "nothing to be left running or lying in the store")
         for life in lives:
             for component in stop_components(site, life.name):
                 assert_no_overlap(site.stamps, component)

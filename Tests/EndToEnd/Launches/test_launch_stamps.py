@@ -7,8 +7,9 @@ import time
 from pathlib import Path
 
 import pytest
-from harness import clean_environment, wait_until
+from harness import clean_environment
 from stamps import assert_no_overlap, overlaps, stamped_runs
+from waiting import wait_until
 
 STAMPER = Path(__file__).parents[1] / "stamper.py"
 
@@ -70,7 +71,7 @@ def test_real_processes_that_run_at_once_are_found_and_those_in_turn_are_not(pro
             STAMPS=str(stamps), MEGAM_INSTANCE=instance, MEGAM_FENCING_TOKEN="1", MEGAM_NODE="here"
         )
         process = processes.start([sys.executable, "-S", "-E", "-B", STAMPER], "stamper", env=environment)
-        wait_until(lambda: any(run.pid == process.pid for run in stamped_runs(stamps).get(instance, [])), 10, "a stamp")
+        wait_until(lambda: any(run.pid == process.pid for run in stamped_runs(stamps).get(instance, [])), "a stamp")
         return process
 
     def end(process, number):
@@ -99,12 +100,12 @@ def test_what_a_run_left_behind_counts_as_the_run(processes):
         lines = stamps.read_text().splitlines() if stamps.exists() else []
         return {int(line.split(" ")[5]) for line in lines} - {process.pid}
 
-    escaped = wait_until(others, 10, "a stamp of the process left behind").pop()
+    escaped = wait_until(others, "a stamp of the process left behind").pop()
     try:
         process.kill()
         process.wait(10)
         dead = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
-        wait_until(lambda: stamped_runs(stamps)["a.b.0"][0].last > dead, 10, "a stamp after the death of its parent")
+        wait_until(lambda: stamped_runs(stamps)["a.b.0"][0].last > dead, "a stamp after the death of its parent")
     finally:
         os.kill(escaped, signal.SIGKILL)
     assert len(stamped_runs(stamps)["a.b.0"]) == 1

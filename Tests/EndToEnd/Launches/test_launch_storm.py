@@ -13,15 +13,9 @@ import signal
 import time
 
 import pytest
-from launch_harness import (
-    live_runs,
-    process_environment,
-    process_state,
-    running_site,
-    thaw,
-    wait_for,
-)
+from launch_harness import live_runs, process_environment, process_state, running_site, thaw
 from stamps import assert_no_overlap, overlaps, stamped_runs
+from waiting import no_complaint, wait_until
 
 STORM_SECONDS = float(os.environ.get("GULP_STORM_SECONDS", "45"))
 
@@ -170,8 +164,8 @@ def test_in_a_storm_of_failures_no_two_runs_overlap_and_afterwards_all_is_well(s
         print(f"strikes: {storm.strikes}")
         for member in site.store.members:
             member.wait_ready()
-        site.wait_up(60)
-        wait_for(lambda: site.unsettled(name), 90, "all to run as wanted after the storm")
+        site.wait_up()
+        wait_until(lambda: no_complaint(site.unsettled(name)), "all to run as wanted after the storm")
         for component in ("stop", "escaping"):
             runs = assert_no_overlap(site.stamps, f"{name}.{component}")
             for instance, each in runs.items():
@@ -184,4 +178,4 @@ def test_in_a_storm_of_failures_no_two_runs_overlap_and_afterwards_all_is_well(s
         )
         assert interrupted_enough(stamped_runs(site.stamps)), "hardly anything was interrupted"
         site.megam("destroy", name, "--wait")
-        wait_for(site.left_behind, 30, "nothing to be left")
+        wait_until(lambda: no_complaint(site.left_behind()), "nothing to be left")

@@ -13,9 +13,10 @@ from urllib.parse import urlsplit
 import pytest
 from discovery_harness import Seeker, ask
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Cluster, Processes, Server, wait_until
+from harness import ROOT, Cluster, Processes, Server
 from launch_harness import Agent, Engine, MachineAgent, Programs, Site, agent_flags, process_environment, running_site
 from secure_cluster import Machine
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -106,7 +107,7 @@ def test_a_worker_that_left_its_long_poll_claims_nothing(urls: list[str]) -> Non
         worker = ssl.create_default_context().wrap_socket(worker, server_hostname=url.hostname)
     with worker:
         worker.sendall(f"POST {url.path}/left/claim?wait=2m HTTP/1.1\r\nHost: a\r\n\r\n".encode())
-        wait_until(lambda: call("GET", f"{urls[0]}/left")["groups"], 30, "the poll to begin")
+        wait_until(lambda: call("GET", f"{urls[0]}/left")["groups"], "the poll to begin")
     call("POST", f"{urls[0]}/left/claim?wait=200ms", expect=204)
     call("POST", f"{urls[0]}/left", b"job", 201)
     call("GET", f"{urls[0]}/left/messages?from=2&wait=200ms")
@@ -183,14 +184,14 @@ def test_killed_workers_lose_nothing(site: Site, urls: list[str]) -> None:
     with ThreadPoolExecutor(6) as pool:
         answers = pool.map(lambda number: call("POST", f"{urls[number % 3]}/jobs", b"%d" % number, 201), range(90))
     assert sorted(answer["position"] for answer in answers) == list(range(1, 91))
-    wait_until(lambda: len(logged("holds")) == 3, 60, "each worker to hold a job")
+    wait_until(lambda: len(logged("holds")) == 3, "each worker to hold a job")
     doomed += start(-1)
-    wait_until(lambda: len(logged("done")) > 20, 60, "more workers to be busy")
+    wait_until(lambda: len(logged("done")) > 20, "more workers to be busy")
     for worker in doomed:
         worker.kill()
     workers = start(-1)
     empty = [{"name": "default", "waiting": 0, "open": 0, "givenUp": 0}]
-    wait_until(lambda: call("GET", f"{urls[0]}/jobs")["groups"] == empty, 60, "all jobs to be done")
+    wait_until(lambda: call("GET", f"{urls[0]}/jobs")["groups"] == empty, "all jobs to be done")
     for worker in workers:
         worker.kill()
     assert {int(body) for body, _ in logged("done")} == set(range(90))
@@ -203,7 +204,7 @@ def test_the_example_of_the_manual_runs(site: Site) -> None:
     [example] = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/reference/messaging.md").read_text(), re.DOTALL)
     file.write_text(example)
     site.megam("launch", file, "--name", name, "--wait")
-    wait_until(lambda: "received Hello" in site.megam("logs", name).out, 60, "the letter")
+    wait_until(lambda: "received Hello" in site.megam("logs", name).out, "the letter")
     site.megam("destroy", name, "--volumes", "--wait")
 
 
@@ -225,7 +226,7 @@ def test_events_are_read_from_a_position_and_gaps_are_told(site: Site) -> None:
         assert call("GET", f"{everything}?from={event['position']}")["events"] == events[index:]
     assert site.megam("events", name, "--from", start, "-o", "json").json["events"] == events
     log = site.processes.directory / "follower.log"
-    wait_until(lambda: list(map(json.loads, log.read_text().splitlines())) == events, 30, "the follower")
+    wait_until(lambda: list(map(json.loads, log.read_text().splitlines())) == events, "the follower")
     follower.kill()
 
     own, store = variables(site, "MEGAM_EVENTS")["alone"], site.store.members[0].kv
@@ -252,6 +253,6 @@ def test_urls_and_claims_outlive_gulpd_even_if_the_port_is_taken_for_a_while(sit
         site.launch("later", site.shell("idle", "exec sleep 1000", count=3, ready_after="50ms"))
         assert call("GET", variables(site, "MEGAM_QUEUES", "later")["alone"]) == {"queues": []}
     for url in urls:
-        wait_until(lambda url=url: ask(url)[0] == 200, 30, f"{url} to answer")
+        wait_until(lambda url=url: ask(url)[0] == 200, f"{url} to answer")
         assert call("GET", f"{url}/lasting")["groups"][0]["open"] == (url == urls[0])
         call("POST", f"{url}/lasting/ack?receipt={receipt}", expect=204)

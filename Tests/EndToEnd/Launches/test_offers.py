@@ -7,8 +7,9 @@ import sys
 from collections.abc import Iterator
 
 import pytest
-from harness import ROOT, Processes, Server, wait_until
+from harness import ROOT, Processes, Server
 from launch_harness import Programs, Site, component, running_site
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it needs nothing of the store that other tests do not try")
 
@@ -64,7 +65,7 @@ def test_a_client_starts_with_its_own_login_when_the_provider_has_made_it(site: 
     site.launch("shop", site.shell("web", "exec sleep 900", binds=[f"main.{db}"], **QUICK), wait=False)
 
     def await_cause(kind: str) -> None:
-        wait_until(lambda: kind in site.megam("why", shop, "--json", expect=None).out, 60, kind)
+        wait_until(lambda: kind in site.megam("why", shop, "--json", expect=None).out, kind)
 
     await_cause("unknown-provider")
     site.launch("db", component("main", os.path.realpath(sys.executable), "-SEc", PROVIDER, ports=["sql"], offer=offer, **QUICK))
@@ -79,8 +80,8 @@ def test_a_client_starts_with_its_own_login_when_the_provider_has_made_it(site: 
 
     (site.processes.directory / "password").write_text("another-password")
     site.megam("secrets", "set", shop, f"main.{db}", "--file", site.processes.directory / "password")
-    wait_until(lambda: "another-password" in inside(site, shop, "echo $URL"), 60, "the new password")
-    wait_until(lambda: "another-password" in inside(site, db, "cat logins"), 60, "the provider to have it")
+    wait_until(lambda: "another-password" in inside(site, shop, "echo $URL"), "the new password")
+    wait_until(lambda: "another-password" in inside(site, db, "cat logins"), "the provider to have it")
 
     assert "binds" in site.megam("secrets", "rm", shop, f"main.{db}", expect=1).err
     assert shop in site.megam("destroy", db, expect=1).err

@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 from archives import tar
 from harness import Processes, Server, clean_environment
-from launch_harness import Programs, running_site, wait_for
+from launch_harness import Programs, running_site
 from platform_harness import Platform
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -29,7 +30,7 @@ def test_an_unfinished_line_shows_without_half_a_secret_and_is_kept_whole(platfo
     web = site.shell("web", script, env={"PASSWORD": "${password}"}, ready_after="0")
     name = site.launch("slow", web, inputs={"password": "hunter22"})
     logs = f"/v2/assemblies/{name}/logs"
-    wait_for(lambda: not admin.items(logs), 60, "the unfinished line")
+    wait_until(lambda: admin.items(logs), "the unfinished line")
     assert site.megam("logs", name).out == '-- unfinished line: {"msg":"M\\u00fcller uses hunt\n'
     remote = clean_environment(MEGAM_GATEWAY=platform.url, MEGAM_KEY=admin.token)
     said = subprocess.check_output([site.programs.megam, "logs", name], text=True, timeout=60, env=remote)
@@ -40,7 +41,7 @@ def test_an_unfinished_line_shows_without_half_a_secret_and_is_kept_whole(platfo
         gate.touch()
         (line,) = events.until(lambda event: event.name == "lines").data
     assert line["text"] == '{"msg":"M\\u00fcller uses (secret)"}' and admin.items(logs) == [line]
-    wait_for(lambda: not admin.items("/v2/search/logs", assembly=name, text="müller"), 60, "the kept line")
+    wait_until(lambda: admin.items("/v2/search/logs", assembly=name, text="müller"), "the kept line")
     assert [kept["text"] for kept in admin.items("/v2/search/logs", assembly=name)] == [line["text"]]
 
 
@@ -59,7 +60,7 @@ def test_a_folder_and_its_upload_leave_out_the_same_files(platform: Platform, tm
     files |= {".megamignore": "/app/.venv/\n*.log\n", "app/lib/.megamignore": "!*.log\nd\n"}
     write()
     assert site.megam("launch", tmp_path / "x.yaml", "--wait").err == ""
-    wait_for(lambda: "end" not in site.megam("logs", name).out, 60, "the list of files")
+    wait_until(lambda: "end" in site.megam("logs", name).out, "the list of files")
     assert sorted(site.megam("logs", name).out.split()) == ["./lib/.megamignore", "./lib/b.log", "./main.py", "end"]
     upload = {"base64": base64.b64encode(tar(files)).decode()}
     assert platform.admin.ok("PUT", f"/v2/assemblies/{name}", json=upload)["changed"] is False

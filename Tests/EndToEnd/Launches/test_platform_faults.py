@@ -10,8 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 import requests
 from harness import Processes, Server
-from launch_harness import Programs, holds_for, running_site, wait_for
+from launch_harness import Programs, running_site
 from platform_harness import Client, Events, Gateway, Platform
+from waiting import Complaint, holds_for, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -34,7 +35,7 @@ def shop(platform: Platform) -> Iterator[str]:
 
 
 def wait_ok(client: Client, path: str) -> None:
-    wait_for(lambda: "" if (answer := client.get(path)).ok else answer.text, 60, f"{path} to answer")
+    wait_until(lambda: (answer := client.get(path)).ok or Complaint(answer.text), f"{path} to answer")
 
 
 def missing_part(answer: requests.Response) -> str | None:
@@ -63,7 +64,7 @@ def changes_going_on(platform: Platform) -> Iterator[None]:
 
     def wait_for_more() -> None:
         wanted = len(acknowledged) + 5
-        wait_for(lambda: len(acknowledged) < wanted and not working.done(), 60, "changes to succeed")
+        wait_until(lambda: len(acknowledged) >= wanted or working.done(), "changes to succeed")
 
     with ThreadPoolExecutor(1) as pool:
         working = pool.submit(work)
@@ -113,7 +114,7 @@ def test_without_the_analytics_only_the_search_is_missing(platform: Platform, sh
         assert "opened" in admin.get(f"/v2/assemblies/{shop}/logs").text
         platform.analytics.start()
         wait_part(events, "analytics", "ok")
-    wait_for(lambda: len(admin.get(search).json().get("items", [])) != 2, 60, "each line to be found once")
+    wait_until(lambda: len(admin.get(search).json().get("items", [])) == 2, "each line to be found once")
 
 
 def test_a_gateway_outlives_the_only_member_that_it_was_given(platform: Platform, shop: str) -> None:

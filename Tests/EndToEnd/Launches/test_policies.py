@@ -9,9 +9,10 @@ from typing import Any
 
 import etcd3
 import pytest
-from harness import ROOT, Processes, Server, wait_until
-from launch_harness import Programs, Site, holds_for, running_site, tidy
+from harness import ROOT, Processes, Server
+from launch_harness import Programs, Site, running_site, tidy
 from policy_harness import decisions, reporter
+from waiting import holds_for, wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -72,10 +73,10 @@ def test_a_killed_engine_scales_and_heals_once_and_a_replay_agrees(site: Site) -
     )  # fmt: skip
     for words in ("from 1 to 2", "restarts sick.0", "replaces sick.0"):
         kill_engine_at(site, name, words)
-    wait_until(lambda: len(nodes(site, name, "web")) == 2, 60, "a second instance")
+    wait_until(lambda: len(nodes(site, name, "web")) == 2, "a second instance")
     load.write_text("jobs 1")
     kill_engine_at(site, name, "from 2 to 1")
-    wait_until(lambda: len(nodes(site, name, "web")) == 1 and "gives up" in str(decisions(site, name)), 60, "the last steps")
+    wait_until(lambda: len(nodes(site, name, "web")) == 1 and "gives up" in str(decisions(site, name)), "the last steps")
 
     # A slow machine may add that feedback is missing.
     told = [text for text in decisions(site, name) if "no feedback" not in text]
@@ -104,7 +105,7 @@ def test_healing_does_not_wait_for_an_update_that_has_failed_for_good(site: Site
 
     name = site.launch("stuck", broken(1), expect=3)
     site.megam("update", site.write({"name": name, "components": [broken(2)], "policies": {"mend": {"heal": {"after": "0"}}}}))
-    wait_until(lambda: "restarts a.0" in str(decisions(site, name)), 60, "a restart")
+    wait_until(lambda: "restarts a.0" in str(decisions(site, name)), "a restart")
     assert site.record(name)["rollout"]
 
 
@@ -115,7 +116,7 @@ def test_placement_rules_hold_at_the_launch_and_move_what_runs(site: Site) -> No
     assert nodes(site, name, "wide").count("n3") == 1 and nodes(site, name, "a") == nodes(site, name, "b")
     assert "contradicts pair" in site.megam("policy", "set", name, policy_file(site, far=pair | {"apart": "zone"}), expect=2).err
     site.megam("policy", "set", name, policy_file(site, pair=pair | {"apart": "zone"}), "--wait")
-    wait_until(lambda: sorted(nodes(site, name, "a") + nodes(site, name, "b")) in (["n1", "n3"], ["n2", "n3"]), 60, "one to leave")
+    wait_until(lambda: sorted(nodes(site, name, "a") + nodes(site, name, "b")) in (["n1", "n3"], ["n2", "n3"]), "one to leave")
 
 
 def test_the_manuals_examples_run(site: Site) -> None:
@@ -132,4 +133,4 @@ def test_the_manuals_examples_run(site: Site) -> None:
     assert "it has busy, repair, zones" in site.megam("policy", "rm", name, "idle", expect=1).err
     site.megam("policy", "rm", name, "busy", "--wait")
     assert len(nodes(site, name, "web")) == 1
-    wait_until(lambda: "jobs=12" in site.megam("top").out, 60, "the worker's report")
+    wait_until(lambda: "jobs=12" in site.megam("top").out, "the worker's report")

@@ -7,7 +7,8 @@ from typing import Any
 
 import pytest
 from harness import Processes, Server, free_ports
-from launch_harness import Programs, Site, running_site, tidy, wait_for
+from launch_harness import Programs, Site, running_site, tidy
+from waiting import Complaint, wait_until
 
 long = pytest.mark.long("launches")
 
@@ -73,7 +74,7 @@ def test_a_failed_preflight_leaves_the_old_run_untouched(site: Site, kind: str, 
             for copy in (site.processes.directory / "agents").glob("*/agent/files/*/*"):
                 copy.unlink()
             site.engines[0].thaw()
-        wait_for(lambda: site.record(name).get("settledRevision") != 3, 60, "the rollback")
+        wait_until(lambda: site.record(name).get("settledRevision") == 3, "the rollback")
     failure = site.megam("history", name, "-o", "json").json[2]["note"]["failure"]
     (cause,) = failure["causes"]
     assert failure["kind"] == "preflight-failed" and cause["kind"].startswith(kind) and words in cause["detail"]
@@ -97,13 +98,13 @@ def test_a_drain_waits_for_the_preflight_through_restarts_of_agents_and_engine(s
     pid = footprint(site, name)[0]
     secret.unlink()
     site.megam("drain", node)
-    wait_for(lambda: "" if "WORD" in str(site.record(name).get("hindrances")) else f"it is {site.record(name)}", 60, "the reason")
+    wait_until(lambda: "WORD" in str(site.record(name).get("hindrances")) or Complaint(f"it is {site.record(name)}"), "the reason")
     for program in site.agents + site.engines:
         program.kill().start()
     site.wait_up()
     assert site.report(name, instance)["pid"] == pid
     secret.write_text("hush")
-    wait_for(lambda: (node, instance) in site.assignments(name), 60, "the instance to move")
+    wait_until(lambda: (node, instance) not in site.assignments(name), "the instance to move")
     site.wait_settled(name)
     site.megam("drain", node, "--cancel")
     assert not preflights(site)

@@ -8,10 +8,11 @@ from collections.abc import Iterator
 import pytest
 import requests
 from harness import ROOT, Processes, Server, free_ports
-from launch_harness import Engine, Programs, Site, running_site, wait_for
+from launch_harness import Engine, Programs, Site, running_site
 from platform_harness import Client, Platform
 from prometheus_client.parser import text_string_to_metric_families
 from proxy_harness import Proxy
+from waiting import no_complaint, wait_until
 
 pytestmark = [
     pytest.mark.gulpd_only("etcd has no agent"),
@@ -48,7 +49,7 @@ def wait_values(address: str, wanted: dict[str, float]) -> None:
         except requests.ConnectionError as error:
             return error
 
-    wait_for(missing, 60, f"figures at {address}")
+    wait_until(lambda: no_complaint(missing()), f"figures at {address}")
 
 
 class WatchedEngine(Engine):
@@ -117,7 +118,7 @@ def test_analytics_exports_the_samples_and_the_manuals_metrics_exist(site: Site,
         named = set(re.findall(r"`(megam_[a-z_]+)", (ROOT / "docs/operate/monitoring.md").read_text().partition("## The store")[2]))
         addresses = [gateway, analytics, agent, site.leading_engine().address]
         assert named
-        wait_for(lambda: named - {key.split()[0] for address in addresses for key in scrape(address)}, 60, "the manual's metrics")
+        wait_until(lambda: no_complaint(named - {key.split()[0] for address in addresses for key in scrape(address)}), "the manual's metrics")
 
 
 def test_a_lost_store_shows(site: Site, agent: str) -> None:

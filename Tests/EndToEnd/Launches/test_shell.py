@@ -20,10 +20,11 @@ import grpc
 import pytest
 from container_harness import ContainerEngine, Registry, require_containers
 from etcd3.etcdrpc import rpc_pb2
-from harness import Processes, Server, wait_until
+from harness import Processes, Server
 from launch_harness import Programs, Site, process_state, running_site
 from platform_harness import Client, Events, Platform
 from test_remote_commands import Laptop
+from waiting import wait_until
 
 pytestmark = pytest.mark.needs_root("it runs a container engine")
 long = pytest.mark.long("applications")
@@ -122,9 +123,9 @@ class Sleepers:
         with way.start(self.script) as megam:
             try:
                 assert megam.stdout.readline() == b"up\n", megam.stderr.read()
-                wait_until(lambda: self.count() == 2, 60, "both sleepers")
+                wait_until(lambda: self.count() == 2, "both sleepers")
                 yield megam
-                wait_until(lambda: self.count() == 0, 90, "the sleepers to end")
+                wait_until(lambda: self.count() == 0, "the sleepers to end")
             finally:
                 megam.kill()
 
@@ -152,7 +153,7 @@ def test_a_terminal_is_raw_follows_the_window_and_passes_ctrl_c(way: Way) -> Non
             return text.encode() in screen
 
         try:
-            wait_until(read, 90, f"{text!r} on the screen")
+            wait_until(read, f"{text!r} on the screen")
         finally:
             print(screen)
 
@@ -191,7 +192,7 @@ def test_an_interrupt_reaches_a_command_that_reads_no_input(way: Way) -> None:
 def test_a_dropped_connection_leaves_no_process(world: World, way: Way) -> None:
     with Sleepers().running(way) as megam:
         megam.kill()
-    wait_until(lambda: not world.one_off_containers(), 90, "the container to go")
+    wait_until(lambda: not world.one_off_containers(), "the container to go")
 
 
 @ways()
@@ -199,9 +200,9 @@ def test_a_killed_gulpd_leaves_no_process(world: World, way: Way) -> None:
     with Sleepers().running(way) as megam:
         world.site.agents[0].kill()
         assert megam.wait(90) == 1 and b"the agent of n1 cannot be reached" in megam.stderr.read()
-    wait_until(lambda: not world.one_off_containers(), 90, "the container to go")
+    wait_until(lambda: not world.one_off_containers(), "the container to go")
     world.site.agents[0].start()
-    wait_until(lambda: way("true")[0] == 0, 90, "the agent to be back")
+    wait_until(lambda: way("true")[0] == 0, "the agent to be back")
 
 
 @long
@@ -214,7 +215,7 @@ def test_the_agent_tidies_up_after_a_killed_guard(world: World, way: Way) -> Non
         guard = subprocess.check_output(["pgrep", "-P", str(world.site.agents[0].process.pid), "-f", "--", "--command$"])
         os.kill(int(guard), signal.SIGKILL)
         assert megam.wait(90) == 1 and b"gulp-guard was killed" in megam.stderr.read()
-    wait_until(lambda: not world.one_off_containers(), 150, "the container to go")
+    wait_until(lambda: not world.one_off_containers(), "the container to go")
 
 
 @long
@@ -227,7 +228,7 @@ def test_a_healthy_instance_is_chosen_and_run_works_in_a_stopped_assembly(world:
     def states() -> list[str | None]:
         return [(world.site.report(name, f"{name}.main.{index}") or {}).get("state") for index in range(3)]
 
-    wait_until(lambda: states() == ["completed", "running", "running"], 120, "one instance to end")
+    wait_until(lambda: states() == ["completed", "running", "running"], "one instance to end")
     assert [world.direct(f"exec {each} -- sh -c 'echo $MEGAM_INDEX'").out for each in (name, f"{name}.main.2")] == ["1\n", "2\n"]
     world.direct(f"stop {name} --wait")
     assert world.direct(f"run {name} -- sh -c 'echo $MEGAM_ASSEMBLY'").out == f"{name}\n"
@@ -254,7 +255,7 @@ def test_run_outlives_the_instances_run_and_exec_does_not(world: World, kind: st
             pid = world.site.report(name, f"{name}.main.0")["pid"]
             os.kill(pid, signal.SIGKILL)
             assert megam.wait(90) != 0
-        wait_until(lambda: process_state(pid) is None and b"megam run starts" in inside("true")[2], 60, "exec to be refused")
+        wait_until(lambda: process_state(pid) is None and b"megam run starts" in inside("true")[2], "exec to be refused")
         assert run('cat "$MEGAM_VOLUME_DATA/note"')[:2] == (0, b"kept\n") and one_off.poll() is None
         world.direct(f"destroy {name} --volumes --wait")
         assert one_off.wait(90) == 137 and b"the instance is gone" in one_off.stderr.read()

@@ -8,10 +8,11 @@ from collections.abc import Iterator
 import pytest
 from archives import zipped
 from etcd3.etcdrpc import rpc_pb2
-from harness import Processes, Server, files_in, wait_until
+from harness import Processes, Server, files_in
 from launch_harness import Programs, Site, running_site
 from platform_harness import Client, Platform
 from test_remote_commands import Laptop
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -116,7 +117,7 @@ def test_a_new_password_keeps_the_volume_and_the_count(platform: Platform, direc
     assert not shown["original"] and not any(word in str(shown) for word in ("Ask Ann", "Fourth4", "default: postgres"))
     assert viewer.post("/v2/check", json={"text": DATABASE, "name": name, "edited": True}).status_code == 403
     direct(f"destroy {name} --volumes --wait")
-    wait_until(lambda: not site.keys(f"/megam/assemblies/{name}/"), 30, "the keys to go")
+    wait_until(lambda: not site.keys(f"/megam/assemblies/{name}/"), "the keys to go")
 
 
 def test_a_comment_makes_no_revision_and_old_files_are_pruned(platform: Platform, direct: Laptop) -> None:
@@ -220,5 +221,5 @@ components:
     direct.wait_output(f"logs {name}.talks", "Onward7 4096 bus-fare")
     assert "(secret) 4096 bus-fare" in remote(f"logs {name}.talks").out
     (engine,), (agent,) = site.engines, site.agents
-    wait_until(lambda: "(secret) 4096" in engine.log and "/missing/(secret)" in engine.log, 60, "the engine's log")
+    wait_until(lambda: "(secret) 4096" in engine.log and "/missing/(secret)" in engine.log, "the engine's log")
     assert "/missing/(secret)" in agent.log and "Onward7" not in engine.log + agent.log

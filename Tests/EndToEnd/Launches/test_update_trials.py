@@ -5,8 +5,9 @@ import sys
 from collections.abc import Iterator
 
 import pytest
-from harness import Processes, Server, wait_until
+from harness import Processes, Server
 from launch_harness import Answer, Programs, Site, component, running_site, tidy
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it tests the engine and the agent")
 
@@ -50,7 +51,7 @@ def test_a_failing_job_takes_the_update_back_and_a_completed_one_is_not_missing(
         return [site.shell("migrate", migration, **QUICK, **fields), web]
 
     name = site.launch("job", *release("true", "good"), wait=False)
-    wait_until(lambda: listed(site, name)[1:3] == ["running", "1/1"], 60, "web to run after the job")
+    wait_until(lambda: listed(site, name)[1:3] == ["running", "1/1"], "web to run after the job")
     assert "exit code 7" in update(site, name, *release("sleep 1; exit 7", "bad"), expect=3).text
     assert "serving bad" not in site.megam("logs", f"{name}.web").out
     assert listed(site, name)[1:3] == ["running", "1/1"]
@@ -68,6 +69,6 @@ def test_a_crash_loop_with_lucky_starts_never_replaces_the_old_run(site: Site) -
 def test_a_check_sends_its_host_and_headers_as_they_are_written(site: Site) -> None:
     health = {"http": "/", "host": "127.0.0.5", "headers": {"user-agent": "mine", "X-Note": 'a "b"; %0d é: c'}}
     name = site.launch("headers", component("web", os.path.realpath(sys.executable), "-X", "utf8", "-SEc", SERVER, ports=["http"], health=health))
-    wait_until(lambda: "X-Note" in site.megam("logs", name).out, 30, "the request in the log")
+    wait_until(lambda: "X-Note" in site.megam("logs", name).out, "the request in the log")
     log = site.megam("logs", name).out
     assert all(line in log for line in ("Host: 127.0.0.5", "user-agent: mine", 'X-Note: a "b"; %0d é: c')) and "gulp-health" not in log

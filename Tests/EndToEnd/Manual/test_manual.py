@@ -9,10 +9,11 @@ import subprocess
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Processes, clean_environment, free_ports, wait_until
+from harness import ROOT, Processes, clean_environment, free_ports
 from identity import USER
 from launch_harness import running_site
 from platform_harness import Gateway, Postgres
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("the manual describes gulp")
 
@@ -40,8 +41,8 @@ def test_the_examples_run_and_every_field_is_described(server, programs, process
             file.write_text(example.replace(f"user: {USER}", f"user: {os.geteuid()}"))
             site.megam("launch", file, "--name", name, "--wait")
         shop, library = site.name("example1"), site.name("example2")
-        wait_until(lambda: f"Welcome from {shop}.web.1" in site.megam("logs", shop).out, 30, "the greeting")
-        wait_until(lambda: re.search(r"web is at \S+:\d+,\S+:\d+", site.megam("logs", library).out), 30, "both addresses")
+        wait_until(lambda: f"Welcome from {shop}.web.1" in site.megam("logs", shop).out, "the greeting")
+        wait_until(lambda: re.search(r"web is at \S+:\d+,\S+:\d+", site.megam("logs", library).out), "both addresses")
 
         # megam lists the known fields when it meets an unknown one.
         component = "{name: a, components: {a: {command: a, %s}}}"
@@ -57,7 +58,7 @@ def test_the_settings_and_metrics_for_operators_exist(server, three):
     assert flags <= set(re.findall(r"--[a-z-]+", output(server.binary, "--help")))
     # test_metric_families.py checks the table of the families that are not served.
     metrics = re.findall(r"`((?:etcd|process)_\w+)`", re.sub(r"\| family \| reason \|\n(\|.*\n)+", "", OPERATING))
-    wait_until(lambda: all(f"# TYPE {name} " in three.members[0].http("/metrics")[1] for name in metrics), 60, f"all of {metrics}")
+    wait_until(lambda: all(f"# TYPE {name} " in three.members[0].http("/metrics")[1] for name in metrics), f"all of {metrics}")
 
 
 @pytest.mark.parametrize("tool", ["sqlite3", pytest.param("pg_", marks=pytest.mark.long("gateway"))])

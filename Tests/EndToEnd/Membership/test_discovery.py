@@ -8,7 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from discovery_harness import Request, Seeker, ask, assert_one_cluster, make_certificate, put, registered, run, tunnel, web_server
-from harness import Processes, Server, free_ports, in_venv, wait_until
+from harness import Processes, Server, free_ports, in_venv
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it tests gulpd against etcd")
 
@@ -42,7 +43,7 @@ def three_seats(request: pytest.FixtureRequest, service: Seeker, seek: Seek, ref
     if request.param == "etcd-discovery":
         store, address = seek("store", "--enable-v2", kind=reference).wait_ready(), f"127.0.0.1:{free_ports(1)[0]}"
         processes.start(["discovery.etcd.io", f"--etcd=http://{store.endpoint}", f"--host=http://{address}", f"--addr={address}"], "debian")
-        url = wait_until(lambda: (answer := ask(f"http://{address}/new?size=3"))[0] == 200 and answer[1], 30, "a token")
+        url = wait_until(lambda: (answer := ask(f"http://{address}/new?size=3"))[0] == 200 and answer[1], "a token")
     return url, [f"--discovery={url}"]
 
 
@@ -55,7 +56,7 @@ def test_a_cluster_forms_through_restarts_and_wrong_members(three_seats: tuple[s
     seek("twin", *flags, "--name=a").assert_refused("duplicate name")
     b = seek("b", *flags).wait_log()
     b.kill()
-    c = seek("c", *flags).wait_ready(60)
+    c = seek("c", *flags).wait_ready()
     assert_one_cluster(a, b.start(), c)
     seek("late", *flags, EXIT).assert_refused("already used: cluster is full")
     assert sorted(registered(url)) == ["a", "b", "c"]
@@ -67,7 +68,7 @@ def test_the_first_cap_counts_and_the_token_serves_once(three_seats: tuple[str, 
     b = seek("b", *flags, EXIT).wait_log("disagree on --max-voters")
     assert_one_cluster(a, b)
     seek("late", *flags, EXIT).assert_refused("cluster is full")
-    wait_until(lambda: b.peer_url in ask(f"{url}/_peers")[1], 60, "the leader's announcement")
+    wait_until(lambda: b.peer_url in ask(f"{url}/_peers")[1], "the leader's announcement")
     assert sorted(registered(url)) == ["a", "b"]
     b.kill()
     shutil.rmtree(b.data)
@@ -81,14 +82,14 @@ def test_a_late_gulpd_finds_the_members_when_the_founders_are_gone(service: Seek
     url, heir = new_url(service, 1), seek("heir").wait_ready()
     put(f"{url}/1", f"gone=http://127.0.0.1:{free_ports(1)[0]}")
     put(f"{url}/_peers", heir.peer_url)
-    late = seek("late", f"--discovery={url}").wait_ready(60)
+    late = seek("late", f"--discovery={url}").wait_ready()
     run(gulpctl, "--endpoints", late.endpoint, "put", "key", "by proxy")
     assert "by proxy" in run(gulpctl, "--endpoints", heir.endpoint, "get", "key")
 
 
 def test_a_member_of_another_cluster_does_not_take_the_url_over(service: Seeker, seek: Seek) -> None:
     url, stray = new_url(service, 1), seek("stray").wait_ready()
-    seek("founder", f"--discovery={url}").wait_ready(60)
+    seek("founder", f"--discovery={url}").wait_ready()
     stray.stop()
     stray.flags.append(f"--discovery={url}")
     stray.start().wait_log("the token names another cluster")
@@ -223,7 +224,7 @@ def test_https_and_a_proxy(service: Seeker, seek: Seek, processes: Processes) ->
             seek("c", at("https://discovery.test"), trust, through),
             seek("d", at("http://me:secret@discovery.test"), through),
         ]:
-            assert "secret" not in member.wait_ready(60).log
+            assert "secret" not in member.wait_ready().log
 
 
 def test_v3_at_an_etcd_with_tls_and_logins(seek: Seek, reference: Server, processes: Processes, gulpctl: str) -> None:

@@ -9,9 +9,10 @@ from pathlib import Path
 import pytest
 from certificates import Authority
 from discovery_harness import run
-from harness import READY, ROOT, Processes, Server, wait_until
+from harness import READY, ROOT, Processes, Server
 from hosts import Host, ip
 from identity import give_to_user
+from waiting import wait_until
 
 pytestmark = [
     pytest.mark.needs_root("it makes hosts out of network namespaces"),
@@ -36,7 +37,7 @@ def test_srv_records_list_the_founders(hosts: list[Host], server: Server, proces
         return (processes.directory / f"{host.name}.log").read_text()
 
     start(first, "blue", "vm1.gulp.test")
-    wait_until(lambda: "trying again" in log(first), 60, "the first member to miss the name server")
+    wait_until(lambda: "trying again" in log(first), "the first member to miss the name server")
     zone = {f"{host.name}.gulp.test": host.address for host in hosts}
     records = [[name, 2380] for name in zone]
     zone |= {f"_etcd-server{name}._tcp.gulp.test": found for name, found in {"-blue": records, "": records[:1], "-ssl-red": records}.items()}
@@ -48,7 +49,7 @@ def test_srv_records_list_the_founders(hosts: list[Host], server: Server, proces
         assert error in log(hosts[1]) and not (hosts[1].directory / "data").exists()
     for host in hosts[1:]:
         start(host, "blue", host.address)
-    wait_until(lambda: all(READY in log(host) for host in hosts), 60, "all members")
+    wait_until(lambda: all(READY in log(host) for host in hosts), "all members")
     members = first.run(gulpctl, "member", "list").stdout
     assert all(f"started, {host.name}, http://{host.name}.gulp.test:2380" in members for host in hosts)
 
@@ -88,13 +89,13 @@ def test_ssl_records_and_gulp_join_make_a_secured_cluster(hosts: list[Host], ser
     for host in founders:
         found(host, "gulp.test")
     start(late, ROOT / "cluster/gulp-join", "--foreground", "--no-agent", founders[0].address)
-    wait_until(lambda: all(READY in log(host) for host in hosts), 60, "the members and the proxy")
+    wait_until(lambda: all(READY in log(host) for host in hosts), "the members and the proxy")
     give_to_user(authority.anonymous.key)
 
     def ask(*arguments: str) -> str:
         return late.run(gulpctl, "--endpoints=https://127.0.0.1:2379", *authority.anonymous.client_flags(), *arguments).stdout
 
-    wait_until(lambda: f"https://{late.address}:2380" in ask("get", "--prefix", "/gulp/standbys/"), 60, "the proxy's offer")
+    wait_until(lambda: f"https://{late.address}:2380" in ask("get", "--prefix", "/gulp/standbys/"), "the proxy's offer")
     assert "vm1, https://vm1.gulp.test:2380" in ask("member", "list")
 
 
@@ -144,7 +145,7 @@ def test_cluster_local_boots_hosts_by_one_url(server: Server, processes: Process
         [mark] = state.glob("gulp-*")
         assert "exists" in local("up", expect=1)
         local("run 1 gulpctl put greeting hello")
-        wait_until(lambda: "zone3" in local("run 2 megam nodes"), 60, "the third node")
+        wait_until(lambda: "zone3" in local("run 2 megam nodes"), "the third node")
         local("unplug 3")
         local("run 1 gulpctl --endpoints 10.79.0.3:2379 --command-timeout 300ms get greeting", expect=1)
         for command in ("kill 3", "plug 3", "boot 3"):

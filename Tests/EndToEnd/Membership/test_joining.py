@@ -11,9 +11,9 @@ import pytest
 from discovery_harness import Seeker, ask, control, listed_members, run
 from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
-from harness import READY, Cluster, Member, Processes, Server, built, free_ports, wait_until
-from launch_harness import holds_for
+from harness import READY, Cluster, Member, Processes, Server, built, free_ports
 from proxy_harness import Proxy
+from waiting import holds_for, wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no such proxies")
 
@@ -29,7 +29,7 @@ def first(make_cluster: MakeCluster) -> Member:
 
 
 def join(port: int, like: Member, name: str = "late") -> Seeker:
-    return Seeker.make(like.server, like.processes, name, f"--join=127.0.0.1:{port}").start().wait_ready(60)
+    return Seeker.make(like.server, like.processes, name, f"--join=127.0.0.1:{port}").start().wait_ready()
 
 
 def kept(member: Member) -> str:
@@ -56,13 +56,13 @@ def test_any_port_of_a_member_or_a_proxy_is_enough_to_join(first: Member) -> Non
 
 def test_an_address_wins_over_a_discovery_service_that_is_gone(server: Server, processes: Processes, first: Member) -> None:
     gone = f"--discovery=http://127.0.0.1:{free_ports(1)[0]}/token"
-    assert kept(Seeker.make(server, processes, "late", gone, f"--join={first.endpoint}").start().wait_ready(60)) == "yes"
+    assert kept(Seeker.make(server, processes, "late", gone, f"--join={first.endpoint}").start().wait_ready()) == "yes"
 
 
 def test_a_proxy_becomes_the_second_voter(first: Member) -> None:
     proxy = join(first.peer_port, first)
     control(first, "member", "add", proxy.name, f"--peer-urls={proxy.peer_url}")
-    wait_until(lambda: proxy.log.count(READY) == 2, 60, "the proxy to become a member")
+    wait_until(lambda: proxy.log.count(READY) == 2, "the proxy to become a member")
     control(first, "put", "kept", "by two")
     assert kept(proxy) == "by two" and [row[5] for row in listed_members(first)] == ["false", "false"]
 
@@ -91,8 +91,8 @@ def test_a_promotion_keeps_the_connections_and_refuses_no_new_one(first: Member)
     knocking.start()
     try:
         control(first, "member", "add", proxy.name, "--learner", f"--peer-urls={proxy.peer_url}")
-        control(first, "member", "promote", wait_until(lambda: id_of(proxy.name, first), 60, "the learner"))
-        wait_until(lambda: proxy.log.count(READY) == 2, 60, "the promotion")
+        control(first, "member", "promote", wait_until(lambda: id_of(proxy.name, first), "the learner"))
+        wait_until(lambda: proxy.log.count(READY) == 2, "the promotion")
     finally:
         done.set()
         knocking.join()
@@ -115,14 +115,14 @@ def test_a_removed_voter_with_an_agent_goes_on_as_a_proxy_and_stays_one(make_clu
     control(first, "member", "remove", old)
     if not is_running:
         removed.start()
-    wait_until(lambda: '"role":"proxy"' in removed.log, 60, "the proxy")
+    wait_until(lambda: '"role":"proxy"' in removed.log, "the proxy")
     assert kept(removed) == "yes" and (removed.data / f"set-aside/{old}/member/identity").exists()
 
     def is_node_up() -> bool:
         nodes = json.loads(run(built("megam"), "--endpoints", first.endpoint, "nodes", "-o", "json"))["nodes"]
         return [node["up"] for node in nodes] == [True]
 
-    wait_until(is_node_up, 60, "the agent to be registered")
+    wait_until(is_node_up, "the agent to be registered")
     holds_for(lambda: control(first, "get", "--prefix", "/gulp/standbys/"), 2, "it does not offer to vote again")
 
 
@@ -135,11 +135,11 @@ def test_a_member_that_is_added_again_keeps_its_old_files_by_itself(make_cluster
     if state == "damaged":
         (again.data / "member/state").rename(again.data / "member/lost")
     control(first, "member", "remove", old)
-    assert again.start().wait_end(60) == (0 if state == "removed" else 1)
+    assert again.start().wait_end() == (0 if state == "removed" else 1)
     assert "member add" in again.log and not (again.data / "set-aside").exists()
     control(first, "member", "add", again.name, f"--peer-urls=http://127.0.0.1:{again.peer_port}")
     again.start()
-    wait_until(lambda: id_of(again.name, first), 60, "the new member")
+    wait_until(lambda: id_of(again.name, first), "the new member")
     assert kept(again) == "yes" and (again.data / f"set-aside/{old}/member/identity").exists()
 
 
@@ -150,25 +150,25 @@ def test_a_member_whose_peers_were_all_replaced_finds_the_cluster_by_an_address(
     away.kill()
     control(first, "member", "demote", away.name)
     heir = join(first.peer_port, first)
-    wait_until(lambda: control(first, "get", "--prefix", "/gulp/standbys/"), 60, "the proxy's offer")
+    wait_until(lambda: control(first, "get", "--prefix", "/gulp/standbys/"), "the proxy's offer")
     control(first, "member", "promote", heir.name)
-    wait_until(lambda: heir.log.count(READY) == 2, 60, "the promotion")
+    wait_until(lambda: heir.log.count(READY) == 2, "the promotion")
     for old in (first, second):
         control(heir, "member", "remove", id_of(old.name, heir))
-        assert old.wait_end(60) == 0
+        assert old.wait_end() == 0
     away.flags.append(f"--join={heir.endpoint}")
-    assert kept(away.start().wait_ready(60)) == "yes"
+    assert kept(away.start().wait_ready()) == "yes"
 
 
 def test_a_proxy_never_returns_to_members_that_were_forced_out(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3, flags=QUICK).start()
     survivor, *others = cluster.members
     proxy = join(survivor.peer_port, survivor)
-    wait_until(lambda: len(note(proxy).get("knownMembers", [])) == 3, 30, "the proxy to note the members")
+    wait_until(lambda: len(note(proxy).get("knownMembers", [])) == 3, "the proxy to note the members")
     cluster.kill_all()
     survivor.flags.append("--force-new-cluster")
     control(survivor.start().wait_ready(), "put", "kept", "new")
-    wait_until(lambda: len(note(proxy).get("removedMembers", [])) == 2, 60, "the proxy to note the removals")
+    wait_until(lambda: len(note(proxy).get("removedMembers", [])) == 2, "the proxy to note the removals")
     survivor.kill()
 
     # The two never heard of their removal, and have a quorum. One of them is at the survivor's client address now.
@@ -176,7 +176,7 @@ def test_a_proxy_never_returns_to_members_that_were_forced_out(make_cluster: Mak
     for member in [member.start() for member in others]:
         member.wait_ready()
     for _ in ("while it runs", "after a restart"):
-        wait_until(lambda: "its member was removed" in proxy.log, 60, "the refusal")
+        wait_until(lambda: "its member was removed" in proxy.log, "the refusal")
         assert proxy.http("/health", 30)[0] == 503
         proxy.kill()
         proxy.start()
@@ -202,14 +202,14 @@ def test_proxies_follow_a_restore_in_place_and_never_go_back(first: Member, proc
         restore(first, snapshot, "--set-aside", f"--initial-cluster-token={token}")
         first.start().wait_ready()
         for proxy in proxies:
-            wait_until(lambda p=proxy, n=count: "uses a member" in "".join(p.log.split("was restored")[n:]), 60, "the proxy to follow")
+            wait_until(lambda p=proxy, n=count: "uses a member" in "".join(p.log.split("was restored")[n:]), "the proxy to follow")
             assert kept(proxy) == "yes"
 
     first.kill()
     first.data = first.data / "set-aside/before-restore-2"
     assert kept(first.start().wait_ready()) == "lost"
     for proxy in proxies:
-        wait_until(lambda p=proxy: "it belongs to cluster 5e57" in p.log, 60, "the refusal")
+        wait_until(lambda p=proxy: "it belongs to cluster 5e57" in p.log, "the refusal")
 
 
 def test_a_restore_elsewhere_takes_over_the_discovery_url_and_its_proxies(server: Server, processes: Processes) -> None:
@@ -217,15 +217,15 @@ def test_a_restore_elsewhere_takes_over_the_discovery_url_and_its_proxies(server
     url = ask(f"http://{service.endpoint}/new?size=1")[1].strip()
     old, proxy, heir = (Seeker.make(server, processes, name, f"--discovery={url}") for name in ("old", "proxy", "heir"))
     control(old.start().wait_ready(), "put", "kept", "yes")
-    proxy.start().wait_ready(60)
+    proxy.start().wait_ready()
     control(old, "snapshot", "save", str(processes.directory / "store.db"))
     restore(heir, processes.directory / "store.db")
     # A trial of the backup must leave a living cluster alone.
     heir.start().wait_log("the token names another cluster")
     old.kill()
-    wait_until(lambda: heir.peer_url in ask(f"{url}/_peers")[1], 60, "the service to name the restored member")
+    wait_until(lambda: heir.peer_url in ask(f"{url}/_peers")[1], "the service to name the restored member")
     control(heir, "put", "kept", "restored")
-    wait_until(lambda: proxy.log.count(READY) == 2, 60, "the proxy to follow")
+    wait_until(lambda: proxy.log.count(READY) == 2, "the proxy to follow")
     assert kept(proxy) == "restored" and " away" not in heir.log
 
 
@@ -235,12 +235,12 @@ def test_a_former_voter_joins_a_smaller_restored_cluster_by_its_address(make_clu
     control(heir, "put", "kept", "yes")
     control(heir, "snapshot", "save", str(processes.directory / "store.db"))
     old = id_of(former.name, heir)
-    wait_until((former.data / "cluster.json").exists, 30, "the note of the others")
+    wait_until((former.data / "cluster.json").exists, "the note of the others")
     cluster.kill_all()
     restore(heir, processes.directory / "store.db", "--set-aside")
     heir.start().wait_ready()
     former.flags.append(f"--join={heir.endpoint}")
-    assert kept(former.start().wait_ready(60)) == "yes" and (former.data / f"set-aside/{old}/member/identity").exists()
+    assert kept(former.start().wait_ready()) == "yes" and (former.data / f"set-aside/{old}/member/identity").exists()
 
 
 @pytest.mark.long("store")
@@ -252,7 +252,7 @@ def test_only_a_new_join_address_takes_a_proxy_to_an_unrelated_cluster(make_clus
     proxy.wait_log("gulp-join ADDRESS")
     assert "it belongs to cluster" in proxy.log and proxy.log.count(READY) == 1
     proxy.kill()
-    assert kept(dataclasses.replace(proxy, flags=[f"--join={other.endpoint}"]).start().wait_ready(60)) == "other"
+    assert kept(dataclasses.replace(proxy, flags=[f"--join={other.endpoint}"]).start().wait_ready()) == "other"
 
 
 def test_the_start_counts_as_done_without_a_quorum(make_cluster: MakeCluster, processes: Processes) -> None:

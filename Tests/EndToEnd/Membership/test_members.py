@@ -13,7 +13,8 @@ import pytest
 from command_line import Client, errors
 from etcd3.etcdrpc import rpc_pb2
 from gateway import Gateway
-from harness import Cluster, Member, clean_environment, free_ports, in_venv, wait_until
+from harness import Cluster, Member, clean_environment, free_ports, in_venv
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it has other strict checks and other messages at a start")
 
@@ -43,7 +44,7 @@ def change(member: Member, *arguments: str, program: str | None = None) -> str:
         output = ask(member, "member", *arguments, program=program)
         return None if "unhealthy" in output or "in sync" in output else output
 
-    output = wait_until(attempt, 30, f"member {arguments} to pass")
+    output = wait_until(attempt, f"member {arguments} to pass")
     assert "Error" not in output, output
     return output
 
@@ -88,7 +89,7 @@ def roles(cluster: Cluster) -> list[Member]:
 
 
 def assert_ends(member: Member, status: int, text: str) -> None:
-    assert member.wait_end(60) == status and text in member.log, member.log[-2000:]
+    assert member.wait_end() == status and text in member.log, member.log[-2000:]
 
 
 def test_a_dead_voter_is_replaced_through_a_follower(cluster: Cluster, gulpctl: str) -> None:
@@ -142,7 +143,7 @@ def test_a_member_that_was_away_finds_a_leader_that_it_never_knew(cluster: Clust
     new = add(leader, machine(leader, "new"), "--learner").start().wait_ready()
     change(leader, "promote", id_of(new))
     cluster.members.append(new)
-    wait_until(lambda: "transferred" in ask(cluster.leader(), "move-leader", id_of(new)), 60, "the new member to lead")
+    wait_until(lambda: "transferred" in ask(cluster.leader(), "move-leader", id_of(new)), "the new member to lead")
     assert keys(away.start().wait_ready()) == [b"first"]
 
 

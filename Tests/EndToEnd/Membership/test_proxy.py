@@ -16,9 +16,10 @@ import pytest
 from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
 from gateway import Gateway, b64
-from harness import Cluster, Member, Processes, Server, clean_environment, current_etcd, free_ports, in_venv, wait_until
+from harness import Cluster, Member, Processes, Server, clean_environment, current_etcd, free_ports, in_venv
 from hosts import HostsImpossible, make_hosts
 from proxy_harness import Proxy, metric
+from waiting import wait_until
 from web_socket import WebSocket
 
 pytestmark = pytest.mark.gulpd_only("etcd's proxy promises less")
@@ -87,12 +88,12 @@ def test_watches_of_one_range_cost_the_member_one(member: Member, proxy: Proxy) 
     first = put(member, b"k")
     starts = [0, first, first + 2] * 10
     streams = [watch(proxy, b"k", start_revision=start) for start in starts]
-    wait_until(lambda: metric(member, WATCHERS) == 1, WAIT, "the watches to be merged")
+    wait_until(lambda: metric(member, WATCHERS) == 1, "the watches to be merged")
     last = [put(member, b"k") for _ in range(3)][-1]
     for start, stream in zip(starts, streams):
         assert revisions(stream, last) == list(range(start or first + 1, last + 1))
         stream.cancel()
-    wait_until(lambda: metric(member, WATCHERS) == 0, WAIT, "the member's watch to end")
+    wait_until(lambda: metric(member, WATCHERS) == 0, "the member's watch to end")
 
 
 @pytest.mark.parametrize("fault", ["killed", "frozen", "cut off"])
@@ -125,7 +126,7 @@ def test_a_write_whose_answer_is_lost_is_not_sent_again(member: Member, processe
     proxy = Proxy.before([detour]).wait_ready()
     link.send_signal(signal.SIGSTOP)
     write = proxy.kv.Put.future(pb.PutRequest(key=b"k"), timeout=WAIT)
-    wait_until(lambda: proxy.upstream() == member.endpoint, WAIT, "the proxy to find the member's own address")
+    wait_until(lambda: proxy.upstream() == member.endpoint, "the proxy to find the member's own address")
     link.kill()
     assert write.exception().details() == "etcdserver: request timed out, possibly due to connection lost"
     assert get(proxy, b"k").count == 0
@@ -193,7 +194,7 @@ def test_a_client_that_does_not_read_holds_up_nobody_and_misses_nothing(member: 
             assert revisions(quick, written[-1]) == written[-1:]
         assert metric(proxy, "gulpd_proxy_events_sent_total") < 60 + 20
         assert revisions(slow, written[-1]) == written
-        wait_until(lambda: metric(member, WATCHERS) == 1, WAIT, "the watches to be merged again")
+        wait_until(lambda: metric(member, WATCHERS) == 1, "the watches to be merged again")
 
 
 def test_long_streams_pass_whole_at_the_pace_of_their_reader(member: Member, proxy: Proxy) -> None:
@@ -230,7 +231,7 @@ def test_without_a_quorum_only_calls_that_need_one_fail(make_cluster: MakeCluste
 def test_another_cluster_at_the_same_address_is_refused(make_cluster: MakeCluster, member: Member, proxy: Proxy) -> None:
     member.kill()
     foreign = make_cluster(1, ports=[member.client_port, member.peer_port], directory="foreign", token="foreign").start()
-    wait_until(lambda: "it belongs to cluster" in proxy.log, WAIT, "the refusal")
+    wait_until(lambda: "it belongs to cluster" in proxy.log, "the refusal")
     assert proxy.upstream() is None and proxy.http("/health")[0] == 503
     foreign.kill_all()
     member.start().wait_ready()
@@ -248,13 +249,13 @@ def test_the_proxy_follows_when_every_member_is_replaced(make_cluster: MakeClust
     heir = Member(member.server, processes, "heir", client, peer, processes.directory / "heir", f"{member.cluster},heir={url}")
     heir.flags += ["--initial-cluster-state=existing", "--autopilot=false"]
     early = Proxy.before([heir.start().wait_ready()])
-    wait_until(lambda: "it is a learner" in early.log, WAIT, "the learner to be refused")
+    wait_until(lambda: "it is a learner" in early.log, "the learner to be refused")
     lists = 'grpc_server_handled_total{grpc_code="OK",grpc_method="MemberList"'
     before = metric(member, lists)
-    wait_until(lambda: metric(member, lists) > before, WAIT, "the proxy to read the members again")
+    wait_until(lambda: metric(member, lists) > before, "the proxy to read the members again")
     for change, subject in (("promote", new_id), ("remove", old_id)):
-        wait_until(lambda: Gateway(member).call(f"/v3/cluster/member/{change}", {"ID": str(subject)})[0] == 200, WAIT, change)
-    member.wait_end(WAIT)
+        wait_until(lambda: Gateway(member).call(f"/v3/cluster/member/{change}", {"ID": str(subject)})[0] == 200, change)
+    member.wait_end()
     revision = put(early.wait_ready(), b"k")
     assert revisions(stream, revision) == [revision]
     assert [entry["name"] for entry in post(proxy, "cluster/member/list")["members"]] == ["heir"]
@@ -288,8 +289,8 @@ def test_json_locks_and_elections_keep_to_the_namespace(member: Member) -> None:
     assert get(member, b"n/" + base64.b64decode(lock)).count == 1
     with WebSocket(proxy.client_port, "/v3/lock/lock") as rival:
         rival.send({"name": b64("lock")})
-        wait_until(lambda: get(proxy, b"\0", b"\0").count == 2, WAIT, "the second caller to queue")
-    wait_until(lambda: get(proxy, b"\0", b"\0").count == 1, WAIT, "the second caller to leave the queue")
+        wait_until(lambda: get(proxy, b"\0", b"\0").count == 2, "the second caller to queue")
+    wait_until(lambda: get(proxy, b"\0", b"\0").count == 1, "the second caller to leave the queue")
     post(proxy, "lock/unlock", key=lock)
     leader = post(proxy, "election/campaign", name=b64("chair"), value=b64("1"))["leader"]
     with Gateway(proxy).stream("/v3/election/observe", {"name": b64("chair")}) as observed:
@@ -313,7 +314,7 @@ def test_proxies_of_gulpd_and_etcd_list_each_other(member: Member, reference: Se
         answer = stubs.ClusterStub(proxy.channel).MemberList(pb.MemberListRequest(), timeout=WAIT, wait_for_ready=True)
         return {entry.clientURLs[0] for entry in answer.members if entry.name == socket.gethostname()}
 
-    wait_until(lambda: listed(ours) == listed(theirs) == {ours.endpoint, alias}, WAIT, "both to list both")
+    wait_until(lambda: listed(ours) == listed(theirs) == {ours.endpoint, alias}, "both to list both")
     assert ours.stop() == 0
     assert [record.key.decode() for record in get(member, b"p", b"q").kvs] == [f"proxies/{alias}"]
 
@@ -374,10 +375,10 @@ def test_srv_records_name_the_endpoints(server: Server, processes: Processes, re
         return processes.start(["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', resolver, *argv], name)
 
     log = processes.directory / "red.log"
-    wait_until(lambda: start("red").wait(WAIT) == 1 and "has no SRV records" in log.read_text(), WAIT, "the name server's no")
+    wait_until(lambda: start("red").wait(WAIT) == 1 and "has no SRV records" in log.read_text(), "the name server's no")
     start("blue")
     write = [in_venv("etcdctl"), "--endpoints=127.0.0.1:23790", "put", "k", "v"]
-    wait_until(lambda: host.run(*write).stdout == "OK\n", WAIT, "a write through the proxy")
+    wait_until(lambda: host.run(*write).stdout == "OK\n", "a write through the proxy")
 
 
 @pytest.mark.parametrize("command", ["gateway", "grpc-proxy"])

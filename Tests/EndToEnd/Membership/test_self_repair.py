@@ -7,8 +7,8 @@ from collections.abc import Callable
 
 import pytest
 from discovery_harness import Seeker, ask, run
-from harness import READY, Cluster, Member, Processes, Server, built, wait_until
-from launch_harness import holds_for
+from harness import READY, Cluster, Member, Processes, Server, built
+from waiting import holds_for, wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd repairs nothing")
 
@@ -31,7 +31,7 @@ def records(member: Member, prefix: str) -> list[str]:
 
 
 def wait_log(text: str, *among: Member, times: int = 1) -> None:
-    wait_until(lambda: sum(member.log.count(text) for member in among) >= times, 120, f"'{text}' in a log")
+    wait_until(lambda: sum(member.log.count(text) for member in among) >= times, f"'{text}' in a log")
 
 
 @pytest.fixture
@@ -45,9 +45,9 @@ def boot(server: Server, processes: Processes) -> Boot:
         made = [Seeker.make(server, processes, f"g{n}", f"--autopilot-zone={zone}", *common) for n, zone in enumerate(zones)]
         for group in (made[:3], made[3:]):
             for gulpd in [gulpd.start() for gulpd in group]:
-                gulpd.wait_ready(60)
+                gulpd.wait_ready()
         if "--autopilot=false" not in flags:
-            wait_until(lambda: len(records(made[0], "/gulp/")) == len(made), 60, "the zones of the voters and the offers of the proxies")
+            wait_until(lambda: len(records(made[0], "/gulp/")) == len(made), "the zones of the voters and the offers of the proxies")
         service.kill()
         control(made[0], "put", "kept", "yes")
         return made
@@ -69,7 +69,7 @@ def test_a_replaced_voter_returns_as_a_proxy_and_can_vote_again(boot: Boot) -> N
     assert (dead.data / f"set-aside/{old}/member/identity").exists() and not (dead.data / "member").exists()
     assert dead.stop() == 0
     assert records(dead.start().wait_ready(), "kept") == ["yes"]
-    wait_until(lambda: len(records(first, "/gulp/standbys/")) == 2, 60, "both proxies to offer themselves")
+    wait_until(lambda: len(records(first, "/gulp/standbys/")) == 2, "both proxies to offer themselves")
 
     # A frozen voter keeps its connections, and changes its role without a restart.
     second.process.send_signal(signal.SIGSTOP)
@@ -98,12 +98,12 @@ def test_a_member_that_a_person_removed_stops_for_good_and_a_proxy_is_added_by_h
     first, second, removed, proxy = boot("abcd")
     control(first, "member", "remove", members(first)[removed.name])
     for _ in range(2):
-        assert removed.wait_end(60) == 0 and "was removed from the cluster" in removed.log
+        assert removed.wait_end() == 0 and "was removed from the cluster" in removed.log
         assert (removed.data / "member/identity").exists()
         removed.start()
 
     control(first, "member", "add", proxy.name, "--learner", f"--peer-urls={proxy.peer_url}")
-    learner = wait_until(lambda: members(first).get(proxy.name), 60, "the proxy to join")
+    learner = wait_until(lambda: members(first).get(proxy.name), "the proxy to join")
     control(proxy, "put", "served", "although a learner takes no writes")
     control(first, "member", "promote", learner)
     wait_log(READY, proxy, times=2)
@@ -127,7 +127,7 @@ def stopped(make_cluster: Callable[..., Cluster]) -> list[Member]:
     cluster.start()
     control(last, "put", "kept", "yes")
     note = last.data / "cluster.json"
-    wait_until(lambda: note.exists() and len(json.loads(note.read_text())["endpoints"]) == 2, 30, "the note of the others")
+    wait_until(lambda: note.exists() and len(json.loads(note.read_text())["endpoints"]) == 2, "the note of the others")
     assert last.stop() == 0
     return cluster.members
 
@@ -149,7 +149,7 @@ def test_a_damaged_member_is_rebuilt_and_its_files_are_kept(stopped: list[Member
     # It votes, and it starts again with its old flags.
     first.kill()
     damaged.kill()
-    assert records(damaged.start().wait_ready(60), "kept") == ["yes"]
+    assert records(damaged.start().wait_ready(), "kept") == ["yes"]
 
 
 @pytest.mark.long("store")
@@ -163,11 +163,11 @@ def test_a_member_on_an_older_copy_ends_and_is_rebuilt_at_its_next_start(three: 
     member.stop()
     shutil.rmtree(member.data)
     shutil.move(f"{member.data}-older", member.data)
-    assert member.start().wait_end(60) == 1 and "an older copy" in member.log
+    assert member.start().wait_end() == 1 and "an older copy" in member.log
     # Without the leader nobody could tell it so again, and its vote could elect a member that lacks the write.
     leader.kill()
-    assert member.start().wait_end(60) == 1 and "has no majority" in member.log
-    leader.start().wait_ready(60)
+    assert member.start().wait_end() == 1 and "has no majority" in member.log
+    leader.start().wait_ready()
     member.start()
     wait_log(REPLACED, *three.members)
     assert records(member, "kept") == ["yes"]
@@ -176,11 +176,11 @@ def test_a_member_on_an_older_copy_ends_and_is_rebuilt_at_its_next_start(three: 
 def test_a_wrong_log_directory_or_a_lost_majority_changes_nothing(stopped: list[Member]) -> None:
     first, _, last = stopped
     log_flag = last.flags.pop()
-    assert last.start().wait_end(60) == 1 and "give the --wal-dir" in last.log
+    assert last.start().wait_end() == 1 and "give the --wal-dir" in last.log
     last.flags.append(log_flag)
     first.kill()
     (last.data / "member/identity").write_bytes(b"garbage")
-    assert last.start().wait_end(60) == 1 and "identity is damaged" in last.log
+    assert last.start().wait_end() == 1 and "identity is damaged" in last.log
     assert not (last.data / "set-aside").exists()
 
 

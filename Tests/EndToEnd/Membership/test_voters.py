@@ -8,9 +8,10 @@ from typing import Any
 
 import pytest
 from discovery_harness import Seeker, ask, run
-from harness import Cluster, Member, Processes, Server, built, clean_environment, wait_until
-from launch_harness import Programs, Site, holds_for, live_runs, running_site
+from harness import Cluster, Member, Processes, Server, built, clean_environment
+from launch_harness import Programs, Site, live_runs, running_site
 from platform_harness import Platform
+from waiting import holds_for, wait_until
 
 pytestmark = [
     pytest.mark.gulpd_only("etcd has no proxies that become voters"),
@@ -33,7 +34,7 @@ def change(member: Member, *arguments: str) -> str:
         done = subprocess.run(argv(member, "member", *arguments), capture_output=True, text=True, timeout=200, env=clean_environment())
         return "" if done.returncode else done.stdout + done.stderr
 
-    return wait_until(attempt, 90, f"member {arguments} to pass")
+    return wait_until(attempt, f"member {arguments} to pass")
 
 
 def status(member: Member) -> dict[str, Any]:
@@ -41,7 +42,7 @@ def status(member: Member) -> dict[str, Any]:
 
 
 def wait_status(member: Member, **wanted: Any) -> None:
-    wait_until(lambda: all(status(member).get(field) == value for field, value in wanted.items()), 120, f"the status {wanted}")
+    wait_until(lambda: all(status(member).get(field) == value for field, value in wanted.items()), f"the status {wanted}")
 
 
 def keys(member: Member, prefix: str) -> list[str]:
@@ -52,14 +53,14 @@ def wait_metrics(among: list[Member], *samples: str) -> None:
     def pages() -> list[set[str]]:
         return [set(member.http("/metrics")[1].splitlines()) for member in among]
 
-    wait_until(lambda: any(page >= set(samples) for page in pages()), 60, f"a page with {samples}")
+    wait_until(lambda: any(page >= set(samples) for page in pages()), f"a page with {samples}")
 
 
 def boot(server: Server, processes: Processes, proxies: int) -> list[Seeker]:
     """Starts the only voter g0, and then the proxies g1, g2, …"""
     service = Seeker.make(server, processes, "service", "--discovery-serve").start().wait_ready()
     url = ask(f"http://{service.endpoint}/new?size=1")[1].strip()
-    return [Seeker.make(server, processes, f"g{n}", f"--discovery={url}").start().wait_ready(60) for n in range(1 + proxies)]
+    return [Seeker.make(server, processes, f"g{n}", f"--discovery={url}").start().wait_ready() for n in range(1 + proxies)]
 
 
 def test_the_only_voter_retires_once_its_successor_can_join(server: Server, processes: Processes, programs: Programs) -> None:
@@ -70,7 +71,7 @@ def test_the_only_voter_retires_once_its_successor_can_join(server: Server, proc
     megam = [programs.megam, "--endpoints", proxy.endpoint, "nodes"]
     assert "g0 is leaving the store" in run(*megam, "retire", "g0", "--wait-timeout", "1ms", expect=4)
     wait_metrics([first], 'gulpd_self_repair_blocked{reason="too-many-learners"} 1')
-    wait_until(lambda: "blocker" in json.loads(run(*megam, "-o", "json"))["store"], 60, "megam to know the blocker")
+    wait_until(lambda: "blocker" in json.loads(run(*megam, "-o", "json"))["store"], "megam to know the blocker")
     shown = subprocess.run(megam, capture_output=True, text=True, timeout=90, env=clean_environment()).stderr
     assert "replacing the retired voter g0 with g1" in shown and "--max-learners" in shown
 
@@ -105,7 +106,7 @@ def test_one_voter_grows_to_the_wanted_number_and_reports_what_is_missing(server
     wait_metrics(everyone, 'gulpd_self_repair_state{state="idle"} 1', "gulpd_voters_wanted 3")
     assert "g0 goes on as a proxy" in change(first, "demote", "g0")
     first.wait_log('"role":"proxy"')
-    wait_until(lambda: keys(first, "/gulp/standbys/"), 60, "the demoted machine to offer itself")
+    wait_until(lambda: keys(first, "/gulp/standbys/"), "the demoted machine to offer itself")
     wait_status(first, voters=["g1", "g2"], demoted=["g0"], blocker={"kind": "no-proxy"})
     revision = proxies[0].revision()
     holds_for(lambda: proxies[0].revision() - revision, 3, "a blocked cluster writes nothing, and promotes nobody")
@@ -130,7 +131,7 @@ def test_a_refused_demotion_leaves_nothing_and_a_plain_store_stays_plain(make_cl
     assert leader.revision() == 1
     assert f"without {living.name}, too few voters would answer" in control(leader, "member", "demote", living.name, expect=1)
     assert "is no member and no proxy" in control(leader, "member", "demote", "m7", expect=1)
-    wait_until(lambda: keys(leader, "/gulp/") == [], 60, "the store to be plain again")
+    wait_until(lambda: keys(leader, "/gulp/") == [], "the store to be plain again")
 
     # The dead one may go. It cannot join again, and its learner is not left behind.
     change(leader, "demote", dead.name)
@@ -148,7 +149,7 @@ def test_roles_change_without_self_repair(make_cluster: Callable[..., Cluster]) 
     first = cluster.start().members[0]
     listed = json.loads(control(first, "member", "list", "-w", "json"))["members"]
     change(first, "demote", next(f"{member['ID']:x}" for member in listed if member["name"] == "db1"))
-    wait_until(lambda: '"role":"proxy"' in last.log, 60, "db1 to be a proxy")
+    wait_until(lambda: '"role":"proxy"' in last.log, "db1 to be a proxy")
     assert "db1 is a voter" in change(last, "promote", "db1")
     assert status(first)["voters"] == ["db1", "m1", "m2"]
 
@@ -170,7 +171,7 @@ def count_runs(site: Site, name: str) -> int:
 
 
 def wait_roles(site: Site, wanted: dict[str, str]) -> None:
-    wait_until(lambda: roles(site) == wanted, 90, f"the roles {wanted}")
+    wait_until(lambda: roles(site) == wanted, f"the roles {wanted}")
 
 
 @pytest.mark.long("store")
@@ -180,7 +181,7 @@ def test_a_demoted_leader_keeps_its_components_and_a_retired_one_hands_its_seat_
     demoted = site.store.leader()
     retired, staying = (member for member in site.store.members if member is not demoted)
     change(staying, "demote", demoted.name)
-    wait_until(lambda: '"role":"proxy"' in demoted.log, 60, "the former leader to be a proxy")
+    wait_until(lambda: '"role":"proxy"' in demoted.log, "the former leader to be a proxy")
     wait_roles(site, {demoted.name: "demoted", retired.name: "voter", staying.name: "voter"})
     answer = site.megam("nodes")
     assert re.search(rf"{demoted.name} +up .* demoted", answer.out) and "2 voters beside idle proxies" in answer.err
@@ -188,9 +189,9 @@ def test_a_demoted_leader_keeps_its_components_and_a_retired_one_hands_its_seat_
 
     with Platform(site) as platform:
         path = f"/v2/nodes/{demoted.name}/retire"
-        wait_until(lambda: platform.admin.ok("POST", path, json={})["stage"] == "retired", 90, "the proxy to be retired")
+        wait_until(lambda: platform.admin.ok("POST", path, json={})["stage"] == "retired", "the proxy to be retired")
         assert platform.admin.ok("GET", "/v2/nodes")["store"]["voters"] == sorted([retired.name, staying.name])
-    wait_until(lambda: "it is retired" in site.megam("nodes").err, 60, "the agent to find that it is retired")
+    wait_until(lambda: "it is retired" in site.megam("nodes").err, "the agent to find that it is retired")
     holds_for(lambda: keys(staying, "/gulp/standbys/") or demoted.name in roles(site), 3, "the running machine stays out")
     assert "is retired" in control(staying, "member", "promote", demoted.name, expect=1)
     site.megam("nodes", "adopt", demoted.name)
@@ -222,7 +223,7 @@ def test_a_dead_machine_is_retired_with_its_volume_and_stops_its_runs_when_it_re
     assert roles(site) == others and (count_runs(site, web), count_runs(site, db)) == (4, 1)
 
     dead.start()
-    wait_until(lambda: (count_runs(site, web), count_runs(site, db)) == (3, 0), 90, "the runs of the retired machine to end")
+    wait_until(lambda: (count_runs(site, web), count_runs(site, db)) == (3, 0), "the runs of the retired machine to end")
     assert roles(site) == others
     assert [each["directory"] for each in site.megam("volumes", "-o", "json").json if each["kind"] == "volume"] == [volume["directory"]]
     assert list(dead.data.glob("agent/volumes/**/data"))

@@ -5,15 +5,8 @@ import shutil
 from pathlib import Path
 
 import pytest
-from launch_harness import (
-    LEASE_SECONDS,
-    Programs,
-    holds_for,
-    process_state,
-    running_site,
-    tidy,
-    wait_for,
-)
+from launch_harness import LEASE_SECONDS, Programs, process_state, running_site, tidy
+from waiting import holds_for, no_complaint, wait_until
 
 pytestmark = pytest.mark.open_cluster("it is about releases without secure clusters")
 
@@ -69,10 +62,10 @@ def test_a_component_runs_on_while_its_gulpd_is_stopped_killed_and_replaced(site
         if how == "another build":
             replace(agent, installed(programs, site.processes, f"{agent.process.pid}"))
         count = len(numbers_in_files(agent))
-        wait_for(lambda: len(numbers_in_files(agent)) < count + 25, 10, "some lines to be written without a gulpd")
+        wait_until(lambda: len(numbers_in_files(agent)) >= count + 25, "some lines to be written without a gulpd")
         agent.start()
-        wait_for(site.missing, 20, "the agent to be registered")
-        wait_for(lambda: site.unsettled(name), 20, f"all to run as wanted after {how}")
+        wait_until(lambda: no_complaint(site.missing()), "the agent to be registered")
+        wait_until(lambda: no_complaint(site.unsettled(name)), f"all to run as wanted after {how}")
         after = site.runs(name)
         # The run's child may have a child of its own at this moment: sleep.
         pid = site.report(name, f"{name}.lines.0")["pid"]
@@ -112,7 +105,7 @@ def test_an_end_that_no_gulpd_saw_is_reported_by_the_next(site, how):
     getattr(agent, how)()
     gate.touch()
     gone = [pid for run in before.values() for pid in run.pids]
-    wait_for(lambda: [pid for pid in gone if process_state(pid) not in (None, "Z")], 10, "all to end without a gulpd")
+    wait_until(lambda: no_complaint([pid for pid in gone if process_state(pid) not in (None, "Z")]), "all to end without a gulpd")
     agent.start()
 
     def unreported():
@@ -126,7 +119,7 @@ def test_an_end_that_no_gulpd_saw_is_reported_by_the_next(site, how):
         assert (reports["again"]["lastEnd"]["code"], reports["again"]["restarts"]) == (4, 1)
         return ""
 
-    wait_for(unreported, 30, "the ends to be reported")
+    wait_until(lambda: no_complaint(unreported()), "the ends to be reported")
     site.wait_state(name, "posterror")
     shown = site.megam("show", name).text
     assert "exit code 7" in shown and "SIGSEGV" in shown, shown
@@ -144,4 +137,4 @@ def test_what_was_destroyed_while_its_gulpd_was_down_is_ended_by_the_next(site):
         lambda: "" if site.record(name) else "its record is gone", 1, "what may run still is not called destroyed"
     )
     agent.start()
-    wait_for(site.left_behind, 30, "nothing to be left")
+    wait_until(lambda: no_complaint(site.left_behind()), "nothing to be left")

@@ -6,9 +6,10 @@ import urllib.request
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Cluster, Processes, free_ports, wait_until
+from harness import ROOT, Cluster, Processes, free_ports
 from launch_harness import Programs, agent_flags
 from shared_data import shared_data
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it is gulpd's own data")
 
@@ -95,7 +96,7 @@ def test_the_released_assembly_runs_and_is_updated(cluster: Cluster, programs: P
     cluster.start()
     processes.start([programs.megamd, "--endpoints", cluster.endpoints], "engine")
     try:
-        wait_until(is_upgraded, 60, "the new agents and the new engine")
+        wait_until(is_upgraded, "the new agents and the new engine")
         megam("start", "hello", "--wait")
         assert greeting() == "Hello"
         megam("update", ROOT / "cluster/samples/hello.yaml", "--input", "greeting=Hi", "--wait")

@@ -9,10 +9,11 @@ from typing import Any
 import pytest
 from discovery_harness import Seeker
 from harness import Cluster, Processes, Server, clean_environment, free_ports
-from launch_harness import Engine, MachineAgent, Programs, Site, agent_flags, wait_for
+from launch_harness import Engine, MachineAgent, Programs, Site, agent_flags
 from platform_harness import Client, Gateway, Service
 from securing_harness import Root, Visitor, Writer, assert_secure, on
 from shared_data import shared_data
+from waiting import no_complaint, wait_until
 
 pytestmark = [
     pytest.mark.gulpd_only("it is gulpd's own data"),
@@ -81,15 +82,14 @@ def test_the_released_platform_shows_what_it_showed_and_runs(site: Site, process
     for component, line in (("db", "born as first"), ("web", "web has its files and a-token")):
         runs = [instance for _, instance in site.assignments("notes") if instance.startswith(f"notes.{component}.")]
         assert runs and all(site.report("notes", instance)["state"] == "running" for instance in runs)
-        wait_for(lambda: line not in site.megam("logs", f"notes.{component}", "--tail", "1").out, 30, f"{component} to print '{line}'")  # noqa: B023
+        wait_until(lambda: line in site.megam("logs", f"notes.{component}", "--tail", "1").out, f"{component} to print '{line}'")  # noqa: B023
 
 
 def start_proxy(site: Site, server: Server, name: str) -> Seeker:
     flags = [*agent_flags(site.programs.guard, 10), "--join", site.store.members[0].peer_url]
-    proxy = Seeker.make(server, site.processes, name, *flags).start().wait_ready(90)
+    proxy = Seeker.make(server, site.processes, name, *flags).start().wait_ready()
     wanted = {f"/megam/agents/{name}/alive", name}
-    wait_for(lambda: wanted - {*site.keys("/megam/agents/"), *(each.value["name"] for each in site.keys("/gulp/standbys/").values())},
-             60, f"{name} to register and to offer itself")  # fmt: skip
+    wait_until(lambda: no_complaint(wanted - {*site.keys("/megam/agents/"), *(each.value["name"] for each in site.keys("/gulp/standbys/").values())}), f"{name} to register and to offer itself")  # fmt: skip
     return proxy
 
 
@@ -98,7 +98,7 @@ def interrupt_securing(root: Root, arguments: list[str]) -> None:
     site, log = root.site, root.site.processes.directory / "secure.log"
     for line in ("is admitted as a voter", "Changing the members' peer URLs", "erases its history"):
         command = site.processes.start(root.argv("gulpctl", *arguments), "secure", env=clean_environment(**on(root.member)))
-        wait_for(lambda: line not in log.read_text() and command.poll() is None, 200, f"the command to say '{line}'")  # noqa: B023
+        wait_until(lambda: line in log.read_text() or command.poll() is not None, f"the command to say '{line}'", seconds=200)  # noqa: B023
         assert command.poll() is None, log.read_text()
         command.kill()
         if "admitted" in line:
@@ -120,7 +120,7 @@ def test_the_released_platform_becomes_secure_while_it_works(site: Site, server:
     site.megam("start", "notes", "--wait")
     off = start_proxy(site, server, "off")
     off.stop()
-    wait_for(lambda: site.keys("/megam/agents/off/"), 60, "the node to be lost")
+    wait_until(lambda: no_complaint(site.keys("/megam/agents/off/")), "the node to be lost")
     worker = start_proxy(site, server, "w1")
     shop = root.launch_shop(count=2)
     assert "w1" in [node for node, _ in site.assignments(shop)]
@@ -142,7 +142,7 @@ def test_the_released_platform_becomes_secure_while_it_works(site: Site, server:
     assert worker.is_running and not (worker.data / "credentials/admin.pem").exists()
 
     # The volume has the file of 0.2's first revision, and the job has not run again.
-    wait_for(lambda: "born as first" not in root.attempt("megam", "logs", "notes.db", "--tail", "1").stdout, 60, "db to find its volume")
+    wait_until(lambda: "born as first" in root.attempt("megam", "logs", "notes.db", "--tail", "1").stdout, "db to find its volume")
     assert [report for report in root.records("/megam/reports/") if report["state"] == "completed"] == [job]
     if is_interrupted:
         assert {path.stat().st_uid != 0 for path in run.rglob("born")} == {True}
@@ -150,8 +150,8 @@ def test_the_released_platform_becomes_secure_while_it_works(site: Site, server:
 
     # The machine that was off says what to do, and that works.
     off.start()
-    wait_for(lambda: "run `gulp-join URL` here" not in off.log, 90, "the machine to give advice")
+    wait_until(lambda: "run `gulp-join URL` here" in off.log, "the machine to give advice")
     off.stop()
     off.flags[-1] = root.run("gulpctl", "join-url", "worker").strip()
-    off.start().wait_ready(90)
-    wait_for(lambda: not root.keys("/megam/agents/off/alive"), 60, "the machine to register")
+    off.start().wait_ready()
+    wait_until(lambda: root.keys("/megam/agents/off/alive"), "the machine to register")

@@ -4,7 +4,8 @@ import subprocess
 from collections.abc import Callable
 
 import pytest
-from harness import Cluster, Member, Server, clean_environment, released_gulpd, wait_until
+from harness import Cluster, Member, Server, clean_environment, released_gulpd
+from waiting import wait_until
 from writers import Writers, assert_nothing_lost
 
 pytestmark = [
@@ -30,14 +31,14 @@ def test_nothing_is_lost_and_logins_wait_for_the_last_member(make_cluster: Calla
                     refusal = ask(first, *command)
                     assert refusal.returncode != 0 and "upgrade" in refusal.stderr, refusal
             before = writers.count
-            wait_until(lambda: writers.count > before + 200, 60, "more puts")
+            wait_until(lambda: writers.count > before + 200, "more puts")
             member.stop()
             member.server = server
             member.start().wait_ready()
     assert_nothing_lost(cluster, writers.acknowledged)
     assert ask(first, "alarm", "list").stdout == ""
 
-    wait_until(lambda: ask(first, "user", "add", "root:a long password").returncode == 0, 30, "the cluster's version to rise")
+    wait_until(lambda: ask(first, "user", "add", "root:a long password").returncode == 0, "the cluster's version to rise")
     assert ask(first, "user", "grant-role", "root", "root").returncode == 0
     assert ask(first, "auth", "enable").returncode == 0
     for member in cluster.members:

@@ -10,8 +10,9 @@ from threading import Event
 
 import pytest
 from certificates import Authority
-from harness import Processes, Server, clean_environment, current_etcd_program, wait_until
+from harness import Processes, Server, clean_environment, current_etcd_program
 from secure_cluster import Machine, SecureCluster
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no authority")
 
@@ -74,7 +75,7 @@ def test_a_person_gets_the_rights_of_their_role_until_the_certificate_is_revoked
     assert "ann, valid until" in cluster.control("credentials", "list")
 
     cluster.control("credentials", "revoke", "ann")
-    wait_until(lambda: etcdctl(ann, "get", "/notes/1", seconds=3).returncode != 0, 60, "ann to be refused")
+    wait_until(lambda: etcdctl(ann, "get", "/notes/1", seconds=3).returncode != 0, "ann to be refused")
     again = credentials(cluster, "ann", tmp_path / "again")
     assert "mine" in etcdctl(again, "get", "/notes/1").stdout
     cluster.control("credentials", "revoke", "ann")
@@ -109,11 +110,11 @@ def test_the_authority_becomes_the_operators_own_under_a_writing_client(server: 
         written = pool.submit(write, done)
         try:
             assert "off" in cluster.attempt(*rotate, "--wait-timeout=1s").stderr
-            wait_until(lambda: names_behind() == sorted(each.name for each in absent), 120, "the running machines to follow")
+            wait_until(lambda: names_behind() == sorted(each.name for each in absent), "the running machines to follow")
             after = credentials(cluster, "bob", processes.directory / "after")
             assert etcdctl(before, "get", "written").returncode == 0
             cluster.control(*rotate, "--force", "--wait-timeout=2s")
-            wait_until(lambda: names_behind() == sorted(each.name for each in absent), 120, "the running machines to follow")
+            wait_until(lambda: names_behind() == sorted(each.name for each in absent), "the running machines to follow")
         finally:
             done.set()
     assert etcdctl(after, "get", "written", "--print-value-only").stdout.strip() == str(written.result())
@@ -121,7 +122,7 @@ def test_the_authority_becomes_the_operators_own_under_a_writing_client(server: 
 
     cluster.start()
     joined = cluster.add_worker("joined", url=old_url)
-    wait_until(lambda: not names_behind(), 120, "the machines that were off to follow")
+    wait_until(lambda: not names_behind(), "the machines that were off to follow")
     for machine in [running, joined, *absent]:
         assert machine.own.authorities.read_text() in own.cert.read_text()
         assert cluster.control("get", "/gulp/trust/public/state", at=machine, credentials=machine.own)

@@ -10,10 +10,11 @@ from typing import Any
 
 import pytest
 import requests
-from harness import Processes, Server, files_in, wait_until
+from harness import Processes, Server, files_in
 from launch_harness import Programs, freeze, running_site, thaw
 from platform_harness import Client, Gateway, Platform
 from test_remote_commands import Laptop
+from waiting import wait_until
 
 WEB = {"command": "sleep 600", "ready-after": "10ms", "stop-signal": "SIGKILL", "update": {"stable-for": "0s"}}
 
@@ -91,7 +92,7 @@ def test_the_platforms_names_are_the_admins(platform: Platform) -> None:
     platform.admin.ok("DELETE", secret)
 
     public = platform.add_gateway("--public-url", "https://Megam.example.org:9000")
-    wait_until(lambda: "megam.example.org" in platform.admin.get("/v2/routes").text, 60, "the gateway to reserve its name")
+    wait_until(lambda: "megam.example.org" in platform.admin.get("/v2/routes").text, "the gateway to reserve its name")
     answer = person.post("/v2/assemblies", json=upload("thief", ports=["http"], routes=["megam.example.org"]))
     assert answer.status_code == 409 and answer.json()["cause"]["subject"] == "host"
     assert person.post("/v2/hosts/megam.example.org/release").status_code == 404
@@ -106,7 +107,7 @@ def test_the_audit_has_a_whole_command_before_it_runs(platform: Platform) -> Non
     freeze(agent.process.pid)
     try:
         with subprocess.Popen(["curl", "-s", "-H", header, "--json", body, f"{doomed.url}/v2/assemblies/{name}/commands"]):
-            wait_until(lambda: platform.admin.items("/v2/audit", subject=name)[0].get("detail"), 60, "the entry")
+            wait_until(lambda: platform.admin.items("/v2/audit", subject=name)[0].get("detail"), "the entry")
             doomed.kill()
     finally:
         thaw(agent.process.pid)
@@ -165,4 +166,4 @@ def test_routes_count_against_the_quota(platform: Platform) -> None:
     assert person.put(f"/v2/assemblies/{name}", json=upload(name, ports=["http"], routes=["a.example", "a.example/b", "c.example"])).status_code == 409
     usage = person.ok("GET", "/v2/organisations/routed")
     assert usage["routes"] >= 2
-    wait_until(lambda: [each["routes"] >= 2 for each in person.ok("GET", "/v2/organisations/routed")["assemblies"]] == [True], 60, "its share")
+    wait_until(lambda: [each["routes"] >= 2 for each in person.ok("GET", "/v2/organisations/routed")["assemblies"]] == [True], "its share")

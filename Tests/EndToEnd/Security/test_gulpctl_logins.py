@@ -11,7 +11,8 @@ from dataclasses import dataclass
 import pytest
 from certificates import Authority
 from command_line import FORMATS, Client
-from harness import Cluster, Processes, current_etcd, current_etcd_program, wait_until
+from harness import Cluster, Processes, current_etcd, current_etcd_program
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it tests gulpctl, and brings its own servers")
 
@@ -126,9 +127,9 @@ def test_a_terminal_does_not_show_the_password(twins: Twins) -> None:
             return text in shown
 
         try:
-            wait_until(lambda: shows(b"Password: "), 20, "the prompt")
+            wait_until(lambda: shows(b"Password: "), "the prompt")
             os.write(master, b"typed-word\n")
-            wait_until(lambda: shows(b"User: dee"), 20, "the answer")
+            wait_until(lambda: shows(b"User: dee"), "the answer")
         finally:
             process.kill()
             os.close(master)
@@ -173,7 +174,7 @@ def test_every_kind_of_command_connects(twins: Twins, processes: Processes, star
     mirror = start(ours, *root, "make-mirror", "--prefix", "a/m/", *destination, "--dest-user", "ann:a", other.endpoint)
 
     def copied(value: bytes) -> None:
-        wait_until(lambda: value in twins.theirs.ok(*ROOT, "get", "--prefix", "a/m/"), 30, f"the copy of {value}")
+        wait_until(lambda: value in twins.theirs.ok(*ROOT, "get", "--prefix", "a/m/"), f"the copy of {value}")
 
     copied(b"before")
     # This voids the token with which the mirror writes.

@@ -17,13 +17,14 @@ from functools import partial
 import grpc
 import pytest
 from certificates import Authority
-from etcd3.etcdrpc import rpc_pb2
 from discovery_harness import run
-from harness import Processes, Server, built, clean_environment, current_etcd_program, wait_until
+from etcd3.etcdrpc import rpc_pb2
+from harness import Processes, Server, built, clean_environment, current_etcd_program
 from identities import Client, Issuer, message, run_token, uri_of
 from logins import BAD_TOKEN, DENIED, NO_USER, QUICK_HASHES, b64
 from secure_cluster import Credentials, Machine, SecureCluster
 from v2_client import V2
+from waiting import wait_until
 from web_socket import WebSocket
 
 pytestmark = pytest.mark.gulpd_only("etcd has no identities")
@@ -180,7 +181,7 @@ class World:
         for request in ({"machine": {"name": "gone"}}, {"person": {"nameOrID": "rita"}}):
             assert issuer.client(self.cluster.admin).ask_authority(self.voter, "Revoke", request)
         for port, name in itertools.product(self.ports.values(), sorted(CUT_OFF & set(clients))):
-            wait_until(lambda p=port, c=clients[name]: outcome(c, p, "/grpc.health.v1.Health/Check") == "cut off", 60, f"{name} to be cut off")
+            wait_until(lambda p=port, c=clients[name]: outcome(c, p, "/grpc.health.v1.Health/Check") == "cut off", f"{name} to be cut off")
         gone.kill()
         return clients
 
@@ -234,7 +235,7 @@ def outcome(client: Client, port: Machine, path: str, request: bytes | Callable[
             assert error.code() != grpc.StatusCode.DEADLINE_EXCEEDED, path
         return "refused" if any(refusal in text for refusal in REFUSALS) else "served"
 
-    return wait_until(attempt, 120, f"{port.name} to answer {path}")
+    return wait_until(attempt, f"{port.name} to answer {path}")
 
 
 def fetch(client: Client, port: Machine, path: str, body: dict | None = None, **headers: str) -> tuple[int, str]:
@@ -308,7 +309,7 @@ def test_the_v2_api_follows_the_same_rights(world: World, kind: str) -> None:
                 # A busy machine lets calls time out.
                 return None if answer.status == 500 else answer.status
 
-        return {name for name, v2 in callers.items() if wait_until(partial(status, v2), 120, f"an answer to {target}") != 401}
+        return {name for name, v2 in callers.items() if wait_until(partial(status, v2), f"an answer to {target}") != 401}
 
     assert served("PUT", "keys/key?assembly=shop&ttl=600") == served_at(kind, SHOP_WRITERS)
     assert served("GET", "keys/?assembly=shop") == served("GET", "keys/key?assembly=shop&wait=true") == served_at(kind, SHOP_READERS)
@@ -387,13 +388,13 @@ def test_open_calls_end_with_the_right(world: World, cause: str) -> None:
     def waiting() -> int:
         return len(world.cluster.control("get", f"/app/{name}/lock/", "--prefix", "--keys-only").split())
 
-    wait_until(lambda: waiting() == 1 + len(calls), 120, "all to wait for the lock")
+    wait_until(lambda: waiting() == 1 + len(calls), "all to wait for the lock")
     if name == "node":
         world.admin.ask_authority(world.voter, "Revoke", {"machine": {"name": name}})
     else:
         world.issuer.unassign(f"{name}.web.0", node)
     world.admin.call(world.voter, "/etcdserverpb.KV/Put", key)
-    wait_until(lambda: waiting() == 1, 120, "all to leave the lock's queue")
+    wait_until(lambda: waiting() == 1, "all to leave the lock's queue")
     # A revoked worker's proxy has lost its voter, and lets its own clients wait for another.
     for watch, lock in calls if name == "assignment" else [each for place, each in enumerate(calls) if place % 3 != 2]:
         assert lock.exception().code() != grpc.StatusCode.DEADLINE_EXCEEDED
@@ -412,7 +413,7 @@ def test_the_first_caller_does_not_become_root(server: Server, processes: Proces
     def register(machine: Machine, count: int) -> None:
         machine.start()
         argv = [built("gulpctl"), f"--endpoints={cluster.service.endpoint}", "--command-timeout=60s", "get", "--prefix", "/_etcd/registry/"]
-        wait_until(lambda: run(*argv).count("=https://") == count, 120, f"{machine.name} to register")
+        wait_until(lambda: run(*argv).count("=https://") == count, f"{machine.name} to register")
 
     # The first founder is held back until the others have registered and gone, so it starts without a quorum.
     register(first, 1)
@@ -424,7 +425,7 @@ def test_the_first_caller_does_not_become_root(server: Server, processes: Proces
     issuer = Issuer(cluster)
     stranger, admin = issuer.client(), issuer.client(first.admin)
     serializable = message((1, "key"), (7, 1))
-    wait_until(lambda: outcome(admin, first, "/etcdserverpb.KV/Range", serializable) == "served", 120, "the first founder to serve")
+    wait_until(lambda: outcome(admin, first, "/etcdserverpb.KV/Range", serializable) == "served", "the first founder to serve")
     assert outcome(stranger, first, "/etcdserverpb.KV/Range", serializable) == "refused"
     for path, row in ROWS.items():
         if row.who != ANYBODY:
@@ -432,7 +433,7 @@ def test_the_first_caller_does_not_become_root(server: Server, processes: Proces
     assert fetch(stranger, first, "/metrics")[0] == 401
 
     # Logins come on with the quorum, although one founder has never started.
-    second.start().wait_ready(120)
+    second.start().wait_ready()
     assert "Status: true" in cluster.control("auth", "status")
     assert outcome(stranger, first, "/etcdserverpb.KV/Range", serializable) == "refused"
     issuer.close()

@@ -9,10 +9,11 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from harness import ROOT, Processes, Server, built, clean_environment, free_ports, wait_until
+from harness import ROOT, Processes, Server, built, clean_environment, free_ports
 from launch_harness import agent_flags
 from platform_harness import Client
 from secure_cluster import Machine, SecureCluster
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no secure clusters")
 
@@ -58,18 +59,18 @@ class Scene:
         flags = {"megamd": [], "megam-gateway": self.gateway_flags, "megam-analytics": ["--listen", f"127.0.0.1:{analytics_port}"]}
         self.services = {name: processes.start([built(name), *own], name, env=environment_on(self.voter)) for name, own in flags.items()}
         for name in flags:
-            wait_until(lambda: "waiting for credentials" in (processes.directory / f"{name}.log").read_text(), 60, f"{name} to wait")
+            wait_until(lambda: "waiting for credentials" in (processes.directory / f"{name}.log").read_text(), f"{name} to wait")
         self.cluster.start()
 
     def wait_healthy(self) -> None:
-        wait_until(lambda: served_certificate(self.port, self.authorities), 120, "the gateway to serve HTTPS")
+        wait_until(lambda: served_certificate(self.port, self.authorities), "the gateway to serve HTTPS")
         with Client(self.url) as client:
             client.verify = str(self.authorities)
-            wait_until(lambda: {part["state"] for part in client.get("/v2/health").json()["parts"].values()} == {"ok"}, 120, "all parts")
+            wait_until(lambda: {part["state"] for part in client.get("/v2/health").json()["parts"].values()} == {"ok"}, "all parts")
 
     def add_node(self, name: str) -> Machine:
         worker = self.cluster.add_worker(name, *agent_flags(built("gulp-guard"), 5))
-        wait_until(lambda: self.nodes().get(name), 120, f"{name} to be up")
+        wait_until(lambda: self.nodes().get(name), f"{name} to be up")
         return worker
 
     def nodes(self) -> dict[str, bool]:
@@ -101,7 +102,7 @@ def test_commands_and_services_need_no_settings(scene: Scene) -> None:
     for endpoint in (scene.voter.endpoint, f"http://localhost:{scene.voter.client_port}"):
         assert run(scene.voter, "gulpctl", "get", "greeting", "--print-value-only", ETCDCTL_ENDPOINTS=endpoint) == "hello\n"
     assert "the cluster is secure" in attempt(scene.voter, "megam", "nodes").stderr
-    wait_until(lambda: run(scene.voter, "gulpctl", "get", "--prefix", "--keys-only", "/megam/engine/leader/"), 60, "the engine to lead")
+    wait_until(lambda: run(scene.voter, "gulpctl", "get", "--prefix", "--keys-only", "/megam/engine/leader/"), "the engine to lead")
 
 
 def test_an_open_store_elsewhere_still_works_and_flags_win(scene: Scene) -> None:
@@ -141,7 +142,7 @@ def test_forgetting_revokes_a_machine_without_a_node_but_no_running_voter(scene:
 def test_forgetting_a_dead_node_revokes_it(scene: Scene) -> None:
     worker = scene.add_node("w3")
     worker.kill()
-    wait_until(lambda: not scene.nodes()["w3"], 120, "the node to be down")
+    wait_until(lambda: not scene.nodes()["w3"], "the node to be down")
     assert not scene.is_revoked(worker)
     run(scene.voter, "megam", "nodes", "forget", "w3")
     assert scene.is_revoked(worker) and "w3" not in scene.nodes()
@@ -151,13 +152,13 @@ def test_forgetting_a_dead_node_revokes_it(scene: Scene) -> None:
 def test_the_services_follow_a_rotation_of_the_authority(scene: Scene) -> None:
     before = scene.authorities.read_text()
     run(scene.voter, "gulpctl", "authority", "rotate")
-    wait_until(lambda: before not in scene.authorities.read_text(), 60, "the old authority to be dropped")
+    wait_until(lambda: before not in scene.authorities.read_text(), "the old authority to be dropped")
     # Only new connections show whether the programs have their new certificates.
     scene.voter.stop()
-    scene.voter.start().wait_ready(120)
+    scene.voter.start().wait_ready()
     scene.wait_healthy()
     run(scene.voter, "megam", "launch", ROOT / "cluster/samples/hello.yaml")
-    wait_until(lambda: run(scene.voter, "gulpctl", "get", "--keys-only", "/megam/assemblies/hello/state"), 120, "the engine to take it up")
+    wait_until(lambda: run(scene.voter, "gulpctl", "get", "--keys-only", "/megam/assemblies/hello/state"), "the engine to take it up")
     assert all(service.poll() is None for service in scene.services.values())
 
 
@@ -174,9 +175,9 @@ def test_the_gateway_reads_its_own_files_again_and_gets_none_from_an_open_cluste
     assert "wildcards" in attempt(scene.voter, "megam-gateway", *flags, "--cluster-certificate", "*.example.org").stderr
     replace_files()
     processes.start([built("megam-gateway"), *flags, "--cert-file", certificate, "--key-file", key], "own")
-    first = wait_until(lambda: served_certificate(port, certificate), 60, "the first certificate")
+    first = wait_until(lambda: served_certificate(port, certificate), "the first certificate")
     replace_files()
-    assert wait_until(lambda: served_certificate(port, certificate), 60, "the second certificate") != first
+    assert wait_until(lambda: served_certificate(port, certificate), "the second certificate") != first
 
 
 def test_a_service_starts_again_when_its_cluster_is_secured(scene: Scene, processes: Processes) -> None:
@@ -185,9 +186,9 @@ def test_a_service_starts_again_when_its_cluster_is_secured(scene: Scene, proces
     argv = [built("megamd"), "--name", "late", "--endpoints", f"http://{scene.voter.endpoint}"]
     engine = processes.start(argv, "late", env=clean_environment(GULP_CREDENTIALS=str(link)))
     log = processes.directory / "late.log"
-    wait_until(lambda: '"starting"' in log.read_text(), 60, "the engine to start")
+    wait_until(lambda: '"starting"' in log.read_text(), "the engine to start")
     link.symlink_to(scene.authorities.parent)
-    wait_until(lambda: "standing by" in log.read_text(), 120, "the engine to get in")
+    wait_until(lambda: "standing by" in log.read_text(), "the engine to get in")
     assert "starting again" in log.read_text()
     engine.terminate()
     assert engine.wait(60) == 0

@@ -16,7 +16,7 @@ import grpc
 import pytest
 from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import ROOT, Cluster, Member, Processes, current_etcd, current_etcd_program, wait_until
+from harness import ROOT, Cluster, Member, Processes, current_etcd, current_etcd_program
 from hostile import DATA, END_HEADERS, END_STREAM, HEADERS, PING, PREFACE, RESET, frame, head, message, text
 from launch_harness import freeze, thaw
 from logins import (
@@ -35,6 +35,7 @@ from logins import (
 from snapshots import snapshot
 from test_catch_up import FLAGS, assert_caught_up_by_one_snapshot, leave_behind
 from transcript import check_page
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("these tests compare with etcd 3.5.16, or ask for more than it does")
 
@@ -271,7 +272,7 @@ def test_rights_arrive_with_a_snapshot(make_cluster: MakeCluster) -> None:
     leader, away = leave_behind(cluster)
     root = enable_logins(leader)
     root.add_user("ada")
-    away.start().wait_ready(120)
+    away.start().wait_ready()
     ada = Caller(away).log_in("ada")
     assert (ada.error("kv/range", key="ada/a"), ada.error("kv/range", key="small")) == (None, DENIED)
     assert Caller(away).error("kv/range", key="small", serializable=True) == NO_USER
@@ -306,7 +307,7 @@ def test_waiting_logins_delay_no_call_and_are_dropped_with_their_clients(make_cl
         for _ in range(1000):
             clients.callback(authenticate.future(rpc_pb2.AuthenticateRequest(name="slow")).cancel)
         started = 'grpc_server_msg_received_total{grpc_method="Authenticate",grpc_service="etcdserverpb.Auth",grpc_type="unary"} 1001'
-        wait_until(lambda: started in root.member.http("/metrics", timeout=30)[1], 60, "all logins to arrive")
+        wait_until(lambda: started in root.member.http("/metrics", timeout=30)[1], "all logins to arrive")
         root.do("kv/put", key="a")
     root.log_in("root")
 
@@ -345,6 +346,6 @@ def test_a_peer_port_that_gets_round_the_logins_is_warned_of(make_cluster: MakeC
     member = start_one(make_cluster, "open")
     assert "--peer-trusted-ca-file" not in member.log
     enable_logins(member)
-    wait_until(lambda: "--peer-trusted-ca-file" in member.log, 20, "the warning")
+    wait_until(lambda: "--peer-trusted-ca-file" in member.log, "the warning")
     member.stop()
     assert "--peer-trusted-ca-file" in member.start().wait_ready().log

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import Cluster, Member, Processes, Server, clean_environment, current_etcd_program, wait_until
+from harness import Cluster, Member, Processes, Server, clean_environment, current_etcd_program
 from logins import (
     BAD_LOGIN,
     BAD_TOKEN,
@@ -25,6 +25,7 @@ from logins import (
     password_of,
     prefix,
 )
+from waiting import wait_until
 from web_socket import WebSocket
 
 pytestmark = pytest.mark.gulpd_only("etcd 3.5.1 has these holes")
@@ -184,11 +185,11 @@ def test_a_waiting_lock_ends_and_leaves_the_queue_when_it_may_no_longer_write(ro
         return int(root.do("kv/range", **prefix("locker"))["count"])
 
     with user.open("lock/lock", name=b64("locker/l")) as waiting:
-        wait_until(lambda: queued() == 2, 30, "the user to wait for the lock")
+        wait_until(lambda: queued() == 2, "the user to wait for the lock")
         root.do("auth/role/grant", name="locker", perm={"permType": "READ", **prefix("locker")})
         refusal = json.load(waiting.getresponse())
     assert (refusal["code"], refusal["error"]) == (2, DENIED)
-    wait_until(lambda: queued() == 1, 30, "the user's key to go")
+    wait_until(lambda: queued() == 1, "the user's key to go")
 
 
 def test_an_observer_ends_when_its_right_is_revoked(root: Caller) -> None:
@@ -259,7 +260,7 @@ def test_cve_2020_15115_a_short_password_gets_a_warning(root: Caller) -> None:
     def warnings() -> list[str]:
         return [line for line in root.member.log.splitlines() if "fewer than 8 bytes" in line]
 
-    assert ["careless" in line for line in wait_until(warnings, 30, "the warning")] == [True]
+    assert ["careless" in line for line in wait_until(warnings, "the warning")] == [True]
 
 
 def test_cve_2021_28235_no_password_or_token_reaches_a_log_or_a_file(cluster: Cluster, root: Caller) -> None:

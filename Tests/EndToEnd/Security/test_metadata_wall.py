@@ -12,12 +12,13 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from container_harness import DOCKERD, ContainerEngine, busybox_layer, require_containers
-from harness import Processes, wait_until
 from cloud_drivers import installed
+from container_harness import DOCKERD, ContainerEngine, busybox_layer, require_containers
+from harness import Processes
 from hosts import HostsImpossible, make_hosts
 from launch_harness import Programs
 from secure_scene import SERVE, Component, Scene
+from waiting import wait_until
 
 pytestmark = [
     pytest.mark.needs_root("the agents change the packet filter"),
@@ -54,7 +55,7 @@ def running(programs: Programs, module_processes: Processes) -> Iterator[Scene]:
         for where, address, text in (metadata, CLOSED, "stand-in"), (internet, OPEN, "public"), (host, STUB, "stub"):
             server = [sys.executable, Path(__file__).parents[1] / "stand_in_server.py", address, text, CLOSED]
             module_processes.start(["nsenter", f"--target={where.holder.pid}", "--net", *server], text)
-            wait_until(lambda at=address, text=text: scene.run("curl", "-s", f"http://{at}/page", check=False) == text, 60, text)
+            wait_until(lambda at=address, text=text: scene.run("curl", "-s", f"http://{at}/page", check=False) == text, text)
         subprocess.run(["nsenter", f"--target={engine.holder.pid}", "--mount", "sh", "-ec", RESOLVED], check=True)
         engine.start().call("POST", "/images/create?fromSrc=-&repo=localhost/busybox", busybox_layer())
         scene.start()
@@ -175,7 +176,7 @@ def test_a_pull_behind_the_wall_has_the_engines_settings(scene: Scene) -> None:
     settings = scene.processes.directory / "registry.json"
     settings.write_text(json.dumps({"version": "0.1", "storage": {"inmemory": {}}, "http": {"addr": REGISTRY}}))
     scene.processes.start(scene.as_root("docker-registry", "serve", settings), "registry")
-    wait_until(lambda: scene.run("curl", "-s", f"http://{REGISTRY}/v2/", check=False), 60, "the registry")
+    wait_until(lambda: scene.run("curl", "-s", f"http://{REGISTRY}/v2/", check=False), "the registry")
     image = f"{REGISTRY}/remote"
     built = scene.engine.build(image, "ORIGIN=registry")
     scene.engine.call("POST", f"/images/{image}/push")
@@ -188,10 +189,10 @@ def test_a_pull_behind_the_wall_has_the_engines_settings(scene: Scene) -> None:
 def test_a_registry_cannot_lead_a_look_up_or_a_pull_to_a_closed_address(scene: Scene) -> None:
     requests = watch_stand_in(scene)
     assert f"{CLOSED} is closed" in scene.megam("launch", write(scene, "pulled", image=f"{OPEN}/moved"))
-    wait_until(lambda: "connection refused" in scene.megam("why", "pulled", check=False), 120, "the pull to fail")
+    wait_until(lambda: "connection refused" in scene.megam("why", "pulled", check=False), "the pull to fail")
     assert not requests()
     scene.permit("container-engine", "metadata")
-    wait_until(requests, 120, "the pull with the permission")
+    wait_until(requests, "the pull with the permission")
     scene.megam("destroy", "pulled", "--wait")
 
 
@@ -200,7 +201,7 @@ def test_plan_launch_and_why_name_the_line_that_an_ordinary_image_needs(scene: S
     path = write(scene, "plain", **ORDINARY)
     for verb in "plan", "launch":
         assert "add `network: bridge` to main" in scene.megam(verb, path)
-    wait_until(lambda: "add `network: bridge`" in scene.megam("why", "plain", check=False), 120, "the advice")
+    wait_until(lambda: "add `network: bridge`" in scene.megam("why", "plain", check=False), "the advice")
     assert "add `network" not in scene.megam("update", write(scene, "plain", network="bridge", **ORDINARY), "--wait")
     assert Component(scene, "plain", "voter")("stat -c %u /data/table") == "4711"
     scene.megam("destroy", "plain", "--volumes", "--wait")
@@ -220,7 +221,7 @@ def test_commands_backups_and_restores_of_an_ordinary_image_work_behind_the_wall
     requests = watch_stand_in(scene)
     fetch = f"for at in {OPEN} {CLOSED}; do wget -qO- http://$at/page 2>/dev/null; done; id -u"
     scene.processes.start(scene.as_root(installed("moto") / "bin/python", "-m", "moto.server", "-H", "127.0.0.1", "-p", 9100), "moto")
-    wait_until(lambda: scene.run("curl", "-s", "http://127.0.0.1:9100", check=False), 300, "moto to listen")
+    wait_until(lambda: scene.run("curl", "-s", "http://127.0.0.1:9100", check=False), "moto to listen", seconds=300)
     backup = backup_to(scene, "db", "127.0.0.1:9100") | {"before": ["sh", "-c", f"({fetch}) >/data/table"]}
     database = scene.launch("db", on="voter", network="bridge", backup=backup, **ORDINARY)
     for verb in "exec", "run":
@@ -238,10 +239,10 @@ def test_restic_reaches_a_closed_address_only_with_the_permission(scene: Scene) 
     requests = watch_stand_in(scene)
     backup = backup_to(scene, "saved", CLOSED)
     scene.launch("saved", on="voter", network="bridge", backup=backup, **ORDINARY)
-    wait_until(lambda: "connection refused" in scene.megam("backups", "list", "saved", check=False), 200, "restic to fail")
+    wait_until(lambda: "connection refused" in scene.megam("backups", "list", "saved", check=False), "restic to fail", seconds=200)
     assert not requests()
     scene.permit("container-engine", "metadata")
-    wait_until(requests, 200, "the next attempt")
+    wait_until(requests, "the next attempt", seconds=200)
     scene.megam("destroy", "saved", "--volumes", "--wait")
 
 
@@ -251,13 +252,13 @@ def test_a_node_whose_filter_has_failed_says_so_and_starts_nothing(scene: Scene)
     # Nobody else can change a table while its owner lives.
     with subprocess.Popen(scene.as_root("nft", "-i"), stdin=subprocess.PIPE, text=True) as owner:
         print(f"delete {table}; add {table} {{ flags owner; }}", file=owner.stdin, flush=True)
-        wait_until(lambda: "flags owner" in scene.run("nft", f"list {table}", check=False), 60, "the empty table")
+        wait_until(lambda: "flags owner" in scene.run("nft", f"list {table}", check=False), "the empty table")
         assert "packet filter no longer closes" in build(scene, WAYS["add"])
         scene.megam("launch", write(scene, "held", command=["sleep", "1000"]))
-        wait_until(lambda: "packet filter no longer closes" in scene.megam("why", "held", check=False), 120, "the run to wait")
-        wait_until(lambda: "can reach the cloud's metadata" in scene.megam("nodes"), 120, "the node's warning")
-    wait_until(lambda: Component(scene, "held", "voter").report.get("pid"), 120, "the run to start")
-    wait_until(lambda: "metadata" not in scene.megam("nodes"), 120, "the warning to end")
+        wait_until(lambda: "packet filter no longer closes" in scene.megam("why", "held", check=False), "the run to wait")
+        wait_until(lambda: "can reach the cloud's metadata" in scene.megam("nodes"), "the node's warning")
+    wait_until(lambda: Component(scene, "held", "voter").report.get("pid"), "the run to start")
+    wait_until(lambda: "metadata" not in scene.megam("nodes"), "the warning to end")
     scene.megam("destroy", "held", "--wait")
 
 
@@ -272,7 +273,7 @@ def test_a_node_that_cannot_build_the_wall_needs_the_permission(scene: Scene) ->
         scene.machines["voter"].wait(30)
         scene.engines["voter"] = engine
         scene.start_machine("voter")
-        wait_until(lambda: node_record()["agentAddress"] != old, 120, "the agent's new port")
+        wait_until(lambda: node_record()["agentAddress"] != old, "the agent's new port")
 
     requests = watch_stand_in(scene)
     record = node_record()

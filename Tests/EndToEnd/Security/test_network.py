@@ -7,10 +7,11 @@ import time
 from collections.abc import Iterator
 
 import pytest
-from harness import Processes, built, wait_until
+from harness import Processes, built
 from hosts import HostsImpossible, ip, make_hosts
 from launch_harness import Programs
 from network_fleet import INSIDE, MARKER, UNDECLARED, NetworkFleet, inside
+from waiting import wait_until
 
 pytestmark = [
     pytest.mark.long("walls"),
@@ -72,7 +73,7 @@ def test_a_preview_shows_what_the_walls_would_cut(fleet: NetworkFleet) -> None:
         return {(one["from"], one["to"], one["node"], one.get("instance")) for one in fleet.network()["crossings"]}
 
     expected = {("other", "default", "vm3", instance) for instance in ("shop.app.0", "shop.box.0", None)}
-    wait_until(lambda: crossings() == expected, 90, "the crossings")
+    wait_until(lambda: crossings() == expected, "the crossings")
     assert "other calls" in fleet.megam("network", "walls", "on", check=False) and fleet.network()["walls"] == "preview"
     assert "crossings" not in fleet.megam("nodes", "--json")
 
@@ -138,7 +139,7 @@ def test_an_outsider_reaches_only_published_ports_and_the_owners(fleet: NetworkF
     for host in (fleet.outsider, fleet.near):
         for address in (fleet.server.address, "10.77.0.33"):
             call = ["curl", "--noproxy", "*", "-sm", "4", f"{address}:61999"]
-            wait_until(lambda host=host, call=call: inside(host, *call, check=False) == "the owner's", 30, f"{address} from {host.name}")
+            wait_until(lambda host=host, call=call: inside(host, *call, check=False) == "the owner's", f"{address} from {host.name}")
 
 
 def test_a_crowd_of_callers_gets_no_answer_by_a_cookie(fleet: NetworkFleet) -> None:
@@ -156,7 +157,7 @@ def test_a_crowd_of_callers_gets_no_answer_by_a_cookie(fleet: NetworkFleet) -> N
 def test_an_earlier_routing_rule_is_reported_and_leaks_nothing(fleet: NetworkFleet) -> None:
     ip(fleet.near.holder, "rule add priority 100 lookup main")
     assert fleet.reached_from(fleet.near) == set()
-    wait_until(lambda: "another routing rule" in fleet.megam("why", "ours"), 90, "the finding")
+    wait_until(lambda: "another routing rule" in fleet.megam("why", "ours"), "the finding")
     ip(fleet.near.holder, "rule del priority 100")
 
 
@@ -170,12 +171,12 @@ def test_it_comes_back_without_the_store(fleet: NetworkFleet) -> None:
         inside(fleet.near, "sh", "-c", "ip link delete gulp0; ip route flush table 2390; ip rule del priority 2391; nft flush ruleset")
         assert fleet.reached_from(fleet.near) <= {"published"}
         fleet.start_agent(fleet.near)
-        wait_until(lambda: fleet.reached_from(fleet.near) == ALL, 90, "the tunnel")
+        wait_until(lambda: fleet.reached_from(fleet.near) == ALL, "the tunnel")
     finally:
         os.kill(store.pid, signal.SIGCONT)
     inside(fleet.server, "sh", "-c", "ip link delete gulp0; nft list tables | grep gulp_net | sed 's/^/delete /' | nft -f -")
-    wait_until(lambda: fleet.reached_from(fleet.near) == ALL and fleet.reached_from(fleet.outsider) == {"published"}, 120, "the repair")
-    wait_until(lambda: fleet.megam("nodes", check=False).count(" up ") == 3, 120, "the nodes")
+    wait_until(lambda: fleet.reached_from(fleet.near) == ALL and fleet.reached_from(fleet.outsider) == {"published"}, "the repair")
+    wait_until(lambda: fleet.megam("nodes", check=False).count(" up ") == 3, "the nodes")
     assert fleet.reached("theirs.process-vm2", fleet.places) == set() and fleet.reached("ours.process-vm2", fleet.places) == ALL
 
 
@@ -187,11 +188,11 @@ def test_why_names_a_missing_handshake_and_its_port(fleet: NetworkFleet) -> None
         return "vm2 has no WireGuard handshake with vm3" in (said := fleet.megam("why", "ours")) and "UDP port 2390" in said
 
     began = time.monotonic()
-    wait_until(explains, 240, "the finding")
+    wait_until(explains, "the finding", seconds=240)
     print(f"why reports the closed port after {time.monotonic() - began:.0f} s")
-    wait_until(lambda: "the private network is broken" in fleet.megam("incidents", check=False), 240, "the incident")
+    wait_until(lambda: "the private network is broken" in fleet.megam("incidents", check=False), "the incident", seconds=240)
     inside(fleet.near, "nft", "delete table inet own")
-    wait_until(lambda: "runs as wanted" in fleet.megam("why", "ours") and fleet.reached_from(fleet.near) == ALL, 180, "the handshake")
+    wait_until(lambda: "runs as wanted" in fleet.megam("why", "ours") and fleet.reached_from(fleet.near) == ALL, "the handshake")
 
 
 def test_a_node_gets_no_address_that_it_merely_names(fleet: NetworkFleet) -> None:
@@ -201,7 +202,7 @@ def test_a_node_gets_no_address_that_it_merely_names(fleet: NetworkFleet) -> Non
     record["network"]["key"] = "A" * 43 + "="
     for key, value in ("/megam/nodes/liar", record), ("/megam/agents/liar/alive", {"since": "2026-01-01T00:00:00.000Z", "pid": 1}):
         assert fleet.run_client(*control, "put", key, json.dumps(value)).returncode == 0
-    wait_until(lambda: "vm2 has no WireGuard handshake with liar" in fleet.megam("network"), 120, "the report")
+    wait_until(lambda: "vm2 has no WireGuard handshake with liar" in fleet.megam("network"), "the report")
     assert fleet.reached_from(fleet.near) == ALL
     for key in ("/megam/agents/liar/alive", "/megam/nodes/liar"):
         fleet.run_client(*control, "del", key)
@@ -209,11 +210,11 @@ def test_a_node_gets_no_address_that_it_merely_names(fleet: NetworkFleet) -> Non
 
 def test_a_forgotten_node_is_cut_off(fleet: NetworkFleet) -> None:
     fleet.agents["vm2"].kill()
-    wait_until(lambda: fleet.megam("nodes").count(" up ") == 2, 120, "the lease to end")
+    wait_until(lambda: fleet.megam("nodes").count(" up ") == 2, "the lease to end")
     assert fleet.reached_from(fleet.near) == ALL
     fleet.megam("nodes", "forget", "vm2")
     began = time.monotonic()
-    wait_until(lambda: fleet.near.address not in inside(fleet.server, "ip", "route", "show", "table", "2390"), 60, "the route to go")
+    wait_until(lambda: fleet.near.address not in inside(fleet.server, "ip", "route", "show", "table", "2390"), "the route to go")
     print(f"the node is cut off after {time.monotonic() - began:.1f} s")
     assert fleet.reached_from(fleet.near) == set()
     # It learns of its revocation, and gives its machine's routes back.

@@ -1,10 +1,11 @@
 """The private network and the walls between nodes that have only IPv6."""
 
 import pytest
-from harness import Processes, wait_until
+from harness import Processes
 from hosts import Host, ip
 from launch_harness import Programs
 from network_fleet import MARKER, PAGES, NetworkFleet, component
+from waiting import wait_until
 
 pytestmark = [
     pytest.mark.long("walls"),
@@ -33,7 +34,7 @@ def test_tags_and_the_tunnel_work_on_ipv6(hosts: list[Host], programs: Programs,
         for host in hosts:
             ip(host.holder, "neighbour flush all")
         with fleet.capturing() as capture:
-            wait_until(lambda: fleet.reached("shop.caller", fleet.places), 60, "the page")
+            wait_until(lambda: fleet.reached("shop.caller", fleet.places), "the page")
             assert fleet.reached("theirs.caller", fleet.places) == fleet.reached_from(fleet.outsider) == set()
         assert MARKER.encode() not in capture.read_bytes()
     finally:

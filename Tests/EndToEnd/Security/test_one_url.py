@@ -3,8 +3,9 @@
 import json
 
 import pytest
-from harness import READY, Processes, Server, in_venv, wait_until
+from harness import READY, Processes, Server, in_venv
 from hosts import Host
+from waiting import wait_until
 
 pytestmark = [pytest.mark.needs_root("it makes hosts out of network namespaces"), pytest.mark.gulpd_only("etcd repairs nothing")]
 
@@ -49,14 +50,14 @@ def test_five_hosts_become_three_voters_and_two_proxies_and_replace_a_dead_voter
         return {member["name"] for member in members}
 
     outside.start("service", server.binary, "--discovery-serve", *urls(outside))
-    wait_until(lambda: READY in log("service"), 60, "the discovery service")
+    wait_until(lambda: READY in log("service"), "the discovery service")
     url = outside.run(gulpctl, f"--endpoints={outside.address}:2379", "discovery", "new", "--size=3").stdout.strip()
     running = {
         host: host.start(host.name, server.binary, f"--name={host.name}", f"--discovery={url}", *urls(host), "--agent",
                          f"--agent-listen-address={host.address}:2390", "--autopilot-dead-after=5s")
         for host in machines
     }  # fmt: skip
-    wait_until(lambda: all(READY in log(host.name) for host in machines), 90, "all five to be ready")
+    wait_until(lambda: all(READY in log(host.name) for host in machines), "all five to be ready")
 
     founders = voters(machines[0])
     proxies = {host.name for host in machines if '"role":"proxy"' in log(host.name)}
@@ -67,7 +68,7 @@ def test_five_hosts_become_three_voters_and_two_proxies_and_replace_a_dead_voter
 
     def write_more() -> None:
         wanted = log("writer").count("\n") + 20
-        wait_until(lambda: log("writer").count("\n") >= wanted, 60, "twenty more acknowledged writes")
+        wait_until(lambda: log("writer").count("\n") >= wanted, "twenty more acknowledged writes")
 
     writer = outside.start("writer", "/usr/bin/python3", "-c", WRITER, *(host.address for host in machines))
     write_more()
@@ -75,7 +76,7 @@ def test_five_hosts_become_three_voters_and_two_proxies_and_replace_a_dead_voter
     leader = max(statuses, key=lambda host: statuses[host].get("leader") == statuses[host]["header"]["member_id"])
     running[leader].kill()
     machines.remove(leader)
-    wait_until(lambda: any("self-repair has replaced a voter" in log(host.name) for host in machines), 120, "the repair")
+    wait_until(lambda: any("self-repair has replaced a voter" in log(host.name) for host in machines), "the repair")
     write_more()
     writer.kill()
     writer.wait()

@@ -7,11 +7,12 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 
 import pytest
-from access_ways import WAIT, Answers, Door, Failure, Way, raw
+from access_ways import Answers, Door, Failure, Way, raw
 from certificates import Authority, Identity
 from discovery_harness import Seeker
-from harness import Cluster, Member, Processes, Server, current_etcd, current_etcd_program, wait_until
+from harness import Cluster, Member, Processes, Server, current_etcd, current_etcd_program
 from proxy_harness import Proxy, metric
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd's proxy promises less")
 
@@ -129,7 +130,7 @@ def test_a_revoked_watch_ends_and_its_twin_of_another_user_goes_on(make_scene: C
     ann = logged_in(nobody, "ann")
     hers = [watch(replace(ann, protocol=protocol), b"a") for protocol in ("grpc", "json", "websocket")]
     his = watch(logged_in(nobody, "root"), b"a")
-    wait_until(lambda: metric(proxy, "gulpd_proxy_member_watches") == 2, WAIT, "each user's watches to be merged")
+    wait_until(lambda: metric(proxy, "gulpd_proxy_member_watches") == 2, "each user's watches to be merged")
     scene.root.call("Put", key=b"a", value=b"shared")
     assert [next_value(answers) for answers in [*hers, his]] == [b"shared"] * 4
     assert metric(proxy, "etcd_grpc_proxy_events_coalescing_total") == 2
@@ -191,7 +192,7 @@ def test_the_proxy_lends_neither_its_certificate_nor_its_login(make_scene: Calla
     own = authority.issue("root")
     assert scene.way(scene.member, own).call("UserList")["users"]
     _, nobody = scene.proxy(*own.client_flags(), "--user=root:root", "--resolver-prefix=proxies", "--resolver-ttl=60")
-    wait_until(lambda: scene.root.call("Range", key=b"proxies/", range_end=b"proxies0").get("kvs"), WAIT, "the proxy to register")
+    wait_until(lambda: scene.root.call("Range", key=b"proxies/", range_end=b"proxies0").get("kvs"), "the proxy to register")
     scene.root.call("LeaseGrant", ID=1, TTL=600)
     for protocol in ("grpc", "json", "websocket"):
         way = replace(nobody, protocol=protocol)
@@ -245,7 +246,7 @@ def test_the_probe_works_where_status_and_member_list_need_a_login(make_scene: C
     hers = watch(ann, b"a")
     used = next(member for member in scene.cluster.members if member.endpoint == proxy.upstream())
     used.process.send_signal(signal.SIGSTOP)
-    wait_until(lambda: proxy.upstream() not in (None, used.endpoint), WAIT, "the proxy to leave the frozen member")
+    wait_until(lambda: proxy.upstream() not in (None, used.endpoint), "the proxy to leave the frozen member")
     ann.call("Put", key=b"a", value=b"moved")
     assert next_value(hers) == b"moved"
 
@@ -289,7 +290,7 @@ def test_etcdctl_resumes_a_watch_whose_signed_token_is_outdated(make_scene: Call
     processes.start(argv, "watcher")
     for value in ("first", "second"):
         scene.root.call("Put", key=b"a", value=value.encode())
-        wait_until(lambda: value in output.read_text(), WAIT, f"the {value} event")
+        wait_until(lambda: value in output.read_text(), f"the {value} event")
         # Any change of the roles outdates all signed tokens.
         scene.root.call("RoleAdd", name=value)
         scene.root = logged_in(scene.root, "root")

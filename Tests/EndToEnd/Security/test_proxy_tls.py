@@ -9,8 +9,9 @@ import pytest
 from access_ways import WAIT, Door, Failure, Way
 from certificates import Authority, Identity
 from discovery_harness import Seeker
-from harness import Cluster, Member, Processes, Server, current_etcd, free_ports, wait_until
+from harness import Cluster, Member, Processes, Server, current_etcd, free_ports
 from proxy_harness import Proxy
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it reads gulpd's log")
 
@@ -60,7 +61,7 @@ def test_both_sides_have_mutual_tls_and_a_revoked_client_stays_out(member: Membe
     for identity in (None, revoked, Identity(stranger.cert, stranger.key, own.ca)):
         with pytest.raises((OSError, Failure)):
             put(proxy, identity, "grpc")
-    wait_until(lambda: "rejected connection" in proxy.log, WAIT, "the refusals in the log")
+    wait_until(lambda: "rejected connection" in proxy.log, "the refusals in the log")
     status, text = Way(Door("pages", pages), identity=client).page("GET", "/metrics")
     assert status == 200 and f'gulpd_proxy_member{{endpoint="{member.client_url}"}} 1' in text
 
@@ -88,7 +89,7 @@ def test_a_member_is_verified_unless_that_is_switched_off(member: Member, author
     flags = Identity(authority.anonymous.cert, authority.anonymous.key, stranger.ca).client_flags()
     wary, careless = Proxy.before([member], *flags), Proxy.before([member], *flags, "--insecure-skip-tls-verify")
     assert put(careless.wait_ready(), None) and "--insecure-skip-tls-verify" in careless.log
-    wait_until(lambda: "cannot use an endpoint" in wary.log, WAIT, "the member to be refused")
+    wait_until(lambda: "cannot use an endpoint" in wary.log, "the member to be refused")
     assert wary.upstream() is None
 
 
@@ -111,7 +112,7 @@ def test_the_gateway_verifies_named_endpoints_too(member: Member, authority: Aut
     assert put(trusting.wait_ready(), authority.anonymous)
     with pytest.raises(OSError):
         put(wary.wait_ready(), authority.anonymous)
-    wait_until(lambda: "cannot reach an endpoint" in wary.log, WAIT, "the refusal in the log")
+    wait_until(lambda: "cannot reach an endpoint" in wary.log, "the refusal in the log")
 
 
 def test_the_gateway_never_connects_to_itself(member: Member, authority: Authority) -> None:

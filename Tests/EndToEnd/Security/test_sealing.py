@@ -18,11 +18,12 @@ from pathlib import Path
 
 import pytest
 import requests
-from harness import Processes, Server, built, clean_environment, current_etcd_program, free_ports, wait_until
-from launch_harness import Programs, agent_flags, end_components_in, wait_for
+from harness import Processes, Server, built, clean_environment, current_etcd_program, free_ports
+from launch_harness import Programs, agent_flags, end_components_in
 from platform_harness import Client, Gateway, program
 from sealed_values import key_id, sealed_by, sealing_keys, unseal
 from secure_cluster import Machine, SecureCluster
+from waiting import no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no authority")
 
@@ -126,7 +127,7 @@ class Site:
     def received(self, name: str, lines: int = 1) -> list[str]:
         """Waits until a component has written that many lines, one at each start."""
         path = self.folder / name
-        wait_until(lambda: path.exists() and path.read_text().count("\n") >= lines, 120, f"{name} to start")
+        wait_until(lambda: path.exists() and path.read_text().count("\n") >= lines, f"{name} to start")
         return path.read_text().splitlines()
 
     def sealed_rows(self) -> set[str | None]:
@@ -146,7 +147,7 @@ class Site:
             statuses.append(answer.status_code)
             return answer.text if answer.status_code == 503 else ""
 
-        wait_for(unavailable, 60, "the gateway to answer a signed read")
+        wait_until(lambda: no_complaint(unavailable()), "the gateway to answer a signed read")
         return statuses[-1]
 
     def signed_read(self) -> requests.Response:
@@ -157,7 +158,7 @@ class Site:
 
     def plant(self) -> None:
         alive = {f"/megam/agents/{node}/alive" for node in ("v1", "w1")}
-        wait_until(lambda: alive <= self.stored("/megam/agents/").keys(), 120, "both agents")
+        wait_until(lambda: alive <= self.stored("/megam/agents/").keys(), "both agents")
         self.megam("drain", "v1")
         for form in ("former", "stored"):
             self.megam("secrets", "set", "shop", "kept", text=PLANTED[form])
@@ -202,7 +203,7 @@ def test_components_get_their_secrets_and_nothing_at_rest_shows_them(site: Site)
     assert PLANTED["catalogue"] in site.admin.ok("GET", "/v2/catalogue/default/entry")["file"]["text"]
     assert site.signed_status() == 200
     binding = "/app/shop/bindings/db"
-    wait_until(lambda: b"visible" in site.stored(binding).get(binding, b""), 120, "db's outputs")
+    wait_until(lambda: b"visible" in site.stored(binding).get(binding, b""), "db's outputs")
     outputs = json.loads(site.stored(binding)[binding])["instances"][0]["outputs"]
     assert outputs == {"word": "(secret)", "kept": "(secret)", "plain": "visible"}
 
@@ -212,13 +213,13 @@ def test_components_get_their_secrets_and_nothing_at_rest_shows_them(site: Site)
     record = "/megam/analytics/record"
     token = json.loads(unseal(record, site.stored(record)[record], keys))["token"]
     archive = site.folder / "archive"
-    wait_until(lambda: any(b"(secret) (secret)" in each for each in contents(archive).values()), 120, "the analytics to keep db's line")
+    wait_until(lambda: any(b"(secret) (secret)" in each for each in contents(archive).values()), "the analytics to keep db's line")
 
     saved = site.cluster.attempt("snapshot", "save", str(site.folder / "first.db"))
     assert saved.returncode == 0 and f"{key_id(keys[0])} was never exported" in saved.stderr, saved.stderr
     site.voter.wait_log("was never exported")
     written = site.voter.log.count("wrote a backup")
-    wait_until(lambda: site.voter.log.count("wrote a backup") >= written + 2, 120, "a backup that has the secrets")
+    wait_until(lambda: site.voter.log.count("wrote a backup") >= written + 2, "a backup that has the secrets")
     hidden = {form: text.encode() for form, text in (PLANTED | {"signing key": site.signing, "analytics": token}).items()}
     # The voter runs nothing, but its agent holds the template's files.
     assert any(b"echo $T" in each for each in contents(site.voter.data / "agent").values())
@@ -243,7 +244,7 @@ def test_a_rotation_seals_everything_again_and_restarts_nothing(site: Site) -> N
     status, new = json.loads(rotated.stdout), key_id(sealing_keys(site.voter.data)[-1])
     assert (status["key"], status["former"], status["plain"], status["damaged"]) == (new, 0, 0, [])
     assert {sealed_by(value) for value in site.stored("/").values()} == {None, new}
-    wait_until(lambda: site.sealed_rows() == {new}, 120, "the gateway to seal its rows again")
+    wait_until(lambda: site.sealed_rows() == {new}, "the gateway to seal its rows again")
     assert site.signed_status() == 200
     after = site.admin.ok("GET", "/v2/events", params={"assembly": "shop", "from": "0"})
     assert after["events"] == events["events"]
@@ -279,7 +280,7 @@ def test_plain_rows_of_an_open_clusters_database_are_read_and_then_sealed(site: 
         sql.execute("UPDATE credentials SET signing_secret = ? WHERE signing_secret IS NOT NULL", [site.signing])
     site.gateway.start().wait_parts(store="ok")
     assert site.admin.ok("GET", "/v2/catalogue/default/entry")["file"]["text"] == ENTRY
-    wait_until(lambda: None not in site.sealed_rows(), 120, "the gateway to seal its rows")
+    wait_until(lambda: None not in site.sealed_rows(), "the gateway to seal its rows")
     assert site.admin.ok("GET", "/v2/catalogue/default/entry")["file"]["text"] == ENTRY
     assert site.signed_status() == 200
 
@@ -299,9 +300,9 @@ def test_a_rebooted_worker_starts_its_runs_while_the_store_is_away(site: Site) -
 def snapshot(site: Site) -> Path:
     """A snapshot that admits the worker w2, which is revoked afterwards, and lacks w3. The key is exported after that."""
     gone = site.cluster.add_worker("w2", *agent_flags(site.programs.guard, 5))
-    wait_until(lambda: "/megam/agents/w2/alive" in site.stored("/megam/agents/"), 120, "w2 to register")
+    wait_until(lambda: "/megam/agents/w2/alive" in site.stored("/megam/agents/"), "w2 to register")
     gone.kill()
-    wait_until(lambda: "/megam/agents/w2/alive" not in site.stored("/megam/agents/"), 120, "w2 to be lost")
+    wait_until(lambda: "/megam/agents/w2/alive" not in site.stored("/megam/agents/"), "w2 to be lost")
     path = site.folder / "store.db"
     site.cluster.control("snapshot", "save", str(path))
     site.cluster.add_worker("w3", url=site.cluster.control("join-url", "worker", "--new", "--labels=zone=late").split()[0])
@@ -331,7 +332,7 @@ def test_a_restore_without_the_key_changes_nothing_and_never_opens_the_cluster(s
     converted = Machine.make(site.server, site.processes, "by-etcdutl", None)
     argv = [current_etcd_program("etcdutl"), "snapshot", "restore", snapshot, f"--data-dir={converted.data}"]
     subprocess.run(argv, check=True, capture_output=True, timeout=120)
-    assert converted.start().wait_end(60) != 0 and "would start as an open one" in converted.log
+    assert converted.start().wait_end() != 0 and "would start as an open one" in converted.log
 
 
 @pytest.mark.parametrize("is_lost", [pytest.param(False, id="in place"), pytest.param(True, id="on a new machine", marks=pytest.mark.long("security"))])
@@ -343,13 +344,13 @@ def test_a_restored_voter_has_the_secrets_and_its_workers_and_readmits_nobody(si
     done = site.restore(snapshot, voter.data, f"--sealing-key={site.key}" if is_lost else "--set-aside", "--bump-revision=100000", "--mark-compacted")
     assert done.returncode == 0 and "They stay revoked: worker w2" in done.stderr and "cannot be known" in done.stderr, done.stderr
     assert (voter.membership["machine"]["id"] != before) == is_lost
-    voter.start().wait_ready(120)
+    voter.start().wait_ready()
 
     def machines() -> dict[str, str]:
         return {name: record["machine"]["id"] for name, record in site.cluster.records().items()}
 
     wanted = {each.name: each.membership["machine"]["id"] for each in (voter, *site.cluster.workers)}
-    wait_until(lambda: machines() == wanted, 120, "the records of the voter, w1 and w3 alone")
+    wait_until(lambda: machines() == wanted, "the records of the voter, w1 and w3 alone")
     assert site.cluster.records()["w3"]["labels"] == {"zone": "late"}
     (site.folder / "late").unlink(missing_ok=True)
     site.megam("secrets", "set", "late", "word", text=PLANTED["stored"])

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from harness import wait_until
 from test_sealing import assert_nowhere, contents
 from test_secure_components import running  # noqa: F401
 from test_walls import CONTAINER, pytestmark, walls  # noqa: F401
+from waiting import wait_until
 from walls_scene import BACKUP, QUICK, Walls
 
 MARKER = f"marker{secrets.token_hex(8)}"
@@ -162,16 +162,16 @@ def test_a_secret_in_any_field_is_found_nowhere(walls: Walls, tmp_path: Path) ->
     kept = {name.replace(".", "-").lower(): fields for name, fields in KEPT.items()}
     send("launch", {**kept, "bound": {"binds": ["environment"]}}, {}, succeeds=True)
     saved = "fields.backup-before.0"
-    wait_until(lambda: operator.run("backups", "run", saved, "--wait").returncode == 0, 180, "a backup")
+    wait_until(lambda: operator.run("backups", "run", saved, "--wait").returncode == 0, "a backup")
     operator("backups", "restore", saved)
-    wait_until(lambda: "-replaced-" in operator("volumes"), 180, "the restore")
-    wait_until(lambda: operator.run("exec", "-n", saved, "--", "touch", "broken", MARKER).returncode == 0, 120, "a command")
+    wait_until(lambda: "-replaced-" in operator("volumes"), "the restore")
+    wait_until(lambda: operator.run("exec", "-n", saved, "--", "touch", "broken", MARKER).returncode == 0, "a command")
     assert "cannot use" in operator("backups", "run", saved, "--wait", succeeds=False)
     assert "unsealed" in send("update", {**kept, "main": REFUSED["routes.path"]}, {}, succeeds=False)
     # A run that is not the primary has not failed.
     for name in {name for name in kept if not name.startswith("primary")} - {"backup-before"}:
-        wait_until(lambda name=name: f"{name}.0" in viewer("why", "fields", succeeds=None), 120, f"{name} to fail")
-    wait_until(lambda: "cannot use" in viewer.get("/v2/search/logs?assembly=fields"), 120, "a line in the analytics")
+        wait_until(lambda name=name: f"{name}.0" in viewer("why", "fields", succeeds=None), f"{name} to fail")
+    wait_until(lambda: "cannot use" in viewer.get("/v2/search/logs?assembly=fields"), "a line in the analytics")
 
     parts = " /events /timeline /history /why /logs /feedback /file /backups /progress /policies /destroy-preview".split(" ")
     paths = [f"assemblies/fields{part}" for part in parts] + "assemblies overview events requests volumes routes audit search/logs".split()
@@ -180,7 +180,7 @@ def test_a_secret_in_any_field_is_found_nowhere(walls: Walls, tmp_path: Path) ->
     walls.scene.control("snapshot", "save", str(tmp_path / "snapshot.db"))
     logs = [walls.folder / f"{name}.log" for name in ("voter", "worker", "engine", "megam-gateway", "megam-analytics")]
     # The instances' own directories have their secrets, and are gone by now.
-    wait_until(lambda: not list(walls.agent().glob("runs/fields.*")), 120, "the instances' directories to go")
+    wait_until(lambda: not list(walls.agent().glob("runs/fields.*")), "the instances' directories to go")
     machines = [walls.scene.data("voter"), walls.scene.data("worker")]
     assert_nowhere({"the marker": MARKER.encode()}, tmp_path, walls.database.parent, walls.archive, *machines, *logs)
     assert any(b"/megam/assemblies/fields/spec" in content for content in contents(tmp_path).values())

@@ -13,10 +13,11 @@ from pathlib import Path
 
 import pytest
 from browser import Browser
-from harness import ROOT, Processes, Server, wait_until
-from launch_harness import Programs, Site, running_site, wait_for
+from harness import ROOT, Processes, Server
+from launch_harness import Programs, Site, running_site
 from platform_harness import Client, Platform
 from test_remote_commands import Laptop
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no agents")
 
@@ -63,7 +64,7 @@ def stored(site: Site, name: str) -> list[str]:
 
 def wait_digest(megam: Laptop, name: str, value: str) -> None:
     digest = hashlib.sha256(value.encode()).hexdigest()
-    wait_for(lambda: digest not in megam(f"logs {name}", expect=None).out, 60, "the component to get the secret")
+    wait_until(lambda: digest in megam(f"logs {name}", expect=None).out, "the component to get the secret")
 
 
 def test_a_secret_reaches_its_component_and_no_answer(platform: Platform, site: Site, direct: Laptop) -> None:
@@ -83,7 +84,7 @@ def test_a_secret_reaches_its_component_and_no_answer(platform: Platform, site: 
 
     # A gateway that starts later still hides both values.
     late = Client(platform.add_gateway().url, platform.admin.token)
-    wait_for(lambda: len(late.items("/v2/search/logs", assembly=name, text="secret")) < 3, 60, "the analytics to keep the lines")
+    wait_until(lambda: len(late.items("/v2/search/logs", assembly=name, text="secret")) >= 3, "the analytics to keep the lines")
     for path in (f"assemblies/{name}/logs", f"assemblies/{name}", f"search/logs?assembly={name}", "secrets", "audit"):
         shown += late.get(f"/v2/{path}").text
     shown += remote(f"logs {name}").out + platform.gateway.log_text() + site.engines[0].log
@@ -123,7 +124,7 @@ def test_an_organisation_cannot_read_overwrite_or_inherit_anothers_secrets(platf
     for number, key in enumerate((f"/app/{name}/secrets/password", f"/megam/secrets/{name}/password")):
         borrower = site.name(f"borrower{number}")
         stranger.ok("POST", "/v2/assemblies", json={"text": FILE.replace("secret: password", f"key: {key}"), "name": borrower})
-        wait_for(lambda: "not this assembly's" not in direct(f"why {borrower}", expect=None).text, 60, "the agent's refusal")  # noqa: B023
+        wait_until(lambda: "not this assembly's" in direct(f"why {borrower}", expect=None).text, "the agent's refusal")  # noqa: B023
         assert not site.runs(borrower)
 
     direct(f"destroy {name} --wait")
@@ -167,7 +168,7 @@ def test_the_prompt_has_no_echo_and_takes_one_line(site: Site, direct: Laptop, t
     name, (ours, theirs) = site.name(f"typed{code}"), pty.openpty()
     with subprocess.Popen([*direct.argv, "secrets", "set", name, "password"], stdin=theirs, stdout=theirs, stderr=theirs,
                           env=direct.environment) as megam:  # fmt: skip
-        wait_until(lambda: not termios.tcgetattr(theirs)[3] & termios.ECHO, 60, "the prompt")
+        wait_until(lambda: not termios.tcgetattr(theirs)[3] & termios.ECHO, "the prompt")
         os.write(ours, typed)
         assert megam.wait(60) == code
     assert b"hunter" not in os.read(ours, 4096) and bool(stored(site, name)) == (code == 0)

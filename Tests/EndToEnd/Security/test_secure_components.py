@@ -14,10 +14,11 @@ from collections.abc import Iterator
 
 import pytest
 from container_harness import ContainerEngine, busybox_layer, require_containers
-from harness import ROOT, Processes, clean_environment, wait_until
+from harness import ROOT, Processes, clean_environment
 from hosts import HostsImpossible, make_hosts
 from launch_harness import Programs, agent_flags, freeze, thaw
 from secure_scene import PLACES, Component, Scene
+from waiting import wait_until
 
 pytestmark = [pytest.mark.needs_root("the agents change users"), pytest.mark.gulpd_only("etcd has no secure clusters")]
 
@@ -39,7 +40,7 @@ def running(programs: Programs, module_processes: Processes) -> Iterator[Scene]:
             enter = ["nsenter", f"--target={metadata.holder.pid}", "--net"]
             module_processes.start([*enter, "busybox", "httpd", "-f", "-p", port, "-h", metadata.directory], "metadata")
             url = f"http://{metadata.address}:{port}/user-data"
-            wait_until(lambda url=url: scene.run("curl", "-s", url, check=False) == "stand-in", 60, "the stand-in")
+            wait_until(lambda url=url: scene.run("curl", "-s", url, check=False) == "stand-in", "the stand-in")
         engine.start().call("POST", "/images/create?fromSrc=-&repo=localhost/busybox", busybox_layer())
         scene.start()
         yield scene
@@ -118,7 +119,7 @@ def test_credentials_end_with_the_run_and_the_assignment(scene: Scene) -> None:
     scene.megam("stop", "brief", "--wait")
     assert not (brief.folder / "credentials").exists()
     scene.megam("destroy", "brief", "--wait")
-    wait_until(lambda: not any("header" in scene.run(*way, check=False) for way in ways), 60, "both to be refused")
+    wait_until(lambda: not any("header" in scene.run(*way, check=False) for way in ways), "both to be refused")
 
 
 def test_root_needs_a_permission_and_the_volume_follows_the_user(scene: Scene) -> None:
@@ -132,11 +133,11 @@ def test_root_needs_a_permission_and_the_volume_follows_the_user(scene: Scene) -
     scene.permit()
     key = "/megam/agents/worker/assignments/database.main.0"
     wait_until(
-        lambda: not json.loads(scene.control("get", key, "--unseal", "--print-value-only"))["permissions"], 60, "the permission to end"
+        lambda: not json.loads(scene.control("get", key, "--unseal", "--print-value-only"))["permissions"], "the permission to end"
     )
     assert "lacks the permission root" in scene.megam("exec", "database", "-n", "--", "id", check=False)
     os.kill(database.report["pid"], signal.SIGKILL)
-    assert wait_until(lambda: database.report.get("refusals"), 60, "the agent's refusal")[0]["name"] == "root"
+    assert wait_until(lambda: database.report.get("refusals"), "the agent's refusal")[0]["name"] == "root"
     assert "lacks the permission root" in scene.megam("run", "database", "-n", "--", "id", check=False)
 
     scene.launch("database", verb="update", volumes=["data"])
@@ -211,8 +212,8 @@ def test_credentials_follow_a_rotation_after_a_restart_of_gulpd(scene: Scene, no
     scene.start_machine("worker")
     scene.control("authority", "rotate")
     for each, (pid, authority) in zip((notes, blog), before, strict=True):
-        wait_until(lambda each=each, old=authority: old not in (each.folder / "credentials/ca.crt").read_text(), 60, "the new authority")
-        wait_until(lambda each=each: each(f'{ETCDCTL} put "$MEGAM_PREFIX"b rotated').endswith("OK"), 120, "a write")
+        wait_until(lambda each=each, old=authority: old not in (each.folder / "credentials/ca.crt").read_text(), "the new authority")
+        wait_until(lambda each=each: each(f'{ETCDCTL} put "$MEGAM_PREFIX"b rotated').endswith("OK"), "a write")
         assert each("echo $PPID") == pid
 
 
@@ -245,5 +246,5 @@ def test_an_agent_that_is_not_root_says_what_it_cannot_isolate(scene: Scene) -> 
         "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, *agent_flags(scene.programs.guard, 120),
         env=clean_environment(GULPD_DISCOVERY=url),
     )  # fmt: skip
-    wait_until(lambda: "on plain, components run as gulpd's own user" in scene.megam("nodes"), 120, "the warning")
+    wait_until(lambda: "on plain, components run as gulpd's own user" in scene.megam("nodes"), "the warning")
     assert (scene.processes.directory / "plain.log").read_text().count("cannot isolate its components") == 1

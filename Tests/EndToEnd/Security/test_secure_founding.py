@@ -10,8 +10,9 @@ from dataclasses import dataclass, field
 
 import pytest
 from discovery_harness import Request, registered, run, web_server
-from harness import Processes, Server, built, wait_until
+from harness import Processes, Server, built
 from secure_cluster import Machine, SecureCluster
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no authority")
 
@@ -113,7 +114,7 @@ def test_a_lying_service_gains_no_seat_no_secret_and_no_second_cluster(tokens: S
         for machine in (b, d, e):
             machine.start()
         for machine in (a, b, d, e):
-            machine.wait_ready(120)
+            machine.wait_ready()
         members = run(built("gulpctl"), f"--endpoints={a.client_url}", *a.admin.flags, "--command-timeout=60s", "member", "list")
         assert sorted(line.split(", ")[2] for line in members.splitlines()) == ["a", "b", "c"]
         assert len({json.loads(machine.log.split(',"cluster":')[-1].split(",")[0]) for machine in (a, b, d, e)}) == 1
@@ -136,6 +137,6 @@ def test_founders_that_are_killed_at_any_step_found_one_cluster(server: Server, 
         chance.choice(cluster.voters).kill()
     cluster.start()
     assert len({machine.own.authorities.read_text() for machine in cluster.voters}) == 1
-    wait_until(lambda: cluster.control("member", "list").count(", started, ") == 3, 60, "three members")
+    wait_until(lambda: cluster.control("member", "list").count(", started, ") == 3, "three members")
     assert not any("founding" in machine.membership for machine in cluster.voters)
     cluster.add_worker("worker")

@@ -11,9 +11,10 @@ from pathlib import Path
 
 import pytest
 from discovery_harness import run
-from harness import READY, ROOT, Processes, wait_until
+from harness import READY, ROOT, Processes
 from hosts import Host, ip
 from launch_harness import Programs
+from waiting import wait_until
 
 pytestmark = [pytest.mark.needs_root("it makes hosts out of network namespaces"), pytest.mark.gulpd_only("etcd has no authority")]
 
@@ -41,11 +42,11 @@ class Fleet:
         processes.start(["nsenter", f"--target={outside.switch.pid}", "--net", sys.executable, "-c", CAPTURE, self.capture], "capture")
         service = f"http://{outside.address}:2379"
         outside.start("service", programs.gulpd, f"--listen-client-urls={service}", f"--advertise-client-urls={service}")
-        wait_until(lambda: READY in self.log("service") and self.capture.exists(), 60, "the discovery service and the capture")
+        wait_until(lambda: READY in self.log("service") and self.capture.exists(), "the discovery service and the capture")
         self.url = outside.run(self.folder / "gulpctl", f"--endpoints={service}", "discovery", "new", *options).stdout.strip()
         for host in self.hosts:
             host.start(host.name, *self.on(host, "GULPD_AUTOPILOT_DEAD_AFTER=5s", GULP_JOIN, "--foreground", self.url))
-        wait_until(lambda: all(READY in self.log(host.name) for host in self.hosts), 120, "all hosts to be ready")
+        wait_until(lambda: all(READY in self.log(host.name) for host in self.hosts), "all hosts to be ready")
         for host in self.hosts[:2]:
             host.start(f"engine{host.number}", *self.on(host, "megamd"))
 
@@ -78,9 +79,9 @@ class Fleet:
         script = f'echo {planted["line"][::-1]} | rev; echo "length ${{#WORD}}"; exec sleep 1000'.replace("${#", "$${#")
         talk = {"command": ["/bin/sh", "-c", script], "count": 5, "secrets": {"WORD": {"secret": "word"}}}
         (first.directory / "talk.yaml").write_text(json.dumps({"name": "talk", "components": {"talk": talk}}))
-        wait_until(lambda: self.run(first, "megam", "nodes").count(" up ") == len(self.hosts), 90, "all nodes")
+        wait_until(lambda: self.run(first, "megam", "nodes").count(" up ") == len(self.hosts), "all nodes")
         self.run(first, "megam", "launch", "talk.yaml", "--wait")
-        wait_until(lambda: self.run(last, "megam", "logs", "talk").count(f"length {len(planted['secret'])}") == 5, 60, "the logs")
+        wait_until(lambda: self.run(last, "megam", "logs", "talk").count(f"length {len(planted['secret'])}") == 5, "the logs")
         assert planted["line"] in self.run(last, "megam", "logs", "talk")
         return planted
 
@@ -94,7 +95,7 @@ class Fleet:
 def test_the_capture_finds_everything_in_an_open_cluster(hosts: list[Host], programs: Programs, processes: Processes) -> None:
     fleet = Fleet(hosts, programs, processes)
     planted = fleet.plant()
-    wait_until(lambda: fleet.in_the_clear(planted) == set(planted), 30, "all planted texts in the capture")
+    wait_until(lambda: fleet.in_the_clear(planted) == set(planted), "all planted texts in the capture")
 
 
 @pytest.mark.long("security")
@@ -123,9 +124,9 @@ def test_five_hosts_run_the_samples_and_repair_themselves_with_nothing_in_the_cl
             os.kill(pid, signal.SIGKILL)
     ip(lost.holder, "link set eth0 down")
     fleet.hosts.remove(lost)
-    wait_until(lambda: any("self-repair has replaced a voter" in fleet.log(host.name) for host in fleet.hosts), 120, "the repair")
+    wait_until(lambda: any("self-repair has replaced a voter" in fleet.log(host.name) for host in fleet.hosts), "the repair")
     assert len(fleet.voters()) == 3
-    wait_until(lambda: sum(len(host.instances()) for host in fleet.hosts) == 5 + 2 + 4, 120, "all instances to run again")
+    wait_until(lambda: sum(len(host.instances()) for host in fleet.hosts) == 5 + 2 + 4, "all instances to run again")
     for host in fleet.hosts:
         assert planted["value"] in fleet.run(host, "gulpctl", "get", planted["key"])
 
@@ -212,7 +213,7 @@ def test_cluster_local_boots_a_secure_cluster_whose_hosts_can_all_move(programs:
             local(f"run {number} ip address add 10.79.0.10{number}/24 dev eth0")
         for number in range(1, 5):
             local(f"boot {number}")
-        wait_until(lambda: local("run 1 gulpctl member list").count("https://10.79.0.10") == 6, 120, "the new addresses")
+        wait_until(lambda: local("run 1 gulpctl member list").count("https://10.79.0.10") == 6, "the new addresses")
         for number in range(1, 5):
             assert "hello" in local(f"run {number} gulpctl get greeting")
     finally:

@@ -9,11 +9,12 @@ from dataclasses import dataclass
 from typing import Any
 
 import pytest
-from harness import Processes, Server, built, wait_until
+from harness import Processes, Server, built
 from launch_harness import Programs, agent_flags
 from platform_harness import Client, Gateway
 from secure_cluster import SecureCluster
 from test_remote_commands import Laptop
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no secure clusters")
 
@@ -104,7 +105,7 @@ def test_a_revoked_permission_stops_nothing_and_allows_no_new_run(world: World) 
     def runs() -> list[int]:
         return [each["report"]["pid"] for each in acme.ok("GET", "/v2/assemblies/shop")["instances"] if each["state"] == "running"]
 
-    before = wait_until(runs, 90, "the instance to run")
+    before = wait_until(runs, "the instance to run")
     assert "shop needs node-files" in megam("organisations revoke acme node-files").err
     megam.wait_output("why shop", "megam organisations grant acme node-files")
     assert runs() == before
@@ -116,7 +117,7 @@ def test_a_revoked_permission_stops_nothing_and_allows_no_new_run(world: World) 
                 os.kill(pid, signal.SIGKILL)
         return "node-files" in acme.ok("GET", "/v2/assemblies/shop")["instances"][0]["report"].get("reason", "")
 
-    wait_until(is_refused_by_the_agent, 90, "the agent to refuse the next run")
+    wait_until(is_refused_by_the_agent, "the agent to refuse the next run")
     assert "node-files" in megam("scale shop web=2", 1).err
     request = acme.ok("PUT", "/v2/assemblies/shop", json={"text": file(update={"stable-for": "0s"})})["request"]
     assert acme.ok("GET", f"/v2/requests/{request['id']}?wait=50")["state"] == "done"
@@ -129,7 +130,7 @@ def test_the_keys_of_a_destroyed_assembly_keep_its_name(world: World) -> None:
     first.ok("POST", "/v2/assemblies", json=launch)
     world.cluster.control("put", "/app/left/diary", "private")
     world.megam("destroy left --wait")
-    wait_until(lambda: first.get("/v2/assemblies/left").status_code == 404, 60, "the assembly to be gone")
+    wait_until(lambda: first.get("/v2/assemblies/left").status_code == 404, "the assembly to be gone")
     assert second.post("/v2/assemblies", json=launch).json()["cause"]["code"] == "name-taken"
     first.ok("POST", "/v2/assemblies", json=launch)
 
@@ -166,7 +167,7 @@ def test_a_worker_reads_an_outside_secret_once_a_role_names_it(world: World) -> 
     def states() -> list[str]:
         return [each["state"] for each in world.admin.ok("GET", "/v2/assemblies/outside")["instances"]]
 
-    wait_until(lambda: states() == ["running"], 120, "the instance to run")
+    wait_until(lambda: states() == ["running"], "the instance to run")
     # The update's preflight reads the secret too, and the worker writes its result.
     request = world.admin.ok("PUT", "/v2/assemblies/outside", json={"text": file(env={"A": "b"}, **needy)})["request"]
     assert world.admin.ok("GET", f"/v2/requests/{request['id']}?wait=60")["state"] == "done"

@@ -21,9 +21,10 @@ from urllib.parse import urlsplit
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Processes, Server, built, clean_environment, free_ports, wait_until
+from harness import ROOT, Processes, Server, built, clean_environment, free_ports
 from launch_harness import end_runs, live_runs, process_environment
 from secure_cluster import Credentials, Machine, SecureCluster
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no secure clusters")
 
@@ -103,7 +104,7 @@ class Scene:
         self.local = clean_environment(GULP_CREDENTIALS=str(self.v1.admin.authorities.parent))
         self.processes.start([built("megamd")], "megamd", env=self.local)
         self.processes.start([built("megam-analytics"), f"--listen=127.0.0.1:{self.analytics_port}"], "analytics", env=self.local)
-        wait_until(lambda: len(re.findall(r"(?m)^(v1|w1|w2) ", self.megam("nodes").stdout)) == 3, 120, "three nodes")
+        wait_until(lambda: len(re.findall(r"(?m)^(v1|w1|w2) ", self.megam("nodes").stdout)) == 3, "three nodes")
         self.launch(self.shop, "w1")
         self.launch(self.blog, "w2")
         shown = {"admin": self.v1.admin, "voter": self.p1.own, "w1": self.w1.own, "w2": self.w2.own}
@@ -141,10 +142,10 @@ class Scene:
         return Credentials(Path(paths["CACERT"]), Path(paths["CERT"]), Path(paths["KEY"]))
 
     def pid(self, assembly: str) -> int:
-        return wait_until(lambda: [pid for run in live_runs(self.tag).get(f"{assembly}.web.0", []) for pid in run.pids], 60, "the run")[0]
+        return wait_until(lambda: [pid for run in live_runs(self.tag).get(f"{assembly}.web.0", []) for pid in run.pids], "the run")[0]
 
     def variables(self, assembly: str) -> dict[str, str]:
-        return wait_until(lambda: process_environment(self.pid(assembly)), 60, "the run's variables")
+        return wait_until(lambda: process_environment(self.pid(assembly)), "the run's variables")
 
     def component(self, assembly: str) -> Credentials:
         """Copies the files of a run, which end with it."""
@@ -253,7 +254,7 @@ def test_the_queues_serve_only_the_runs_of_their_assembly(scene: Scene) -> None:
 
 
 def test_the_analytics_serves_only_the_gateway_the_admin_and_people(scene: Scene) -> None:
-    wait_until(lambda: f"the word of {scene.shop}" in scene.megam("search", "word").stdout, 120, "the line to be found")
+    wait_until(lambda: f"the word of {scene.shop}" in scene.megam("search", "word").stdout, "the line to be found")
     token = (scene.processes.directory / "megam-analytics.data/token").read_text()
     served = {"admin", "gateway", "root", "person"}
     assert scene.admitted_requests(scene.analytics_port, "/v1/lines", b"{}", token) == served
@@ -314,7 +315,7 @@ def test_a_proxy_passes_on_its_callers_and_lends_them_nothing(scene: Scene) -> N
 def test_a_machine_joins_through_a_workers_proxy(scene: Scene) -> None:
     url = f"gulp://127.0.0.1:{scene.w2.client_port}#" + scene.cluster.join_url("worker").partition("#")[2]
     machine = Machine.make(scene.cluster.server, scene.processes, "w3", url).start()
-    wait_until(lambda: "w3" in scene.cluster.records(), 120, "w3 to be admitted")
+    wait_until(lambda: "w3" in scene.cluster.records(), "w3 to be admitted")
     machine.kill()
 
 
@@ -322,8 +323,8 @@ def test_megam_reads_logs_and_feedback_by_certificate_and_says_why_not_by_passwo
     root = clean_environment(MEGAM_ENDPOINTS=scene.v1.client_url, **scene.callers["root"].credentials.environment)
     for environment in (scene.local, root):
         assert f"the word of {scene.blog}" in scene.megam("logs", scene.blog, environment=environment).stdout
-    wait_until(lambda: scene.blog in scene.megam("search", "word", environment=root).stdout, 120, "a person's search")
-    wait_until(lambda: f"{scene.shop}.web.0" in scene.megam("top").stdout, 120, "the feedback of shop")
+    wait_until(lambda: scene.blog in scene.megam("search", "word", environment=root).stdout, "a person's search")
+    wait_until(lambda: f"{scene.shop}.web.0" in scene.megam("top").stdout, "the feedback of shop")
 
     scene.cluster.control("user", "add", "carol", "--new-user-password=a-password")
     scene.cluster.control("user", "grant-role", "carol", "root")
@@ -369,7 +370,7 @@ def test_a_revoked_machine_loses_its_open_connections(scene: Scene) -> None:
 
     assert ends_after(scene.callers["w2"], scene.p1.client_port, "/etcdserverpb.Watch/Watch", watch, revoke) == grpc.StatusCode.UNAVAILABLE
     for port in (scene.agent_ports["v1"], scene.agent_ports["w1"]):
-        wait_until(lambda port=port: scene.callers["w2"].call(port, "/megam.Files/Keep", b"") == grpc.StatusCode.UNAVAILABLE, 60, "w2 to be refused")
+        wait_until(lambda port=port: scene.callers["w2"].call(port, "/megam.Files/Keep", b"") == grpc.StatusCode.UNAVAILABLE, "w2 to be refused")
 
 
 def test_a_components_url_and_credentials_end_with_its_run(scene: Scene) -> None:
@@ -388,14 +389,14 @@ def test_a_worker_hands_over_the_last_copy_of_a_bundle_and_then_drops_it(server:
         (digest,) = scene.bundles(scene.w1)
         for path in bundle_files(scene.v1):
             path.unlink()
-        wait_until(lambda: digest in scene.bundles(scene.v1), 120, "the voter to fetch the worker's copy")
+        wait_until(lambda: digest in scene.bundles(scene.v1), "the voter to fetch the worker's copy")
 
         # The first revision still names the bundle, but the worker no longer needs it.
         folder = processes.directory / scene.shop
         (folder / "app/word").write_text("another word\n")
         done = scene.megam("update", folder / "assembly.json", "--wait", "--wait-timeout=200s")
         assert done.returncode == 0, done.stdout + done.stderr
-        wait_until(lambda: digest not in scene.bundles(scene.w1), 120, "the worker to drop the bundle")
+        wait_until(lambda: digest not in scene.bundles(scene.w1), "the worker to drop the bundle")
         assert digest in scene.bundles(scene.v1) and len(scene.bundles(scene.w1)) == 1
 
 
@@ -406,4 +407,4 @@ def test_the_engine_scales_a_component_that_uses_its_queue_with_plain_curl(serve
         report = "import os, socket; socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b'load 100', os.environ['MEGAM_METRICS'])"
         script = f'curl -fsS -d hello "$MEGAM_QUEUES/letters" && while python3 -c "{report}"; do sleep 1; done'
         scene.launch(name, "w1", script, policies={"busy": {"scale": {"metric": "load", "target": 1, "minimum": 1, "maximum": 2, "window": "3s", "grace": "1s"}}})
-        wait_until(lambda: f"{name}.web.1" in live_runs(scene.tag), 200, "a second instance")
+        wait_until(lambda: f"{name}.web.1" in live_runs(scene.tag), "a second instance", seconds=200)

@@ -4,8 +4,9 @@ import subprocess
 
 import pytest
 from certificates import Authority, Identity
-from harness import READY, Cluster, Member, Processes, Server, built, clean_environment, current_etcd, current_etcd_program, free_ports, wait_until
+from harness import READY, Cluster, Member, Processes, Server, built, clean_environment, current_etcd, current_etcd_program, free_ports
 from snapshots import MakeCluster, snapshot
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd has no clients of its own")
 
@@ -62,13 +63,13 @@ class Site:
             passing = ["unhealthy cluster", "in sync with leader", "leader changed", "request timed out"]
             return None if any(text in done.stderr for text in passing) else done
 
-        done = wait_until(attempt, 60, f"'{command}' to pass")
+        done = wait_until(attempt, f"'{command}' to pass")
         assert done.returncode == 0, done.stderr
         return done.stdout.strip()
 
     def switch_logins_on(self, member: Member) -> None:
         # Users need the protocol version that the members agree on after their start.
-        wait_until(lambda: self.attempt(member, LOGINS[0]).returncode == 0, 60, "the first user")
+        wait_until(lambda: self.attempt(member, LOGINS[0]).returncode == 0, "the first user")
         for command in [*LOGINS[1:], "put kept yes", "auth enable"]:
             self.ask(member, command)
 
@@ -82,7 +83,7 @@ class Site:
         return {row[2]: row[3] for row in rows if row[5] == "false" and row[1] == "started"}
 
     def wait_offer(self, member: Member, proxy: Member) -> None:
-        wait_until(lambda: proxy.peer_url in self.ask(member, "get --prefix /gulp/standbys/"), 60, f"the offer of {proxy.name}")
+        wait_until(lambda: proxy.peer_url in self.ask(member, "get --prefix /gulp/standbys/"), f"the offer of {proxy.name}")
 
 
 @pytest.fixture
@@ -91,7 +92,7 @@ def site(server: Server, processes: Processes) -> Site:
 
 
 def wait_log(member: Member, text: str) -> None:
-    wait_until(lambda: text in member.log or not member.is_running, 60, f"{member.name} to log '{text}'")
+    wait_until(lambda: text in member.log or not member.is_running, f"{member.name} to log '{text}'")
     assert text in member.log, member.log[-2000:]
 
 
@@ -110,7 +111,7 @@ def test_machines_join_with_credentials_and_are_told_when_they_lack_them(site: S
     unknown = site.machine("c", f"--join=127.0.0.1:{first.peer_port}").start()
     plain = Machine(site.server, site.processes, "d", *free_ports(2), site.processes.directory / "d", "", [f"--join={first.endpoint}"]).start()
     for proxy in (by_peer_port, by_client_port):
-        site.wait_offer(first, proxy.wait_ready(60))
+        site.wait_offer(first, proxy.wait_ready())
         assert REFUSED not in proxy.log and "secret" not in proxy.log
         # A client of the proxy gets none of the machine's rights.
         assert site.attempt(proxy, "get /gulp/voters", site.authority.anonymous).returncode != 0
@@ -118,7 +119,7 @@ def test_machines_join_with_credentials_and_are_told_when_they_lack_them(site: S
     wait_log(plain, "no member answers")
 
     site.ask(first, "member promote a")
-    wait_until(lambda: by_peer_port.log.count(READY) == 2, 60, "the promotion")
+    wait_until(lambda: by_peer_port.log.count(READY) == 2, "the promotion")
     assert site.ask(by_peer_port, "get kept --print-value-only") == "yes" and sorted(site.voters(first)) == ["a", "m1"]
     assert set(backups.glob("*.db")) - earlier and "a backup failed" not in first.log
 
@@ -131,10 +132,10 @@ def test_self_repair_replaces_a_dead_voter_which_returns_as_a_proxy(site: Site, 
     spare = site.machine("spare", f"--join=127.0.0.1:{first.peer_port}", *site.by_name()).start()
     site.wait_offer(first, spare)
     dead.kill()
-    wait_until(lambda: sorted(site.voters(first)) == ["m1", "m2", "spare"], 120, "the repair")
+    wait_until(lambda: sorted(site.voters(first)) == ["m1", "m2", "spare"], "the repair")
     assert site.ask(spare, "get kept --print-value-only") == "yes"
 
-    assert dead.start().wait_end(60) == 0 and REFUSED in dead.log and (dead.data / "member").exists()
+    assert dead.start().wait_end() == 0 and REFUSED in dead.log and (dead.data / "member").exists()
     dead.flags += site.by_password
     site.wait_offer(second, dead.start())
 
@@ -142,17 +143,17 @@ def test_self_repair_replaces_a_dead_voter_which_returns_as_a_proxy(site: Site, 
 @pytest.mark.long("security")
 def test_a_demoted_voter_goes_on_as_a_proxy_and_a_damaged_one_is_rebuilt(site: Site, make_cluster: MakeCluster) -> None:
     first, damaged, demoted = site.found(make_cluster(3, flags=[*QUICK, *site.by_password]))
-    wait_until((damaged.data / "cluster.json").exists, 30, "the note of the others")
+    wait_until((damaged.data / "cluster.json").exists, "the note of the others")
     damaged.stop()
     (damaged.data / "member/state").rename(damaged.data / "member/lost")
     damaged.start()
-    wait_until(lambda: damaged.log.count(READY) == 2 and len(site.voters(first)) == 3, 120, "the rebuilt member")
+    wait_until(lambda: damaged.log.count(READY) == 2 and len(site.voters(first)) == 3, "the rebuilt member")
     assert site.ask(damaged, "get kept --print-value-only") == "yes"
 
     site.ask(first, f"member demote {demoted.name}")
     wait_log(demoted, '"role":"proxy"')
     site.ask(first, f"member promote {demoted.name}")
-    wait_until(lambda: len(site.voters(first)) == 3, 60, "the promotion")
+    wait_until(lambda: len(site.voters(first)) == 3, "the promotion")
 
 
 @pytest.mark.long("security")
@@ -160,8 +161,8 @@ def test_a_member_moves_with_any_credentials_while_all_voters_answer(site: Site,
     members = site.found(make_cluster(3, flags=QUICK))
     for member, flags in zip(members, ([], site.by_password, site.by_name("root"))):
         member.flags += flags
-        move(member).wait_ready(90)
-        wait_until(lambda m=member: site.voters(m) == {m.name: m.peer_url for m in members}, 90, f"the new address of {member.name}")
+        move(member).wait_ready()
+        wait_until(lambda m=member: site.voters(m) == {m.name: m.peer_url for m in members}, f"the new address of {member.name}")
 
 
 @pytest.mark.long("security")
@@ -170,7 +171,7 @@ def test_a_move_beside_a_dead_voter_names_the_command_that_root_must_run(site: S
     dead.kill()
     wait_log(move(moved), "gulpctl member update")
     site.ask(first, "member update" + moved.log.split("gulpctl member update")[1].split('"')[0])
-    assert site.ask(moved.wait_ready(60), "get kept --print-value-only") == "yes"
+    assert site.ask(moved.wait_ready(), "get kept --print-value-only") == "yes"
 
 
 @pytest.mark.long("security")
@@ -188,11 +189,11 @@ def test_founders_meet_at_a_secured_service(site: Site, make_cluster: MakeCluste
         flags += [f"--discovery-token={token}", f"--discovery-endpoints={service.endpoint}", "--discovery-user=by-password:secret"]
     founders = [site.machine(name, *flags).start() for name in ("a", "b")]
     for founder in founders:
-        founder.wait_ready(60)
+        founder.wait_ready()
     site.switch_logins_on(founders[0])
     site.wait_offer(founders[1], site.machine("late", *flags, *site.by_password).start())
     if protocol == "url":
-        wait_until(lambda: "members now: https://" in site.ask(service, f"discovery show {url}"), 60, "the members at the service")
+        wait_until(lambda: "members now: https://" in site.ask(service, f"discovery show {url}"), "the members at the service")
 
 
 @pytest.mark.long("security")

@@ -10,10 +10,11 @@ from pathlib import Path
 import pytest
 from certificates import Authority
 from harness import Cluster, Processes, Server, built, clean_environment, current_etcd, free_ports
-from launch_harness import Agent, Answer, MachineAgent, Programs, Site, agent_flags, live_runs, process_environment, wait_for
+from launch_harness import Agent, Answer, MachineAgent, Programs, Site, agent_flags, live_runs, process_environment
 from platform_harness import Gateway, Service
 from test_secured_members import Machine
 from test_tosca_lifecycle import Template
+from waiting import wait_until
 
 pytestmark = [
     pytest.mark.gulpd_only("it brings both kinds of store itself"),
@@ -129,7 +130,7 @@ def test_all_programs_launch_an_assembly(kind: str, server: Server, programs: Pr
         for pid in (run.pid, run.guard):
             text = json.dumps(process_environment(pid))
             assert SECRET not in text and str(site.identity.key) not in text and "ETCDCTL_" not in text
-        wait_for(lambda: "hello there" not in site.megam("search", "hello").out, 60, "the analytics to have the line")
+        wait_until(lambda: "hello there" in site.megam("search", "hello").out, "the analytics to have the line")
 
         # Every program loses its token, and none may notice.
         for user in RIGHTS:

@@ -7,8 +7,9 @@ from collections.abc import Iterator
 import pytest
 from discovery_harness import Seeker
 from harness import Cluster, Processes, Server, clean_environment
-from launch_harness import Engine, MachineAgent, Programs, Site, agent_flags, freeze, thaw, wait_for
+from launch_harness import Engine, MachineAgent, Programs, Site, agent_flags, freeze, thaw
 from securing_harness import SECRET, Root, Writer, assert_secure, files_with_secret, on
+from waiting import wait_until
 
 pytestmark = [
     pytest.mark.gulpd_only("etcd has no authority"),
@@ -67,25 +68,25 @@ def test_one_machine_lists_refuses_asks_and_becomes_secure(site: Site) -> None:
 @pytest.mark.long("security")
 def test_a_proxy_that_dies_after_its_admission_is_left_out_and_catches_up(site: Site, server: Server) -> None:
     root = Root(site, site.store.members[0])
-    proxy = Seeker.make(server, site.processes, "p1", "--join", root.member.peer_url).start().wait_ready(90)
-    wait_for(lambda: not root.keys("/gulp/standbys/"), 60, "the proxy to offer itself")
+    proxy = Seeker.make(server, site.processes, "p1", "--join", root.member.peer_url).start().wait_ready()
+    wait_until(lambda: root.keys("/gulp/standbys/"), "the proxy to offer itself")
     command = site.processes.start(root.argv("gulpctl", "secure", "--yes"), "secure", env=clean_environment())
-    wait_for(lambda: not (proxy.data / "trust/machine.json").exists(), 120, "the proxy to be admitted")
+    wait_until(lambda: (proxy.data / "trust/machine.json").exists(), "the proxy to be admitted")
     proxy.kill()
     command.kill()
     assert "--without p1" in root.attempt("gulpctl", "secure", "--yes", "--wait-timeout=5s").stderr
     assert "p1: voter" in root.run("gulpctl", "secure", "--yes", "--without=p1")
 
     proxy.start()
-    wait_for(lambda: not [each for each in root.records("/gulp/standbys/") if each["peerURLs"][0].startswith("https")], 120, "it to be back")
+    wait_until(lambda: [each for each in root.records("/gulp/standbys/") if each["peerURLs"][0].startswith("https")], "it to be back")
     assert proxy.revision(timeout=2) is None
 
 
 @pytest.mark.long("security")
 def test_a_node_keeps_its_lease_through_a_slow_restart(site: Site, server: Server, programs: Programs) -> None:
     root, lease = Root(site, site.store.members[0]), 5
-    proxy = Seeker.make(server, site.processes, "p1", "--join", root.member.peer_url, *agent_flags(programs.guard, lease)).start().wait_ready(90)
-    wait_for(lambda: len(root.keys("/gulp/standbys/") + root.keys("/megam/agents/p1/alive")) < 2, 60, "the proxy and its node")
+    proxy = Seeker.make(server, site.processes, "p1", "--join", root.member.peer_url, *agent_flags(programs.guard, lease)).start().wait_ready()
+    wait_until(lambda: len(root.keys("/gulp/standbys/") + root.keys("/megam/agents/p1/alive")) >= 2, "the proxy and its node")
     command = site.processes.start(root.argv("gulpctl", "secure", "--yes"), "secure", env=clean_environment())
     proxy.wait_log("starting again for gulpctl secure")
     freeze(proxy.process.pid)

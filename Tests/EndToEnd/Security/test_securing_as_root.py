@@ -4,10 +4,10 @@ import json
 from pathlib import Path
 
 import pytest
-from harness import wait_until
 from launch_harness import Site
 from securing_harness import Root
 from test_securing import site  # noqa: F401
+from waiting import wait_until
 
 pytestmark = [
     pytest.mark.needs_root("the agent changes users"),
@@ -30,4 +30,4 @@ def test_a_run_of_root_gets_a_user_of_its_own_and_keeps_its_files(site: Site) ->
     report = json.loads(root.run("gulpctl", "get", "--unseal", "--print-value-only", key))
     assert report["isOpenRun"] is False
     files = [next(root.member.data.glob("agent/volumes/*/*/data/db/table")), Path(f"/proc/{report['pid']}/cwd/notes")]
-    wait_until(lambda: all(file.read_text().split() == ["root", f"gulp-{name}"] for file in files), 60, "both runs' lines")
+    wait_until(lambda: all(file.read_text().split() == ["root", f"gulp-{name}"] for file in files), "both runs' lines")

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from certificates import Authority, Identity
-from harness import Cluster, Member, Processes, Server, free_ports, wait_until
+from harness import Cluster, Member, Processes, Server, free_ports
 from tls_harness import (
     VERSION_REQUEST,
     ask_version,
@@ -28,6 +28,7 @@ from tls_harness import (
     rejection_of,
     shown_certificate,
 )
+from waiting import wait_until
 from web_socket import WebSocket
 
 pytestmark = pytest.mark.gulpd_only("reads gulpd's reasons, and reloads authorities")
@@ -106,7 +107,7 @@ def test_only_a_peer_must_come_from_the_address_in_its_certificate(strict: Stric
     assert is_served(strict.member.client_port, by_name)
     # The request is no peer's greeting, and only a connection that has passed TLS is told so.
     ask_version(dial(strict.member.peer_port), by_name)
-    passed = wait_until(lambda: log_lines(strict.member, "sent what it must not"), 30, "the greeting to be read")
+    passed = wait_until(lambda: log_lines(strict.member, "sent what it must not"), "the greeting to be read")
     assert [line["identity"] for line in passed] == ["m0"]
 
 
@@ -269,7 +270,7 @@ def test_a_flood_of_rejections_is_logged_at_a_bounded_rate(strict: Strict) -> No
 
     for _ in range(300):
         ask_version(dial(member.client_port), None)
-    wait_until(counted, 30, "a line that counts the skipped ones")
+    wait_until(counted, "a line that counts the skipped ones")
     assert len(log_lines(member, "plain-text")) < 100
 
 

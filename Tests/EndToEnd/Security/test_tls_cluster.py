@@ -8,8 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2
-from harness import Cluster, Member, Processes, free_ports, wait_until
+from harness import Cluster, Member, Processes, free_ports
 from tls_harness import context_of, curl, der, etcdctl, is_served, log_lines, shown_certificate
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("reads gulpd's log, and reloads authorities")
 MakeCluster = Callable[..., Cluster]
@@ -63,8 +64,8 @@ def test_a_dialler_refuses_a_peer_and_connects_once_its_files_are_right(
         member.start()
     second.wait_ready()
     revision = put(first, "k")
-    wait_until(lambda: "IP address mismatch" in first.log, 30, "m1 to say why it does not talk to m3")
-    wait_until(lambda: log_lines(third, "refused-by-peer"), 30, "m3 to say that it is refused")
+    wait_until(lambda: "IP address mismatch" in first.log, "m1 to say why it does not talk to m3")
+    wait_until(lambda: log_lines(third, "refused-by-peer"), "m3 to say that it is refused")
     assert (third.revision() or 0) < revision
 
     right = authority.issue("m3", usage="serverAuth")

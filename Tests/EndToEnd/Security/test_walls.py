@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 from container_harness import busybox_layer
-from harness import wait_until
 from secure_scene import Scene
 from test_secure_components import running  # noqa: F401
+from waiting import wait_until
 from walls_scene import BACKUP, QUICK, Walls
 
 pytestmark = [pytest.mark.long("walls"), pytest.mark.needs_root("the agents change users"), pytest.mark.gulpd_only("etcd has no secure clusters")]
@@ -62,7 +62,7 @@ def test_links_lead_the_agent_nowhere(walls: Walls, kind: str, tmp_path: Path) -
     swap = person.argv("run", "-n", f"{name}.main", "--", "sh", "-c", SWAP.replace("OUTSIDE", str(outside)))
     swapping = walls.scene.processes.start(swap, f"swap-{kind}", env=person.environment)
     work = walls.agent() / f"runs/{instance}/work"
-    wait_until((work / "pages").is_symlink, 120, "the first link")
+    wait_until((work / "pages").is_symlink, "the first link")
     seen = []
     for turn in range(6):
         (files / "pages/inner/new").write_text(f"{turn}")
@@ -78,10 +78,10 @@ def test_links_lead_the_agent_nowhere(walls: Walls, kind: str, tmp_path: Path) -
     seen += [path.read_text(errors="replace") for path in tmp_path.glob("*.tar")]
     seen += [person(verb, name, succeeds=None) for verb in ("logs", "show", "why")]
     person("destroy", name, "--volumes", "--wait")
-    wait_until(lambda: not work.exists(), 120, "the instance's directory to go")
+    wait_until(lambda: not work.exists(), "the instance's directory to go")
     assert not [text for text in seen if MARKER in text]
     assert state_of(outside) == before and (outside / "inner/file").read_text() == f"A={MARKER}\n"
-    wait_until(lambda: not list(walls.agent().glob("pins/*")), 60, "the pins to go")
+    wait_until(lambda: not list(walls.agent().glob("pins/*")), "the pins to go")
 
 
 def test_a_component_sees_nothing_of_its_tools(walls: Walls) -> None:
@@ -91,7 +91,7 @@ def test_a_component_sees_nothing_of_its_tools(walls: Walls) -> None:
     # An export that nobody downloads keeps its tar waiting.
     walls.scene.run("curl", "-fsS", "-H", f"Authorization: Bearer {person.token}", "--json", "{}", "http://127.0.0.1:9000/v2/volumes/tools.main.0:data/exports")
     user = person.shell("tools", "id -u")
-    [pid] = wait_until(lambda: walls.scene.run("pgrep", "-u", user, "-x", "tar", check=False).split(), 60, "tar to run as the component's user")
+    [pid] = wait_until(lambda: walls.scene.run("pgrep", "-u", user, "-x", "tar", check=False).split(), "tar to run as the component's user")
     assert person.shell("tools", f"for name in environ cmdline root/etc/passwd cwd/filler; do head -c 1 /proc/{pid}/$name 2>/dev/null; done; true") == ""
     # Its own view has no other instance, not by a way up either, and a link leads it nowhere.
     person.shell("tools", 'ln -s filler "$MEGAM_VOLUME_DATA/link"')
@@ -126,12 +126,12 @@ def test_a_hook_and_a_command_get_the_permissions_of_their_moment(walls: Walls) 
     assert person.shell("hooks", "id -u") == "0" and person.shell("reaching", reach, "run") == "stand-in"
 
     walls.admin("organisations", "revoke", "hooks", "container-engine", "metadata")
-    wait_until(lambda: "lacks the permission" in person.shell("hooks", "id -u", succeeds=None), 60, "the revocation to arrive")
+    wait_until(lambda: "lacks the permission" in person.shell("hooks", "id -u", succeeds=None), "the revocation to arrive")
     assert "lacks the permission" in person("backups", "run", "hooks.main.0", "--wait", succeeds=False)
     assert not list(walls.agent().glob("volumes/*/hooks.main.0.data/data/ran"))
-    wait_until(lambda: "refused" in person.shell("reaching", reach, "run", succeeds=None), 60, "the addresses to be closed")
+    wait_until(lambda: "refused" in person.shell("reaching", reach, "run", succeeds=None), "the addresses to be closed")
     walls.admin("organisations", "grant", "hooks", "container-engine")
-    wait_until(lambda: "refused" in person.shell("bridged", reach, "run", succeeds=None), 60, "a command without the addresses")
+    wait_until(lambda: "refused" in person.shell("bridged", reach, "run", succeeds=None), "a command without the addresses")
     assert "lacks the permission metadata" in person.shell("bridged", reach, succeeds=False)
 
 
@@ -148,13 +148,13 @@ def test_the_next_owner_of_a_name_finds_nothing_of_the_first(walls: Walls) -> No
     }
     first("secrets", "set", "shop", "word", text="the-password-of-the-first")
     first("launch", first.write({"name": "shop", "components": components}))
-    wait_until(lambda: f"{word}.0" in first("why", "shop", succeeds=None), 120, "a failure")
-    wait_until(lambda: "left_by_the_first" in first.get("/v2/assemblies/shop/feedback"), 120, "a metric")
-    wait_until(lambda: word in first.get("/v2/search/logs?assembly=shop"), 120, "a line in the analytics")
+    wait_until(lambda: f"{word}.0" in first("why", "shop", succeeds=None), "a failure")
+    wait_until(lambda: "left_by_the_first" in first.get("/v2/assemblies/shop/feedback"), "a metric")
+    wait_until(lambda: word in first.get("/v2/search/logs?assembly=shop"), "a line in the analytics")
     assert word in first("queues", "shop") and word in first.shell("shop", 'curl -fsS "$MEGAM_EVENTS?from=1"')
     first("backups", "run", "shop.main.0", "--wait")
     first("destroy", "shop", "--volumes", "--wait")
-    wait_until(lambda: "shop." not in walls.admin("volumes"), 120, "the volumes to go")
+    wait_until(lambda: "shop." not in walls.admin("volumes"), "the volumes to go")
     [snapshot] = walls.agent("voter").glob("backups/first/shop.main.0/snapshots/*")
 
     second.launch("shop", volumes=["data"], backup=BACKUP)
@@ -181,15 +181,15 @@ def test_a_repository_without_an_organisation_goes_to_the_one_with_its_password(
     (shelf / "owner/old.main.0").rename(shelf / "old.main.0")
     files = sorted((shelf / "old.main.0").rglob("*"))
 
-    wait_until(lambda: "old." not in walls.admin("volumes"), 120, "the volumes to go")
+    wait_until(lambda: "old." not in walls.admin("volumes"), "the volumes to go")
     stranger.launch("old", volumes=["data"], backup=BACKUP)
     assert "wrong password" in stranger("backups", "run", "old.main.0", "--wait", succeeds=False)
     stranger("destroy", "old", "--volumes", "--wait")
     assert sorted((shelf / "old.main.0").rglob("*")) == files
 
-    wait_until(lambda: "old." not in walls.admin("volumes"), 120, "the volumes to go")
+    wait_until(lambda: "old." not in walls.admin("volumes"), "the volumes to go")
     owner.launch("old", volumes=["data"], backup=BACKUP)
-    wait_until(lambda: json.loads(owner.get("/v2/assemblies/old/backups"))["items"][0]["backups"], 120, "the old backup to be listed")
+    wait_until(lambda: json.loads(owner.get("/v2/assemblies/old/backups"))["items"][0]["backups"], "the old backup to be listed")
     owner("backups", "restore", "old.main.0", "--wait")
     assert owner.shell("old", 'cd "$MEGAM_VOLUME_DATA"; cat file; find . ! -gid "$(id -g)"') == "kept"
     owner("backups", "run", "old.main.0", "--wait")

@@ -7,7 +7,8 @@ from collections.abc import Callable
 
 import pytest
 from discovery_harness import Seeker, ask, control, listed_members
-from harness import Cluster, Member, Processes, Server, free_ports, wait_until
+from harness import Cluster, Member, Processes, Server, free_ports
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd needs member update")
 
@@ -32,8 +33,8 @@ def assert_followed(members: list[Member]) -> None:
     """All serve the old data, and the list has their present addresses."""
     wanted = {member.name: (peer_url(member), f"http://{member.endpoint}") for member in members}
     for member in members:
-        member.wait_ready(90)
-    wait_until(lambda: {row[2]: (row[3], row[4]) for row in listed_members(members[0])} == wanted, 90, f"the list {wanted}")
+        member.wait_ready()
+    wait_until(lambda: {row[2]: (row[3], row[4]) for row in listed_members(members[0])} == wanted, f"the list {wanted}")
     for member in members:
         assert control(member, "get", "kept", "--print-value-only") == "yes"
 
@@ -56,7 +57,7 @@ def test_all_members_move_at_once_and_meet_by_one_address(make_cluster: MakeClus
     for member in members:
         move(member)
     first.start()
-    wait_until(lambda: "m2" in first.log.partition("the move waits")[2], 60, "the first to say whom it misses")
+    wait_until(lambda: "m2" in first.log.partition("the move waits")[2], "the first to say whom it misses")
     for member in others:
         member.flags.append(f"--join=127.0.0.1:{first.peer_port}")
         member.start()
@@ -79,13 +80,13 @@ def test_members_and_a_proxy_move_at_once_and_meet_at_the_discovery_service(serv
     url = ask(f"http://{service.endpoint}/new?size=3")[1].strip()
     *members, proxy = everyone = [Seeker.make(server, processes, f"g{n}", f"--discovery={url}") for n in range(4)]
     for member in [member.start() for member in members]:
-        member.wait_ready(60)
-    control(proxy.start().wait_ready(60), "put", "kept", "yes")
+        member.wait_ready()
+    control(proxy.start().wait_ready(), "put", "kept", "yes")
     for gulpd in [move(gulpd) for gulpd in everyone]:
         gulpd.start()
     assert_followed(members)
-    assert control(proxy.wait_ready(90), "get", "kept", "--print-value-only") == "yes"
-    wait_until(lambda: all(peer_url(member) in ask(f"{url}/_peers")[1] for member in members), 60, "the service to know")
+    assert control(proxy.wait_ready(), "get", "kept", "--print-value-only") == "yes"
+    wait_until(lambda: all(peer_url(member) in ask(f"{url}/_peers")[1] for member in members), "the service to know")
 
 
 def copy_of(original: Member) -> Member:
@@ -103,7 +104,7 @@ def test_a_move_shuts_out_every_older_copy(make_cluster: MakeCluster) -> None:
     move(original).start()
     assert_followed(members)
     original.kill()
-    assert copy.start().wait_end(60) == 1 and f"at {peer_url(original)}, which does not lead here" in copy.log
+    assert copy.start().wait_end() == 1 and f"at {peer_url(original)}, which does not lead here" in copy.log
 
 
 def test_a_copy_does_not_take_the_place_of_a_member_that_its_peers_reach(make_cluster: MakeCluster) -> None:
@@ -113,9 +114,9 @@ def test_a_copy_does_not_take_the_place_of_a_member_that_its_peers_reach(make_cl
     # A frozen process keeps its connections, but does not tell the copy that it runs.
     original.process.send_signal(signal.SIGSTOP)
     copy.start()
-    wait_until(lambda: "still reach this member at its former address" in copy.log, 60, "the copy to wait")
+    wait_until(lambda: "still reach this member at its former address" in copy.log, "the copy to wait")
     original.process.send_signal(signal.SIGCONT)
-    assert copy.wait_end(60) == 1 and "this data directory is a copy" in copy.log
+    assert copy.wait_end() == 1 and "this data directory is a copy" in copy.log
     assert_followed(members)
 
 
@@ -129,7 +130,7 @@ def test_a_copy_forms_no_majority_while_a_voter_is_out_of_sight(make_cluster: Ma
     original.kill()
     lagging.start()
     copy.start()
-    wait_until(lambda: f"{holder.name} do not answer" in copy.log, 60, "the copy to wait for the third voter")
+    wait_until(lambda: f"{holder.name} do not answer" in copy.log, "the copy to wait for the third voter")
     assert lagging.status().leader == 0
     holder.start()
-    assert control(copy.wait_ready(90), "get", "kept", "--print-value-only") == "only on two"
+    assert control(copy.wait_ready(), "get", "kept", "--print-value-only") == "only on two"

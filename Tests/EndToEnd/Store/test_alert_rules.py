@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Cluster, wait_until
+from harness import ROOT, Cluster
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("the rules are gulpd's")
 
@@ -67,7 +68,7 @@ def cases(healthy: bool) -> dict[str, dict[str, str]]:
 
 def promtool(*arguments: object, text: str | None = None) -> subprocess.CompletedProcess:
     path = ROOT / ".build-promtool/promtool"
-    assert path.exists(), "no promtool in .build-promtool; run: bash cluster/install-deps.sh test"
+    assert path.exists(), "no promtool in .build-promtool; run: bash cluster/install-deps.sh system"
     return subprocess.run([path, *map(str, arguments)], input=text, capture_output=True, text=True, timeout=120)
 
 
@@ -123,7 +124,7 @@ def test_a_member_serves_every_series_and_label_of_the_rules(make_cluster: Calla
         return sorted(pattern for pattern in wanted if not re.search(pattern, page, re.MULTILINE))
 
     try:
-        wait_until(lambda: not missing(), 60, "all series of the rules")
+        wait_until(lambda: not missing(), "all series of the rules")
     finally:
         assert missing() == []
     # Exit code 3 stands for remarks on style, which etcd's names cause.

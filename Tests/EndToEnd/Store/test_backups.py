@@ -6,9 +6,10 @@ import re
 import time
 
 import pytest
-from harness import Processes, wait_until
+from harness import Processes
 from lossy import compile_c
 from snapshots import MakeCluster, metric, put, restore
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd makes no backups")
 
@@ -32,11 +33,11 @@ def test_only_own_old_backups_go_and_only_after_a_good_one(make_cluster: MakeClu
 
     member.flags += [f"--backup-dir={folder}", "--backup-interval=1s", "--backup-keep=2"]
     member.start().wait_ready()
-    wait_until(lambda: metric(member, FAILED) and re.search("a backup failed.*Is a directory", member.log), 30, "a failure")
+    wait_until(lambda: metric(member, FAILED) and re.search("a backup failed.*Is a directory", member.log), "a failure")
     assert metric(member, MADE) == 0 and set(os.listdir(folder)) == old | others | {obstacle.name}
 
     obstacle.rmdir()
-    wait_until(lambda: metric(member, MADE) >= 3, 60, "three backups")
+    wait_until(lambda: metric(member, MADE) >= 3, "three backups")
     assert member.stop() == 0
     newest = re.findall(rf"{own}\w+-r2\.db", member.log)[-2:]
     assert set(os.listdir(folder)) == others | set(newest)
@@ -46,7 +47,7 @@ def test_only_own_old_backups_go_and_only_after_a_good_one(make_cluster: MakeClu
 def test_a_restart_keeps_the_schedule(make_cluster: MakeCluster, processes: Processes) -> None:
     folder = processes.directory / "new/backups"
     member = make_cluster(1, flags=[f"--backup-dir={folder}"]).start().members[0]
-    made = wait_until(lambda: metric(member, LAST), 30, "the first backup")
+    made = wait_until(lambda: metric(member, LAST), "the first backup")
     member.kill()
     (file,) = folder.iterdir()
     stamp = file.name.split("-")[3]
@@ -56,7 +57,7 @@ def test_a_restart_keeps_the_schedule(make_cluster: MakeCluster, processes: Proc
     due = int(time.time()) + 4
     file.rename(file.with_name(file.name.replace(stamp, time.strftime(STAMP, time.gmtime(due - 3600)))))
     member.start().wait_ready()
-    wait_until(lambda: metric(member, MADE) == 1, 60, "the second backup")
+    wait_until(lambda: metric(member, MADE) == 1, "the second backup")
     assert metric(member, LAST) >= due and len(os.listdir(folder)) == 2
 
 
@@ -67,11 +68,11 @@ def test_backups_go_on_after_the_clock_was_a_year_ahead(make_cluster: MakeCluste
     member.environment |= {"LD_PRELOAD": str(library), "AHEAD": str(ahead)}
     ahead.touch()
     member.start().wait_ready()
-    wait_until(lambda: metric(member, MADE) >= 2 and metric(member, LAST) > time.time() + 86_400, 30, "backups in the future")
+    wait_until(lambda: metric(member, MADE) >= 2 and metric(member, LAST) > time.time() + 86_400, "backups in the future")
 
     ahead.unlink()
     made = metric(member, MADE)
-    wait_until(lambda: metric(member, MADE) >= made + 3, 30, "more backups")
+    wait_until(lambda: metric(member, MADE) >= made + 3, "more backups")
     assert metric(member, LAST) <= time.time()
     assert member.stop() == 0
     assert set(os.listdir(folder)) == set(re.findall(r"gulp-[\w-]+\.db", member.log)[-2:])

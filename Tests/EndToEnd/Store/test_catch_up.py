@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import Cluster, Member, Server, free_ports, released_gulpd, wait_until
+from harness import Cluster, Member, Server, free_ports, released_gulpd
+from waiting import wait_until
 from writers import Writers, assert_nothing_lost
 
 pytestmark = pytest.mark.gulpd_only("etcd neither paces nor resumes a snapshot")
@@ -27,15 +28,15 @@ def lines(member: Member, message: str) -> list[dict[str, str]]:
 
 
 def wait_for_line(member: Member, message: str) -> dict[str, str]:
-    return wait_until(lambda: lines(member, message), 120, f"{member.name} to log '{message}'")[-1]
+    return wait_until(lambda: lines(member, message), f"{member.name} to log '{message}'")[-1]
 
 
 def leave_behind(cluster: Cluster) -> tuple[Member, Member]:
     """Runs two members until they have a state and have cut their logs. Returns the leader and the stopped third."""
     away = cluster.members[2]
     for member in [member.start() for member in cluster.members[:2]]:
-        member.wait_ready(60)
-    away.start().wait_ready(60).kill()
+        member.wait_ready()
+    away.start().wait_ready().kill()
     leader = cluster.leader()
     for number in range(STATE_MIB * 4):
         leader.kv.Put(rpc_pb2.PutRequest(key=b"large%d" % number, value=os.urandom(MIB // 4)), timeout=30)
@@ -51,12 +52,12 @@ def leave_behind(cluster: Cluster) -> tuple[Member, Member]:
             leader.kv.Txn(rpc_pb2.TxnRequest(failure=[unused]), timeout=30)
             return not file.exists()
 
-        wait_until(is_cut, 60, f"{member.name} to cut its log")
+        wait_until(is_cut, f"{member.name} to cut its log")
     return leader, away
 
 
 def assert_caught_up_by_one_snapshot(cluster: Cluster, away: Member) -> None:
-    away.wait_ready(120)
+    away.wait_ready()
     cluster.wait_same_revision()
     cluster.assert_same_hash()
     assert len(lines(away, "installing a snapshot")) == 1
@@ -71,7 +72,7 @@ def test_a_slow_transfer_under_writes_needs_one_snapshot(make_cluster: Callable[
     away.process.send_signal(signal.SIGSTOP)
     with Writers(cluster, threads=8) as writers:
         # The log keeps 5,000 entries, so it no longer reaches back to the snapshot.
-        wait_until(lambda: writers.count >= 6000, 200, "6000 acknowledged puts")
+        wait_until(lambda: writers.count >= 6000, "6000 acknowledged puts", seconds=200)
         away.process.send_signal(signal.SIGCONT)
         wait_for_line(leader, "a follower has caught up")
     assert_caught_up_by_one_snapshot(cluster, away)
@@ -119,7 +120,7 @@ def test_a_new_leader_does_not_continue_the_snapshot_of_the_old_one(make_cluster
     leader, away = leave_behind(cluster)
     wait_for_line(away.start(), "received part of a snapshot")
     assert leader.stop() == 0
-    leader.start().wait_ready(60)
+    leader.start().wait_ready()
     assert_caught_up_by_one_snapshot(cluster, away)
     assert len(lines(away, "receiving a snapshot")) >= 2
     assert not lines(away, "resuming a snapshot")

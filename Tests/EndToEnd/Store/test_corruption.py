@@ -10,10 +10,11 @@ import grpc
 import pytest
 from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2
-from harness import READY, Cluster, Member, built, wait_until
+from harness import READY, Cluster, Member, built
 from logins import QUICK_HASHES, b64, enable_logins, password_of
 from snapshots import founder_flags, metric, put, save, snapshot
 from tampering import replace_value
+from waiting import wait_until
 from writers import Writers
 
 pytestmark = pytest.mark.gulpd_only("etcd stops the whole cluster")
@@ -46,7 +47,7 @@ def tamper(cluster: Cluster, member: Member) -> int:
     put(member, b"key", RIGHT)
     note = member.data / "cluster.json"
     others = len(cluster.members) - 1
-    wait_until(lambda: note.exists() and len(json.loads(note.read_text())["endpoints"]) == others, 30, "the note of the others")
+    wait_until(lambda: note.exists() and len(json.loads(note.read_text())["endpoints"]) == others, "the note of the others")
     identity = member.status().header.member_id
     assert member.stop() == 0
     replace_value(member.data, RIGHT, WRONG)
@@ -72,12 +73,12 @@ def test_a_leader_that_differs_after_a_compaction_is_rebuilt_and_its_data_is_kep
 
     with Writers(cluster, threads=1) as writers:
         compact(sound)
-        wait_until(lambda: "self-repair has replaced a voter" in sound.log + other.log, 120, "the rebuild")
+        wait_until(lambda: "self-repair has replaced a voter" in sound.log + other.log, "the rebuild")
     assert "differs from a quorum's" in corrupt.log and corrupt.is_running
-    wait_until(lambda: is_member_again(corrupt), 60, "the machine to serve as a member again")
+    wait_until(lambda: is_member_again(corrupt), "the machine to serve as a member again")
     assert (corrupt.data / f"set-aside/{old:x}/member/identity").exists()
     assert [value(member) for member in cluster.members] == [RIGHT] * 3
-    wait_until(lambda: alarms(sound) == [], 30, "the alarm to be cleared")
+    wait_until(lambda: alarms(sound) == [], "the alarm to be cleared")
     assert writers.count > 0
     cluster.wait_same_revision()
     cluster.assert_same_hash()
@@ -89,7 +90,7 @@ def test_without_self_repair_a_follower_that_differs_at_its_start_stays_out(make
     old = tamper(cluster, corrupt)
     # The first run is stopped by the alarm, and the second is refused.
     for _ in range(2):
-        assert corrupt.start().wait_end(60) == 1
+        assert corrupt.start().wait_end() == 1
         assert "differs from that of a quorum" in corrupt.log and "member remove" in corrupt.log
     assert READY not in corrupt.log
 
@@ -100,14 +101,14 @@ def test_without_self_repair_a_follower_that_differs_at_its_start_stays_out(make
 
     remove = sound.channel.unary_unary("/etcdserverpb.Cluster/MemberRemove")
     remove(rpc_pb2.MemberRemoveRequest(ID=old).SerializeToString(), timeout=30)
-    wait_until(lambda: alarms(sound) == [], 30, "the alarm to be cleared")
+    wait_until(lambda: alarms(sound) == [], "the alarm to be cleared")
 
     # If all others were lost, this data would be the last copy.
     for member in cluster.members[:2]:
         member.kill()
     corrupt.flags.append("--force-new-cluster")
     assert value(corrupt.start().wait_ready()) == WRONG
-    wait_until(lambda: alarms(corrupt) == [], 30, "the only member to clear its alarm")
+    wait_until(lambda: alarms(corrupt) == [], "the only member to clear its alarm")
 
 
 @pytest.mark.long("store")
@@ -120,11 +121,11 @@ def test_a_follower_is_found_and_rebuilt_with_tls_and_logins_on(make_cluster: Ma
     (tmp_path / "password").write_text(password_of("root"))
     corrupt.flags += ["--store-user=root", f"--store-password-file={tmp_path / 'password'}"]
     corrupt.start()
-    wait_until(lambda: "self-repair has replaced a voter" in sound.log + other.log, 120, "the rebuild")
-    wait_until(lambda: is_member_again(corrupt), 60, "the machine to serve as a member again")
+    wait_until(lambda: "self-repair has replaced a voter" in sound.log + other.log, "the rebuild")
+    wait_until(lambda: is_member_again(corrupt), "the machine to serve as a member again")
     assert (corrupt.data / f"set-aside/{old:x}").exists()
     assert root.at(corrupt).log_in("root").do("kv/range", key="key")["kvs"][0]["value"] == b64(RIGHT.decode())
-    wait_until(lambda: "alarms" not in root.do("maintenance/alarm"), 30, "the alarm to be cleared")
+    wait_until(lambda: "alarms" not in root.do("maintenance/alarm"), "the alarm to be cleared")
 
 
 def test_without_a_quorum_that_agrees_nobody_is_blamed(make_cluster: MakeCluster) -> None:
@@ -132,16 +133,16 @@ def test_without_a_quorum_that_agrees_nobody_is_blamed(make_cluster: MakeCluster
     sound, corrupt = cluster.members
     tamper(cluster, corrupt)
     corrupt.start().wait_ready()
-    wait_until(lambda: metric(cluster.leader(), "gulpd_corruption_split") == 1, 60, "the periodic check to report it")
+    wait_until(lambda: metric(cluster.leader(), "gulpd_corruption_split") == 1, "the periodic check to report it")
     assert "no quorum agrees" in sound.log + corrupt.log
     assert alarms(sound) == [] and (value(sound), value(corrupt)) == (RIGHT, WRONG)
 
 
 def test_checks_of_an_idle_cluster_write_nothing(make_cluster: MakeCluster) -> None:
     leader = make_cluster(3, flags=[OFTEN]).start().leader()
-    wait_until(lambda: checks(leader, "sound") >= 2, 60, "the first checks")
+    wait_until(lambda: checks(leader, "sound") >= 2, "the first checks")
     index, before = leader.status().raftIndex, checks(leader, "sound")
-    wait_until(lambda: checks(leader, "sound") >= before + 2, 60, "further checks")
+    wait_until(lambda: checks(leader, "sound") >= before + 2, "further checks")
     assert leader.status().raftIndex == index
 
 
@@ -172,15 +173,15 @@ def test_load_compactions_restarts_catch_ups_and_a_restore_raise_no_suspicion(ma
 
     def wait_for_checks(cluster: Cluster) -> None:
         before = checks(cluster.leader(), "sound")
-        wait_until(lambda: checks(cluster.leader(), "sound") >= before + 2, 120, "two checks of all members")
+        wait_until(lambda: checks(cluster.leader(), "sound") >= before + 2, "two checks of all members")
 
     with Writers(cluster, threads=8) as writers, compacting(cluster.members[0]):
         for member, absence in zip(cluster.members[::-1], (7000, 10, 10)):
             wait_for_checks(cluster)
             member.kill()
             goal = writers.count + absence
-            wait_until(lambda: writers.count > goal, 200, "writes in the member's absence")
-            member.start().wait_ready(120)
+            wait_until(lambda: writers.count > goal, "writes in the member's absence", seconds=200)
+            member.start().wait_ready()
         wait_for_checks(cluster)
     assert "installing a snapshot" in cluster.members[2].log
     file = save(built("gulpctl"), cluster.members[0])

@@ -2,12 +2,12 @@
 
 import glob
 import struct
-import time
 
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import READY, wait_until
+from harness import READY
+from waiting import wait_until
 
 PUTS = 400
 START = 40  # where the records of a file begin
@@ -70,7 +70,7 @@ def written(make_cluster, server):
     cluster.revision = cluster.wait_same_revision(at_least=PUTS + 1)
     for member in cluster.members:
         if not member.server.is_etcd:
-            wait_until(lambda: is_at_rest(member), 10, f"{member.name}'s log to come to rest")
+            wait_until(lambda: is_at_rest(member), f"{member.name}'s log to come to rest")
     return cluster
 
 
@@ -107,9 +107,12 @@ def assert_it_refuses(member, *reasons):
     """Started, the member ends with an error that has `reasons`, has served nothing, and has left its log as it was."""
     before = contents(member)
     member.start()
-    began = time.monotonic()
-    while member.is_running and time.monotonic() - began < 20:
+
+    def has_ended():
         assert not serves(member), "a member with a damaged log answered a call"
+        return not member.is_running
+
+    wait_until(has_ended, f"{member.name} to end")
     assert member.process.poll() not in (None, 0), f"exit {member.process.poll()}"
     for reason in reasons:
         assert reason in member.log, f"'{reason}' is not in:\n{member.log[-1500:]}"

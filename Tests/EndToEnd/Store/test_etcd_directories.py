@@ -14,11 +14,12 @@ import grpc
 import pytest
 from discovery_harness import ask
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import ROOT, Cluster, Member, Processes, current_etcd, current_etcd_program, in_venv, wait_until
+from harness import ROOT, Cluster, Member, Processes, current_etcd, current_etcd_program, in_venv
 from snapshots import MakeCluster, founder_flags, keys, leases, put, save, snapshot
 
 sys.path.append(str(ROOT / "Tests/CrashPoints"))
 import model
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd converts nothing")
 
@@ -58,7 +59,7 @@ def listed(member: Member) -> list[tuple]:
 
 def assert_refused(member: Member, text: str) -> None:
     before = files(member.data)
-    assert member.start().wait_end(60) == 1 and text in member.log, member.log[-2000:]
+    assert member.start().wait_end() == 1 and text in member.log, member.log[-2000:]
     assert files(member.data) == before
 
 
@@ -83,7 +84,7 @@ def test_three_restored_directories_become_the_cluster_that_etcd_makes_of_them(m
     first.server, first.data = current_etcd(), first.data / "set-aside/etcd"
     first.start()
     # Without a quorum etcd answers only on its peer port.
-    wait_until(lambda: ask(f"{first.peer_url}/members")[0] == 200, 30, "etcd to list the members")
+    wait_until(lambda: ask(f"{first.peer_url}/members")[0] == 200, "etcd to list the members")
     answer = ask(f"{first.peer_url}/members")[1]
     assert sorted((entry["id"], entry["peerURLs"]) for entry in json.loads(answer)) == members
 

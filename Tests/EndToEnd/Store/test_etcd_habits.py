@@ -6,9 +6,9 @@ import signal
 
 import pytest
 from discovery_harness import control, listed_members, run
-from harness import READY, Cluster, Member, Processes, Server, built, free_ports, wait_until
-from launch_harness import holds_for
+from harness import READY, Cluster, Member, Processes, Server, built, free_ports
 from snapshots import MakeCluster, keys, put
+from waiting import holds_for, wait_until
 
 pytestmark = pytest.mark.gulpd_only("it reads gulpd's messages")
 
@@ -37,7 +37,7 @@ def wipe(member: Member) -> Member:
 
 
 def wait_log(member: Member, text: str) -> None:
-    wait_until(lambda: text in member.log or not member.is_running, 60, f"{member.name} to log '{text}'")
+    wait_until(lambda: text in member.log or not member.is_running, f"{member.name} to log '{text}'")
     assert text in member.log, member.log[-2000:]
 
 
@@ -76,9 +76,9 @@ def test_an_update_to_a_running_copy_ends_the_original(cluster: Cluster) -> None
     # A frozen process gives a copy that is whole, and it keeps its connections.
     original.process.send_signal(signal.SIGSTOP)
     shutil.copytree(original.data, copy.data)
-    copy.start().wait_ready(60)
+    copy.start().wait_ready()
     original.process.send_signal(signal.SIGCONT)
-    assert original.wait_end(60) == 1 and f"already runs at {copy.peer_url}" in original.log
+    assert original.wait_end() == 1 and f"already runs at {copy.peer_url}" in original.log
     control(copy, "put", "a", "1")
 
 
@@ -96,7 +96,7 @@ def test_a_new_token_founds_a_cluster_while_the_old_one_runs(cluster: Cluster) -
 
 def test_the_same_token_founds_a_cluster_only_when_no_old_data_is_left(cluster: Cluster) -> None:
     first, second, third = cluster.members
-    assert wipe(first).start().wait_end(60) == 1 and "has already been bootstrapped" in first.log
+    assert wipe(first).start().wait_end() == 1 and "has already been bootstrapped" in first.log
     wait_log(wipe(second).start(), WAITS)
     # The two would be a quorum, and the third could return with its log.
     third.kill()
@@ -114,14 +114,14 @@ def test_the_others_are_added_again_after_a_forced_start(cluster: Cluster) -> No
     first.kill()
     first.flags.append("--force-new-cluster")
     first.start().wait_ready()
-    assert [second.wait_end(60), third.wait_end(60)] == [0, 0]
+    assert [second.wait_end(), third.wait_end()] == [0, 0]
     # One has lost its data and names its URL only in the list; the other starts as it was.
     second = Newcomer(**vars(wipe(second)))
     second.flags.append("--initial-cluster-state=existing")
     for member in (second, third):
         control(first, "member", "add", member.name, f"--peer-urls={member.peer_url}")
         member.start()
-        wait_until(lambda m=member: [m.name, m.peer_url] in [row[2:4] for row in listed_members(first)], 60, "the new member")
+        wait_until(lambda m=member: [m.name, m.peer_url] in [row[2:4] for row in listed_members(first)], "the new member")
         assert control(member, "get", "old", "--print-value-only") == "1"
     second.close()
 
@@ -141,7 +141,7 @@ def test_a_removed_member_with_local_sockets_exits_with_0(server: Server, proces
         started.append(member)
     first, second = (member.wait_ready() for member in started)
     control(first, "member", "remove", next(row[0] for row in listed_members(first) if row[2] == "b"))
-    assert second.wait_end(60) == 0 and "this member was removed from the cluster" in second.log
+    assert second.wait_end() == 0 and "this member was removed from the cluster" in second.log
 
 
 def test_flags_may_precede_a_subcommand(make_cluster: MakeCluster, server: Server, processes: Processes) -> None:

@@ -11,7 +11,8 @@ import grpc
 import pytest
 from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2
-from harness import READY, Member, Server, current_etcd_program, free_ports, released_gulpd, wait_until
+from harness import READY, Member, Server, current_etcd_program, free_ports, released_gulpd
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("3.5.1 lacks many of these flags")
 
@@ -139,9 +140,9 @@ def test_kubeadm_founds_a_cluster_and_joins_a_second_node(make_cluster, processe
     start(
         1, "--initial-cluster-state=existing --feature-gates=InitialCorruptCheck=true --watch-progress-notify-interval=5s"
     )
-    wait_until(lambda: gulpctl("member", "promote", added.stdout.split()[1]).returncode == 0, 30, "the promotion")
+    wait_until(lambda: gulpctl("member", "promote", added.stdout.split()[1]).returncode == 0, "the promotion")
     for member, port in zip(members, metrics):
-        wait_until(lambda member=member: can_store(member), 30, f"{member.name} to vote")
+        wait_until(lambda member=member: can_store(member), f"{member.name} to vote")
         assert (get(port, "/livez"), get(port, "/readyz")) == ("ok\n", "ok\n")
         for probe in ["/health", "/health?exclude=NOSPACE&serializable=true", "/health?serializable=false"]:
             assert json.loads(get(port, probe))["health"] == "true"
@@ -206,7 +207,7 @@ def test_the_file_of_k3s_starts_a_member_and_resets_it(make_cluster, processes):
     for further in ["", "force-new-cluster: true\nsocket-options:\n  reuse-port: true\n"]:
         (member.data / "config").write_text(text + further)
         start_with(member, f"--config-file={member.data}/config")
-        wait_until(lambda: can_store(member), 30, "the channel to connect")
+        wait_until(lambda: can_store(member), "the channel to connect")
         assert json.loads(get(metrics, "/health"))["health"] == "true"
         with urllib.request.urlopen(f"https://127.0.0.1:{pages}/version", context=client.ssl_context()) as answer:
             assert json.load(answer)["etcdcluster"] == "3.6.0"
@@ -310,4 +311,4 @@ def test_the_cluster_is_3_5_until_its_last_member_is_upgraded(make_cluster, serv
         member.server = server
         member.start().wait_ready()
         versions = {"etcdserver": "3.6.14", "etcdcluster": expected}
-        wait_until(lambda own=member, wanted=versions: json.loads(own.http("/version")[1]) == wanted, 30, str(versions))
+        wait_until(lambda own=member, wanted=versions: json.loads(own.http("/version")[1]) == wanted, str(versions))

@@ -12,8 +12,9 @@ import tempfile
 import pytest
 from command_line import Client
 from etcd3.etcdrpc import rpc_pb2
-from harness import Cluster, free_ports, in_venv, wait_until
+from harness import Cluster, free_ports, in_venv
 from test_etcdctl_parity import DEBIAN_ETCDCTL, after, script
+from waiting import wait_until
 
 PROGRAMS = {"3.4.23": DEBIAN_ETCDCTL, "3.5.1": in_venv("etcdctl")}
 
@@ -80,13 +81,13 @@ def move_leader(etcdctl, cluster, start):
     # The endpoints are taken from the flag alone.
     outcome = etcdctl.run("move-leader", names[1], "--endpoints", cluster.endpoints, env={"ETCDCTL_ENDPOINTS": None})
     assert outcome == (f"Leadership transferred from {names[0]} to {names[1]}\n".encode(), [], 0)
-    wait_until(lambda: cluster.leader() is other, 20, f"{other.name} to lead")
+    wait_until(lambda: cluster.leader() is other, f"{other.name} to lead")
 
 
 def change_members(etcdctl: Client, cluster: Cluster, start: object) -> None:
     first, second = (f"--peer-urls=http://127.0.0.1:{port}" for port in free_ports(2))
     # etcd refuses for five seconds after its members have met.
-    added = wait_until(lambda: etcdctl.run("member", "add", "new", "--learner", first)[0], 30, "the addition")
+    added = wait_until(lambda: etcdctl.run("member", "add", "new", "--learner", first)[0], "the addition")
     member = added.split()[1].decode()
     assert "in sync with leader" in etcdctl.run("member", "promote", member)[1][0]
     assert b" updated in cluster " in etcdctl.run("member", "update", member, second)[0]
@@ -105,12 +106,12 @@ def lock(etcdctl, cluster, start):
     first = start(etcdctl, "lock", "l").wait_for(b"\n")
     second = start(etcdctl, "lock", "l", "--", "sh", "-c", "echo $ETCD_LOCK_KEY; exit 3")
     keys = lambda: etcdctl.run("get", "l/", "--prefix", "--keys-only")[0].count(b"l/")  # noqa: E731
-    wait_until(lambda: keys() == 2, 20, "the second to stand in the queue")
+    wait_until(lambda: keys() == 2, "the second to stand in the queue")
     assert re.fullmatch(rb"l/[0-9a-f]+\n\n", first.output) and second.process.poll() is None
     assert first.end(signal.SIGINT)[2] == 0
     output, _, status = second.end()
     assert re.fullmatch(rb"l/[0-9a-f]+\n", output) and status in (3, 1)  # 3.4 has one status for all
-    wait_until(lambda: keys() == 0, 20, "the keys to be gone")
+    wait_until(lambda: keys() == 0, "the keys to be gone")
 
 
 def elect(etcdctl, cluster, start):
@@ -127,10 +128,10 @@ def elect(etcdctl, cluster, start):
 def make_mirror(etcdctl, cluster, start):
     etcdctl.run("put", "from/a", "1")
     start(etcdctl, "make-mirror", "--prefix=from/", "--dest-prefix=to/", cluster.members[0].endpoint)
-    wait_until(lambda: etcdctl.run("get", "to/a")[0] == b"to/a\n1\n", 20, "what was there")
+    wait_until(lambda: etcdctl.run("get", "to/a")[0] == b"to/a\n1\n", "what was there")
     etcdctl.run("put", "from/b", "2")
     etcdctl.run("del", "from/a")
-    wait_until(lambda: etcdctl.run("get", "to/", "--prefix")[0] == b"to/b\n2\n", 20, "what changed")
+    wait_until(lambda: etcdctl.run("get", "to/", "--prefix")[0] == b"to/b\n2\n", "what changed")
     etcdctl.run("del", "to/", "--prefix")
 
 
@@ -166,7 +167,7 @@ def test_no_command_is_left_out(version):
 def test_the_performance_is_checked(performance_checks, module_processes, version):
     """Whether a machine is fast enough is not the question here."""
     process = performance_checks[version]
-    wait_until(lambda: process.poll() is not None, 200, "the check to end")
+    wait_until(lambda: process.poll() is not None, "the check to end", seconds=200)
     output = (module_processes.directory / f"perf-{version}.log").read_text()
     assert re.search(r"Throughput (is|too low:) \d+ writes/s", output) and "ERROR" not in output
     assert process.returncode == (0 if output.endswith("\nPASS\n") else 1)

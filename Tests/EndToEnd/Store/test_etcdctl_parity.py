@@ -14,8 +14,9 @@ from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import Cluster, Processes, clean_environment, free_ports, in_venv, wait_until
+from harness import Cluster, Processes, clean_environment, free_ports, in_venv
 from normalise import normalise
+from waiting import wait_until
 
 DEBIAN_ETCDCTL = "/usr/bin/etcdctl"
 # Each pair of an etcdctl and a member takes some seconds, so only `make test-long` tries all six.
@@ -186,7 +187,7 @@ class Etcdctl:
                 return end.encode() in seen or has_ended
 
             try:
-                wait_until(arrived, 20, f"{' '.join(argv)} to print {end!r}")
+                wait_until(arrived, f"{' '.join(argv)} to print {end!r}")
                 return "went on", seen.decode(), ""
             except AssertionError:
                 # Return the actual output, so that the comparison shows it.

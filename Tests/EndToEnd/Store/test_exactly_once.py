@@ -5,7 +5,8 @@ import threading
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import Cluster, wait_until
+from harness import Cluster
+from waiting import wait_until
 
 PROPOSED_AGAIN = "proposed again what a leader may have lost"
 THREADS_PER_MEMBER = 12
@@ -49,7 +50,7 @@ class Counters:
         """Until every thread has done `count` more puts, or one has failed."""
         goals = {key: done + count for key, done in self.counts.items()}
         wait_until(
-            lambda: self.failures or all(self.counts[key] >= goal for key, goal in goals.items()), 60, f"{count} puts a key"
+            lambda: self.failures or all(self.counts[key] >= goal for key, goal in goals.items()), f"{count} puts a key"
         )
 
 

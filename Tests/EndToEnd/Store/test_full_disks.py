@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 from container_harness import ContainerEngine, require_containers
-from harness import Processes, Server, wait_until
+from harness import Processes, Server
 from launch_harness import Programs, Site, running_site, tidy
+from waiting import wait_until
 
 pytestmark = pytest.mark.needs_root("it mounts file systems")
 STORAGE = Path("/var/lib/containers")
@@ -42,7 +43,7 @@ def site(shared: Site) -> Iterator[Site]:
 
 
 def wait_state(site: Site, state: str) -> None:
-    wait_until(lambda: site.megam("nodes").out.splitlines()[1].split()[:2] == ["n1", state], 60, f"n1 to be {state}")
+    wait_until(lambda: site.megam("nodes").out.splitlines()[1].split()[:2] == ["n1", state], f"n1 to be {state}")
 
 
 def places(site: Site, name: str) -> list[str]:

@@ -14,7 +14,8 @@ import subprocess
 
 import pytest
 from command_line import FORMATS, Client, granted, without_times
-from harness import Cluster, clean_environment, in_venv, wait_until
+from harness import Cluster, clean_environment, in_venv
+from waiting import wait_until
 
 
 @pytest.fixture(scope="module")
@@ -188,9 +189,9 @@ def test_progress_is_asked_for_and_told(pair, history):
 
         try:
             process.stdin.write(f"watch --rev={history} w\n".encode())
-            wait_until(lambda: holds(b'"END"\n"Lease" : 0\n'), 15, "the watch's events")
+            wait_until(lambda: holds(b'"END"\n"Lease" : 0\n'), "the watch's events")
             process.stdin.write(b"progress\n")
-            wait_until(lambda: holds(b"progress notify") and output.count(b"RaftTerm") == 2, 15, "the progress")
+            wait_until(lambda: holds(b"progress notify") and output.count(b"RaftTerm") == 2, "the progress")
         finally:
             process.kill()
             process.wait(10)
@@ -259,7 +260,7 @@ def test_ctrl_backslash_ends_it_at_once(gulpctl):
             ended[:] = os.waitpid(pid, os.WNOHANG)
             return ended[0] == pid
 
-        wait_until(has_ended, 10, "the end of gulpctl")
+        wait_until(has_ended, "the end of gulpctl")
         assert os.WTERMSIG(ended[1]) == signal.SIGQUIT
     finally:
         os.close(terminal)
@@ -287,13 +288,13 @@ def test_a_watch_goes_on_when_its_server_comes_back(gulpctl, make_cluster):
             return output == expected
 
         expected = b"PUT\nw\n1\n"
-        wait_until(lambda: holds(expected), 15, "the first event")
+        wait_until(lambda: holds(expected), "the first event")
         for value in (b"2", b"3"):
             member.kill()
             member.start().wait_ready()
             assert client.run("put", "w", value)[2] == 0
             expected += b"PUT\nw\n" + value + b"\n"
-            wait_until(lambda: holds(expected), 20, f"the event after a restart; so far: {output!r}")
+            wait_until(lambda: holds(expected), f"the event after a restart; so far: {output!r}")
     finally:
         process.kill()
         process.wait(10)
@@ -468,13 +469,13 @@ def test_locks_and_elections_pass_between_gulpctl_and_etcdctl(rivals, start, com
     for first, second in ((clients.ours, clients.theirs), (clients.theirs, clients.ours)):
         holder = start(first, command, name, *proposals[0]).wait_for(b"\n")
         waiter = start(second, command, name, *proposals[1])
-        wait_until(lambda: keys(clients.ours, name + "/").count(name.encode()) == 2, 20, "the second to stand in the queue")
+        wait_until(lambda: keys(clients.ours, name + "/").count(name.encode()) == 2, "the second to stand in the queue")
         held = holder.end(number)
         value = proposals[0][0].encode() if proposals[0] else b""
         assert re.fullmatch(name.encode() + rb"/[0-9a-f]+\n" + value + b"\n", held[0]) and held[1:] == ([], 0)
         waiter.wait_for(b"\n")
         assert waiter.end(number)[1:] == ([], 0)
-        wait_until(lambda: not keys(clients.ours, name + "/").strip(), 20, "the keys to be gone")
+        wait_until(lambda: not keys(clients.ours, name + "/").strip(), "the keys to be gone")
 
 
 @pytest.mark.parametrize("command,proposal", [("lock", []), ("elect", ["v"])])
@@ -485,9 +486,9 @@ def test_who_waits_withdraws_at_a_signal(rivals, start, command, proposal):
     outcomes = []
     for client in (clients.ours, clients.theirs):
         waiter = start(client, command, name, *proposal)
-        wait_until(lambda: keys(clients.ours, name + "/").count(name.encode()) == 2, 20, "the second to stand in the queue")
+        wait_until(lambda: keys(clients.ours, name + "/").count(name.encode()) == 2, "the second to stand in the queue")
         outcomes.append(waiter.end(signal.SIGINT))
-        wait_until(lambda: keys(clients.ours, name + "/").count(name.encode()) == 1, 20, "it to be gone from the queue")
+        wait_until(lambda: keys(clients.ours, name + "/").count(name.encode()) == 1, "it to be gone from the queue")
     assert outcomes[0] == outcomes[1] == (b"", ["Error: context canceled"], 1)
     holder.end(signal.SIGINT)
 

@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 from command_line import FORMATS, Client
 from etcd3.etcdrpc import rpc_pb2
-from harness import in_venv, wait_until
+from harness import in_venv
+from waiting import wait_until
 
 
 @pytest.fixture
@@ -59,7 +60,7 @@ def test_the_leader_is_moved(rivals, form):
         flags = ("--endpoints", cluster.endpoints, "-w", form)
         outcome = client.run("move-leader", target, *flags, env={"ETCDCTL_ENDPOINTS": None})
         assert outcome[2] != 1, outcome
-        wait_until(lambda: cluster.leader() is other, 20, f"{other.name} to lead")
+        wait_until(lambda: cluster.leader() is other, f"{other.name} to lead")
         outcomes.append((re.sub(rb"\b[0-9a-f]{15,16}\b", b"ID", outcome[0]), *outcome[1:]))
     assert outcomes[0] == outcomes[1]
 
@@ -105,11 +106,11 @@ def test_a_mirror_has_what_etcdctls_mirror_has(rivals, start):
         source = content("src/")
         return content("ours/") == source == content("theirs/")
 
-    wait_until(are_mirrored, 60, "both mirrors to have what was there")
+    wait_until(are_mirrored, "both mirrors to have what was there")
     change(put("src/new", "1"), put("src/0000", "2"), put("elsewhere", "3"))
     deletion = rpc_pb2.DeleteRangeRequest(key=b"src/00", range_end=b"src/01")
     change(rpc_pb2.RequestOp(request_delete_range=deletion), put("src/last", "4"))
-    wait_until(are_mirrored, 60, "both mirrors to have the changes")
+    wait_until(are_mirrored, "both mirrors to have the changes")
     assert len(content("src/")) == 1002
 
 
@@ -120,11 +121,11 @@ def test_a_mirror_goes_on_when_its_destination_comes_back(rivals, start, make_cl
     there = Client(clients.ours.binary, other)
     for value in (b"1", b"2"):
         clients.ours.run("put", "kept/a", value)
-        wait_until(lambda: there.run("get", "a") == (b"a\n" + value + b"\n", [], 0), 30, f"the mirror to have {value}")
+        wait_until(lambda: there.run("get", "a") == (b"a\n" + value + b"\n", [], 0), f"the mirror to have {value}")
         other.kill()
         clients.ours.run("put", "kept/meanwhile", value)
         other.start().wait_ready()
-        wait_until(lambda: there.run("get", "meanwhile")[0] == b"meanwhile\n" + value + b"\n", 30, "what changed meanwhile")
+        wait_until(lambda: there.run("get", "meanwhile")[0] == b"meanwhile\n" + value + b"\n", "what changed meanwhile")
     assert mirror.end(signal.SIGTERM)[2] == -signal.SIGTERM
 
 

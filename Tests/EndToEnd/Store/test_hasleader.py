@@ -5,7 +5,7 @@ import threading
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import wait_until
+from waiting import wait_until
 
 REQUIRES_LEADER = [("hasleader", "true")]
 
@@ -44,7 +44,6 @@ def test_a_call_that_requires_a_leader_ends_with_no_leader(alone):
     request = rpc_pb2.RangeRequest(key=b"a", serializable=True)
     wait_until(
         lambda: error_of(lambda: alone.kv.Range(request, timeout=5, metadata=REQUIRES_LEADER)) == NO_LEADER,
-        20,
         "a call with hasleader to end with no leader",
     )
     # Without it, a serializable read is still answered.
@@ -104,7 +103,7 @@ def test_a_watch_that_does_not_require_a_leader_stays_and_resumes(three):
         assert next(watch).created
         for member in others:
             member.kill()
-        wait_until(lambda: alone.status().leader == 0, 20, "the member to see that there is no leader")
+        wait_until(lambda: alone.status().leader == 0, "the member to see that there is no leader")
         for member in others:
             member.start()
         for member in others:

@@ -11,11 +11,30 @@ import threading
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import wait_until
 from hostile import (
-    CONTINUATION, DATA, END_HEADERS, ENHANCE_YOUR_CALM, HEADERS, PING, PREFACE, PRIORITY, RESET, SETTINGS,
-    WINDOW_UPDATE, Attacker, call, frame, head, message, peer_frame, peer_hello, peer_proposal, streams, text,
-)  # fmt: skip
+    CONTINUATION,
+    DATA,
+    END_HEADERS,
+    ENHANCE_YOUR_CALM,
+    HEADERS,
+    PING,
+    PREFACE,
+    PRIORITY,
+    RESET,
+    SETTINGS,
+    WINDOW_UPDATE,
+    Attacker,
+    call,
+    frame,
+    head,
+    message,
+    peer_frame,
+    peer_hello,
+    peer_proposal,
+    streams,
+    text,
+)
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd 3.5.1 bounds few of these")
 
@@ -71,10 +90,10 @@ def attacked(member):
     watcher, honest = threading.Thread(target=watch, daemon=True), Honest(member)
     watcher.start()
     honest.start()
-    wait_until(lambda: honest.count > 0, 60, "an answer before the attack")
+    wait_until(lambda: honest.count > 0, "an answer before the attack")
     yield member
     count = honest.count
-    wait_until(lambda: honest.count > count + 1 or honest.error, 60, "an answer after the attack")
+    wait_until(lambda: honest.count > count + 1 or honest.error, "an answer after the attack")
     honest.is_over = True
     honest.join()
     is_over.set()
@@ -243,7 +262,7 @@ def test_a_peer_that_is_none(attacked):
     # An entry that nobody can read, in the log, would stop every member for good.
     attacker = Attacker(attacked.peer_port, peer_hello(cluster, 5, own, 1))
     attacker.send(*[peer_proposal(own, 5, payload) for payload in (b"garbage", b"\1" * 40, b"\2")])
-    wait_until(lambda: "no member of this version could apply it" in attacked.log, 30, "the refusal to be logged")
+    wait_until(lambda: "no member of this version could apply it" in attacked.log, "the refusal to be logged")
     attacker.send(peer_frame(1, b"\1\2"))
     assert attacker.read_to_end().startswith(b"gulppeer")
     # More snapshots that do not go on than there are threads for them.

@@ -10,7 +10,8 @@ import grpc
 import pytest
 from certificates import Authority
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import free_ports, wait_until
+from harness import free_ports
+from waiting import wait_until
 from web_socket import WebSocket
 
 pytestmark = pytest.mark.gulpd_only("3.5.1 lacks some of these flags, and refuses no page")
@@ -87,7 +88,7 @@ def test_a_proxy_has_the_same_listeners_and_keeps_them_when_it_is_promoted(make_
             return False
 
     def check_listeners() -> None:
-        wait_until(is_ready, 30, "p1 to be ready")
+        wait_until(is_ready, "p1 to be ready")
         assert ask(metrics, "/v3/kv/put", PUT).status == 404
         assert put(grpc.insecure_channel(f"127.0.0.1:{metrics}")) == grpc.StatusCode.UNIMPLEMENTED
         assert ask(client, "/v3/kv/put", PUT, {"Origin": STRANGER}).status == 403
@@ -100,8 +101,8 @@ def test_a_proxy_has_the_same_listeners_and_keeps_them_when_it_is_promoted(make_
     check_listeners()
     gulpctl = server.binary.removesuffix("gulpd") + "gulpctl"
     promote = [gulpctl, f"--endpoints={voter.endpoint}", "member", "promote", "p1"]
-    wait_until(lambda: subprocess.run(promote, capture_output=True).returncode == 0, 60, "p1 to be promoted")
-    wait_until(is_member, 60, "p1 to answer as a member")
+    wait_until(lambda: subprocess.run(promote, capture_output=True).returncode == 0, "p1 to be promoted")
+    wait_until(is_member, "p1 to answer as a member")
     check_listeners()
 
 
@@ -142,7 +143,7 @@ def test_by_default_a_forged_form_is_refused_and_curl_and_scripts_are_served(mak
         answer = ask(port, "/v3/kv/put", PUT, headers)
         assert (answer.status, answer.getheader("Access-Control-Allow-Origin")) == (200, "*")
     assert web_socket_status(port, STRANGER) == 101
-    wait_until(lambda: STRANGER in member.log, 20, "the warning of the page")
+    wait_until(lambda: STRANGER in member.log, "the warning of the page")
     assert member.log.count("--cors none") == 1
 
 

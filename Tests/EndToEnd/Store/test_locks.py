@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 from gateway import Gateway, b64, own_values_named, same
-from harness import clean_environment, in_venv, wait_until
+from harness import clean_environment, in_venv
+from waiting import wait_until
 
 lease = {"TTL": "600", "ID": "77"}
 other_lease = {"TTL": "600", "ID": "-78"}
@@ -109,10 +110,10 @@ def test_who_waits_gets_the_lock_and_who_goes_away_leaves_the_queue(pair):
         waiting = []
         for number in (1, 2, 3):
             waiting.append(gateway.stream("/v3/lock/lock", {"name": b64("name"), "lease": str(number)}))
-            wait_until(lambda: len(queue(gateway, "name")) == number + 1, 20, f"{number} to wait")
+            wait_until(lambda: len(queue(gateway, "name")) == number + 1, f"{number} to wait")
         # The second loses patience.
         waiting[1].connection.close()
-        wait_until(lambda: b64("name/2") not in queue(gateway, "name"), 20, "the second to leave")
+        wait_until(lambda: b64("name/2") not in queue(gateway, "name"), "the second to leave")
         assert queue(gateway, "name")[1:] == [b64("name/1"), b64("name/3")]
         holder.send_signal(signal.SIGINT)
         assert holder.wait(20) == 0
@@ -131,7 +132,7 @@ def test_a_client_that_gives_a_time_is_answered_by_then(pair):
     ours.call("/v3/lock/lock", {"name": b64("lock")})
     status, _, answer = ours.call("/v3/lock/lock", {"name": b64("lock")}, headers={"Grpc-Timeout": "300m"})
     assert (status, answer["code"]) == (504, 4)
-    wait_until(lambda: len(queue(ours, "lock")) == 1, 20, "the one whose time is over to leave")
+    wait_until(lambda: len(queue(ours, "lock")) == 1, "the one whose time is over to leave")
 
 
 @pytest.mark.parametrize("etcdctl", ["3.4", "3.5"])
@@ -147,7 +148,7 @@ def test_etcdctl_elects_beside_the_service(pair, etcdctl):
     candidate = subprocess.Popen([*command, "candidate"], stdout=subprocess.PIPE, env=environment)
     try:
         assert [listener.stdout.readline() for _ in range(2)] == [b"e/4d\n", b"service\n"]
-        wait_until(lambda: len(queue(gateway, "e")) == 2, 20, "etcdctl to stand for election")
+        wait_until(lambda: len(queue(gateway, "e")) == 2, "etcdctl to stand for election")
         gateway.call("/v3/election/resign", {"leader": leader})
         assert candidate.stdout.readline().startswith(b"e/") and candidate.stdout.readline() == b"candidate\n"
         assert listener.stdout.readline().startswith(b"e/") and listener.stdout.readline() == b"candidate\n"

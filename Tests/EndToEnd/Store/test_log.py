@@ -9,7 +9,7 @@ import urllib.error
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import wait_until
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("megamd is there, too")
 
@@ -22,7 +22,7 @@ def start_both(make_cluster, programs, processes):
         (member,) = make_cluster(1).members
         engine = [programs.megamd, "--endpoints", member.endpoint, "--name", "engine"]
         started = [processes.start([*before, *argv], "unused", log=log) for argv in (member.argv(), engine)]
-        wait_until(lambda: works(member, "engine"), 60, "the member to serve and the engine to lead")
+        wait_until(lambda: works(member, "engine"), "the member to serve and the engine to lead")
         return member, started
 
     return start

@@ -4,8 +4,9 @@ import random
 import subprocess
 
 import pytest
-from harness import clean_environment, wait_until
+from harness import clean_environment
 from lossy import LossyDisk, compile_c, compile_library
+from waiting import wait_until
 
 ROUNDS = 4
 
@@ -32,7 +33,7 @@ def write_until_killed(argv, disk, acknowledgements):
             return said.count(b"\n") >= acknowledgements
 
         try:
-            wait_until(enough, 30, f"{argv[0]} to acknowledge {acknowledgements} writes")
+            wait_until(enough, f"{argv[0]} to acknowledge {acknowledgements} writes")
         finally:
             writer.kill()
         said += writer.stdout.read()

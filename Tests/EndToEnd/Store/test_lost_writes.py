@@ -9,8 +9,9 @@ import re
 import time
 
 import pytest
-from harness import Cluster, Server, built, wait_until
+from harness import Cluster, Server, built
 from lossy import LossyDisk, compile_library
+from waiting import limited_to, wait_until
 from writers import Writers, assert_nothing_lost, lost
 
 ROUNDS = 4
@@ -44,7 +45,7 @@ def round_with_power_cut(cluster, rng, prefix):
     cluster.start()
     with Writers(cluster, prefix=prefix) as writers:
         enough = rng.randrange(200, 1000)
-        wait_until(lambda: writers.count >= enough, 60, f"{enough} acknowledged puts")
+        wait_until(lambda: writers.count >= enough, f"{enough} acknowledged puts")
         cluster.kill_all()
     cuts = {member.name: member.disk.power_cut(rng) for member in cluster.members}
     for name, made in cuts.items():
@@ -101,8 +102,10 @@ def test_the_same_check_fails_when_the_log_is_not_synced(server, processes, libr
                 (member.data / "member/witness").unlink()
         began = time.monotonic()
         try:
-            cluster.start()
-            assert_nothing_lost(cluster, puts, deadline=10)
+            with limited_to(30, because="a member that has lost entries may never be ready"):
+                cluster.start()
+            with limited_to(10, because="a lost revision never comes"):
+                assert_nothing_lost(cluster, puts)
         except AssertionError as failure:
             assert LOSS.search(str(failure)), f"the check failed, but for another reason: {failure}"
             if all(member.is_running for member in cluster.members):

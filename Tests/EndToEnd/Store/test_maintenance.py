@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 from gateway import Gateway, b64, same
-from harness import clean_environment, in_venv, wait_until
+from harness import clean_environment, in_venv
+from waiting import wait_until
 
 key = b64("key")
 CTL = {"3.4": lambda: "/usr/bin/etcdctl", "3.5": lambda: in_venv("etcdctl")}
@@ -124,7 +125,7 @@ def test_what_is_older_than_the_retention_is_compacted(make_cluster):
         return Gateway(member).call("/v3/kv/range", {"key": key, "revision": "10"})[2].get("message") == message
 
     for member in cluster.members:
-        wait_until(lambda: is_compacted(member), 60, f"{member.name} to be compacted past revision 10")
+        wait_until(lambda: is_compacted(member), f"{member.name} to be compacted past revision 10")
     assert gateway.call("/v3/kv/range", {"key": key, "revision": "21"})[2]["kvs"][0]["version"] == "20"
 
 

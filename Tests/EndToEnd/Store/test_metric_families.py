@@ -15,9 +15,10 @@ import pytest
 from certificates import DAY, Authority
 from discovery_harness import run
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import ROOT, Cluster, Member, Processes, Server, built, current_etcd, free_ports, wait_until
+from harness import ROOT, Cluster, Member, Processes, Server, built, current_etcd, free_ports
 from logins import BAD_LOGIN, QUICK_HASHES, enable_logins
 from snapshots import metric, put, save
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it compares gulpd with etcd")
 
@@ -64,7 +65,7 @@ def test_puts_leases_and_compactions_count_as_in_etcd(pair: list) -> None:
         "etcd_disk_backend_snapshot_duration_seconds_count": 1,
     }.items():
         for member in members:
-            wait_until(lambda: metric(member, name) == expected, 20, f"{name} of {member.name} to be {expected}")
+            wait_until(lambda: metric(member, name) == expected, f"{name} of {member.name} to be {expected}")
     ours = members[0]
     assert abs(metric(ours, "etcd_debugging_mvcc_db_compaction_last") - time.time()) < 600
     assert metric(ours, "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds_count") >= 1
@@ -76,12 +77,12 @@ def test_a_stalled_client_shows_as_a_slow_watcher_and_an_open_read(make_cluster:
     slow, reading = "etcd_debugging_mvcc_slow_watcher_total", "etcd_mvcc_db_open_read_transactions"
     watch = rpc_pb2_grpc.WatchStub(member.channel).Watch(iter([rpc_pb2.WatchRequest(create_request={"key": b"key"})]))
     assert next(watch).created and metric(member, slow) == metric(member, reading) == 0
-    wait_until(lambda: put(member, b"key", bytes(1 << 20)) and metric(member, slow) == 1, 60, "the watch to be paused")
+    wait_until(lambda: put(member, b"key", bytes(1 << 20)) and metric(member, slow) == 1, "the watch to be paused")
     snapshot = member.maintenance.Snapshot(rpc_pb2.SnapshotRequest())
-    wait_until(lambda: metric(member, reading) == 1, 30, "the snapshot's view")
+    wait_until(lambda: metric(member, reading) == 1, "the snapshot's view")
     for call in (watch, snapshot):
         call.cancel()
-    wait_until(lambda: metric(member, slow) == metric(member, reading) == 0, 30, "both to be released")
+    wait_until(lambda: metric(member, slow) == metric(member, reading) == 0, "both to be released")
 
 
 def test_a_promotion_and_a_received_state_are_counted(make_cluster: MakeCluster) -> None:
@@ -93,12 +94,12 @@ def test_a_promotion_and_a_received_state_are_counted(make_cluster: MakeCluster)
     learner.flags = ["--initial-cluster-state=existing"]
     control = [built("gulpctl"), f"--endpoints={leader.endpoint}", "--command-timeout=30s", "member"]
     run(*control, "add", "m2", "--learner", f"--peer-urls={url}")
-    learner.start().wait_ready(60)
+    learner.start().wait_ready()
     assert metric(leader, "etcd_server_learner_promote_successes") == 0
     run(*control, "promote", "m2")
     assert [metric(member, "etcd_server_learner_promote_successes") for member in (leader, learner)] == [1, 0]
     assert metric(learner, "etcd_snap_db_save_total_duration_seconds_count") == 1
-    wait_until(lambda: metric(leader, "etcd_debugging_snap_save_total_duration_seconds_count") > 0, 30, "a flush")
+    wait_until(lambda: metric(leader, "etcd_debugging_snap_save_total_duration_seconds_count") > 0, "a flush")
 
 
 def test_certificates_handshakes_and_logins_are_reported(make_cluster: MakeCluster, tmp_path: Path) -> None:
@@ -113,11 +114,11 @@ def test_certificates_handshakes_and_logins_are_reported(make_cluster: MakeClust
     files = dict(flag.split("=", 1) for flag in member.flags if "=" in flag)
     renewed.key.replace(files["--peer-key-file"])
     renewed.cert.replace(files["--peer-cert-file"])
-    wait_until(lambda: days_left() == 90, 30, "the renewal to show without a handshake")
+    wait_until(lambda: days_left() == 90, "the renewal to show without a handshake")
 
     with socket.create_connection(("127.0.0.1", member.peer_port)) as plain:
         plain.sendall(b"GET / HTTP/1.1\r\n\r\n")
-        wait_until(lambda: metric(member, r'gulpd_tls_rejected_connections_total\{listener="peer"\}') == 1, 30, "the rejection")
+        wait_until(lambda: metric(member, r'gulpd_tls_rejected_connections_total\{listener="peer"\}') == 1, "the rejection")
 
     root = enable_logins(member)
     assert root.error("auth/authenticate", name="root", password="wrong") == BAD_LOGIN
@@ -139,7 +140,7 @@ def test_deletions_count_as_in_etcd(pair: list) -> None:
         member.kv.Txn(rpc_pb2.TxnRequest(success=[{"request_delete_range": delete(key)} for key in (b"x", b"y", b"z")]), timeout=30)
         leases.LeaseRevoke(rpc_pb2.LeaseRevokeRequest(ID=lease), timeout=30)
     for member in members:
-        wait_until(lambda: metric(member, "etcd_mvcc_delete_total") == 7, 20, f"the deletions of {member.name}")
+        wait_until(lambda: metric(member, "etcd_mvcc_delete_total") == 7, f"the deletions of {member.name}")
 
 
 def test_calls_are_timed_and_slow_ones_logged_as_in_etcd(make_pair: Callable[..., list]) -> None:
@@ -150,12 +151,12 @@ def test_calls_are_timed_and_slow_ones_logged_as_in_etcd(make_pair: Callable[...
             member.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=30)
         assert gateway.call("/v3/kv/range", {"key": "a2V5"})[0] == 200
         calls = r'grpc_server_handling_seconds_count\{grpc_method="Range",grpc_service="etcdserverpb.KV",grpc_type="unary"\}'
-        wait_until(lambda: metric(member, calls) >= 4, 20, f"the calls of {member.name} to be timed")
+        wait_until(lambda: metric(member, calls) >= 4, f"the calls of {member.name} to be timed")
         variables = json.loads(member.http("/debug/vars")[1])
         assert variables["file_descriptor_limit"] > 0 and variables["raft.status"]["raftState"] == "StateLeader"
         assert variables["raft.status"]["id"] == variables["raft.status"]["lead"]
         log = member.processes.directory / f"{member.name}.log"
-        wait_until(lambda: re.search(r"(?i)took too long.*range|range.*took too long", log.read_text()), 20, f"the warning of {member.name}")
+        wait_until(lambda: re.search(r"(?i)took too long.*range|range.*took too long", log.read_text()), f"the warning of {member.name}")
     bounds = [re.findall(r'grpc_server_handling_seconds_bucket\{grpc_method="Range".*le="(.*)"', member.http("/metrics")[1]) for member in members]
     assert bounds[0] == bounds[1] != []
     # These two came with etcd 3.6.
@@ -169,9 +170,9 @@ def test_a_lost_peer_is_counted_as_in_etcd(server: Server, reference: Server, pr
             leader = cluster.start().leader()
             lost = next(member for member in cluster.members if member is not leader)
             labels = rf'\{{Local="{leader.status().header.member_id:x}",Remote="{lost.status().header.member_id:x}"\}}'
-            wait_until(lambda: metric(leader, f"etcd_network_active_peers{labels}") == 1, 20, "the connection")
+            wait_until(lambda: metric(leader, f"etcd_network_active_peers{labels}") == 1, "the connection")
             lost.kill()
-            wait_until(lambda: re.search(rf"etcd_network_disconnected_peers_total{labels} [1-9]", leader.http("/metrics")[1]), 20, "the count")
+            wait_until(lambda: re.search(rf"etcd_network_disconnected_peers_total{labels} [1-9]", leader.http("/metrics")[1]), "the count")
             assert metric(leader, f"etcd_network_active_peers{labels}") == 0
 
 

@@ -9,7 +9,8 @@ import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from gateway import b64
-from harness import current_etcd, wait_until
+from harness import current_etcd
+from waiting import wait_until
 
 key = b64("key")
 # gulpd's own families, and those that came with etcd 3.6.
@@ -181,10 +182,9 @@ def test_heartbeats_that_left_late_are_counted(three):
     name = "etcd_server_heartbeat_send_failures_total"
     before = total(leader, name)
     os.kill(leader.process.pid, signal.SIGSTOP)
-    end = time.monotonic() + 0.5
-    wait_until(lambda: time.monotonic() > end, 5, "five heartbeats' time to pass")
+    time.sleep(0.5)  # The fault is a pause of five heartbeats.
     os.kill(leader.process.pid, signal.SIGCONT)
-    wait_until(lambda: total(leader, name) >= before + 2, 10, "a late heartbeat to each follower to be counted")
+    wait_until(lambda: total(leader, name) >= before + 2, "a late heartbeat to each follower to be counted")
 
 
 @pytest.mark.gulpd_only("etcd counts them as failed when the leader loses its lead")
@@ -194,7 +194,7 @@ def test_reads_that_nobody_confirms_are_counted(make_cluster):
     next(member for member in cluster.members if member is not leader).kill()
     with pytest.raises(grpc.RpcError):
         leader.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=1)
-    wait_until(lambda: total(leader, "etcd_server_slow_read_indexes_total") == 1, 20, "the read to be given up")
+    wait_until(lambda: total(leader, "etcd_server_slow_read_indexes_total") == 1, "the read to be given up")
 
 
 @pytest.mark.gulpd_only("etcd probes its peers every 30 s, and gathers commits for 100 ms")
@@ -202,12 +202,12 @@ def test_round_trips_to_peers_and_commits_of_the_state_are_timed(three):
     member, *others = three.members
     for other in others:
         sample = "etcd_network_peer_round_trip_time_seconds_count", frozenset([f'To="{other.status().header.member_id:x}"'])
-        wait_until(lambda: page(member)[0].get(sample), 60, f"a round trip to {other.name}")
+        wait_until(lambda: page(member)[0].get(sample), f"a round trip to {other.name}")
     commits = "etcd_disk_backend_commit_duration_seconds_count"
     for _ in range(3):
         before = total(member, commits)
         member.kv.Put(rpc_pb2.PutRequest(key=b"key"), timeout=30)
-        wait_until(lambda: total(member, commits) > before, 30, "the commit of the put to be counted")
+        wait_until(lambda: total(member, commits) > before, "the commit of the put to be counted")
 
 
 def test_an_answered_put_is_counted_already(make_cluster):
@@ -222,4 +222,4 @@ def test_an_answered_put_is_counted_already(make_cluster):
 def test_an_empty_request_does_not_stay_pending(pair):
     for gateway in pair:
         gateway.call("/v3/lease/grant", {})
-        wait_until(lambda: total(gateway.member, "etcd_server_proposals_pending") == 0, 10, "no proposal to be pending")
+        wait_until(lambda: total(gateway.member, "etcd_server_proposals_pending") == 0, "no proposal to be pending")

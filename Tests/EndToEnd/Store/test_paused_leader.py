@@ -6,7 +6,8 @@ import time
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import Cluster, wait_until
+from harness import Cluster
+from waiting import wait_until
 
 TTL = 4
 
@@ -32,8 +33,7 @@ def test_members_stopped_for_longer_than_a_lease_do_not_end_it(server, processes
     pids = [each.process.pid for each in cluster.members]
     for pid in pids:
         os.kill(pid, signal.SIGSTOP)
-    end = time.monotonic() + 2 * TTL
-    wait_until(lambda: time.monotonic() > end, 3 * TTL, "twice the lease's time to pass")
+    time.sleep(2 * TTL)  # The fault is a pause that outlasts the lease.
     for pid in pids:
         os.kill(pid, signal.SIGCONT)
 
@@ -46,5 +46,5 @@ def test_members_stopped_for_longer_than_a_lease_do_not_end_it(server, processes
         renew(member, 1)
         return member.kv.Range(rpc_pb2.RangeRequest(key=b"left"), timeout=10).count == 0
 
-    wait_until(is_gone, 4 * TTL, "the lease that nobody renews to end")
+    wait_until(is_gone, "the lease that nobody renews to end")
     assert member.kv.Range(rpc_pb2.RangeRequest(key=b"kept"), timeout=10).count == 1

@@ -5,7 +5,8 @@ import time
 
 import etcd3
 import pytest
-from harness import Cluster, wait_until
+from harness import Cluster
+from waiting import wait_until
 
 
 @pytest.fixture(scope="module")
@@ -89,7 +90,7 @@ def test_a_lease_that_is_not_kept_alive_takes_its_keys_with_it(client):
     began = time.monotonic()
     lease = client.lease(2)
     client.put("/short", "here", lease=lease)
-    wait_until(lambda: client.get("/short") == (None, None), 15, "the key of a lease of 2 s to go")
+    wait_until(lambda: client.get("/short") == (None, None), "the key of a lease of 2 s to go")
     assert time.monotonic() - began >= 2, "the lease ended before its time"
 
 
@@ -113,7 +114,7 @@ def test_watch(client):
     client.put("/unwatched", "x")
     client.put("/watched/b", "2")
     client.delete("/watched/a")
-    wait_until(lambda: len(seen) >= 3, 10, "three watch events")
+    wait_until(lambda: len(seen) >= 3, "three watch events")
     cancel()
     reader.join(10)
     described = [(type(event).__name__, event.key, event.value) for event in seen]

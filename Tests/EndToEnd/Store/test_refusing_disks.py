@@ -3,8 +3,8 @@
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from gateway import Gateway, b64
-from harness import wait_until
 from lossy import compile_c
+from waiting import wait_until
 from writers import Writers, assert_nothing_lost
 
 pytestmark = pytest.mark.gulpd_only("it is linked statically, so no library can be loaded into it")
@@ -46,12 +46,12 @@ def test_a_member_whose_log_could_not_be_synced_ends_and_comes_back(refuse):
     cluster = refuse(3).start()
     for member in cluster.members:
         with Writers(cluster, prefix=member.name) as writers:
-            wait_until(lambda: writers.count >= 100, 30, "100 acknowledged puts")
+            wait_until(lambda: writers.count >= 100, "100 acknowledged puts")
             (member.orders / "sync").touch()
             assert member.wait_end() == 1
             assert "could not sync" in member.log
             so_far = writers.count
-            wait_until(lambda: writers.count >= so_far + 100, 30, "the others to go on")
+            wait_until(lambda: writers.count >= so_far + 100, "the others to go on")
         member.start().wait_ready()
         assert_nothing_lost(cluster, writers.acknowledged)
 
@@ -62,9 +62,9 @@ def test_a_member_whose_disk_is_full_ends_with_the_error_and_comes_back(refuse):
     member = cluster.members[0]
     member.flags += ["--snapshot-count", "200"]
     with Writers(cluster.start(), prefix="full") as writers:
-        wait_until(lambda: writers.count >= 100, 30, "100 acknowledged puts")
+        wait_until(lambda: writers.count >= 100, "100 acknowledged puts")
         (member.orders / "room").touch()
-        assert member.wait_end(60) == 1
+        assert member.wait_end() == 1
     assert "No space left on device" in member.log
     assert member.start().wait_end() == 1
     (member.orders / "room").unlink()

@@ -8,28 +8,24 @@ import time
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import wait_until
+from waiting import wait_until
 from writers import Writers, assert_nothing_lost
 
-FAILOVER_SECONDS = 5
 
-
-def wait_for_writes(writers, since, count, deadline):
-    return wait_until(
-        lambda: writers.count_since(since) >= count, deadline, f"{count} puts acknowledged after {since:.3f}"
-    )
+def wait_for_writes(writers, since, count):
+    wait_until(lambda: writers.count_since(since) >= count, f"{count} puts acknowledged after {since:.3f}")
 
 
 def test_the_leader_killed_under_a_writing_client_is_replaced_and_nothing_is_lost(three):
     leader = three.leader()
     with Writers(three) as writers:
-        wait_for_writes(writers, time.monotonic(), 200, 20)
+        wait_for_writes(writers, time.monotonic(), 200)
         killed = time.monotonic()
         leader.kill()
-        wait_for_writes(writers, killed + 0.2, 20, FAILOVER_SECONDS)
-        wait_for_writes(writers, time.monotonic(), 200, 20)
+        wait_for_writes(writers, killed + 0.2, 20)
+        wait_for_writes(writers, time.monotonic(), 200)
         leader.start().wait_ready()
-        wait_for_writes(writers, time.monotonic(), 100, 20)
+        wait_for_writes(writers, time.monotonic(), 100)
     assert_nothing_lost(three, writers.acknowledged)
 
 
@@ -38,9 +34,9 @@ def test_each_leader_in_turn_is_killed_and_nothing_is_lost(three):
         for _ in range(3):
             leader = three.leader()
             leader.kill()
-            wait_for_writes(writers, time.monotonic(), 50, 20)
+            wait_for_writes(writers, time.monotonic(), 50)
             leader.start().wait_ready()
-            wait_for_writes(writers, time.monotonic(), 50, 20)
+            wait_for_writes(writers, time.monotonic(), 50)
     assert_nothing_lost(three, writers.acknowledged)
 
 
@@ -50,10 +46,10 @@ def test_each_leader_in_turn_is_killed_and_nothing_is_lost(three):
 def test_all_three_killed_at_once_lose_nothing(three, value_bytes, rounds):
     with Writers(three, value_bytes=value_bytes) as writers:
         for _ in range(rounds):
-            wait_for_writes(writers, time.monotonic(), 200 if value_bytes < 1000 else 1500, 60)
+            wait_for_writes(writers, time.monotonic(), 200 if value_bytes < 1000 else 1500)
             three.kill_all()
             three.start()
-        wait_for_writes(writers, time.monotonic(), 50, 30)
+        wait_for_writes(writers, time.monotonic(), 50)
     assert_nothing_lost(three, writers.acknowledged)
 
 
@@ -86,13 +82,13 @@ def test_a_follower_away_for_longer_than_the_log_is_kept_catches_up_by_snapshot(
     away.kill()
     # etcd keeps 5,000 entries behind its snapshot for slow followers, whatever the flag says.
     with Writers(cluster, threads=8, keys=500) as writers:
-        wait_until(lambda: writers.count >= 5500, 120, "5500 acknowledged puts")
+        wait_until(lambda: writers.count >= 5500, "5500 acknowledged puts")
         # More than a snapshot has in one chunk.
         for number in range(20):
             leader.kv.Put(rpc_pb2.PutRequest(key=b"large%d" % number, value=os.urandom(200_000)), timeout=10)
     away.start().wait_ready()
     assert_nothing_lost(cluster, writers.acknowledged)
-    wait_until(lambda: snapshot_was_installed(away), 5, f"{away.name}'s log to tell of an installed snapshot")
+    wait_until(lambda: snapshot_was_installed(away), f"{away.name}'s log to tell of an installed snapshot")
     cluster.wait_same_revision()
     cluster.assert_same_hash()
     # Data that came by snapshot survives a restart too.

@@ -12,10 +12,11 @@ import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from gateway import Gateway
-from harness import Cluster, Member, Processes, Server, free_ports, in_venv, wait_until
-from shared_data import shared_data
+from harness import Cluster, Member, Processes, Server, free_ports, in_venv
 from logins import Caller
+from shared_data import shared_data
 from snapshots import MakeCluster, founder_flags, keys, leases, metric, put, restore, save, snapshot
+from waiting import wait_until
 from writers import Writers, assert_nothing_lost
 
 pytestmark = pytest.mark.gulpd_only("gulpctl restores gulpd's data directories")
@@ -152,7 +153,7 @@ def test_the_json_gateway_streams_a_snapshot(source: Member) -> None:
 
 def test_three_are_restored_from_a_snapshot_taken_under_writes(three: Cluster, make_cluster: MakeCluster, gulpctl: str) -> None:
     with Writers(three) as writers:
-        wait_until(lambda: writers.count > 200, 60, "some writes")
+        wait_until(lambda: writers.count > 200, "some writes")
         before = three.members[0].revision()
         file = save(ETCDCTL, three.members[0])
     restored = make_cluster(3, directory="restored")
@@ -182,7 +183,7 @@ def test_a_founder_with_another_snapshot_is_kept_out(make_cluster: MakeCluster, 
         member.start()
     put(members[0].wait_ready(), b"later")
     cluster_id = f"{members[0].status().header.cluster_id:x}"
-    wait_until(lambda: cluster_id in members[2].log, 30, "the third member to name the others' cluster")
+    wait_until(lambda: cluster_id in members[2].log, "the third member to name the others' cluster")
     assert members[2].status().leader == 0 and members[2].revision() == 1
 
 
@@ -201,7 +202,7 @@ def test_the_data_is_rescued_without_a_quorum_and_from_a_killed_member(three: Cl
     for member in three.members:
         if member is not survivor:
             member.kill()
-    wait_until(lambda: survivor.status().leader == 0, 30, "the leader to step down")
+    wait_until(lambda: survivor.status().leader == 0, "the leader to step down")
     online = save(gulpctl, survivor)
     offline = online.with_name("offline.db")
     assert str(survivor.process.pid) in snapshot(gulpctl, "export", offline, "--data-dir", survivor.data, status=1).stderr
@@ -298,7 +299,7 @@ def test_slow_clients_get_their_moment_and_hold_up_nothing(make_cluster: MakeClu
     member.maintenance.Defragment(rpc_pb2.DefragmentRequest(), timeout=60)
     for _, call in leaving:
         call.cancel()
-    wait_until(lambda: metric(member, STREAMS) == 2, 30, "the views of the cancelled calls to be released")
+    wait_until(lambda: metric(member, STREAMS) == 2, "the views of the cancelled calls to be released")
 
     file = member.processes.directory / "slow.db"
     file.write_bytes(first + b"".join(part.blob for part in slow))
@@ -309,6 +310,6 @@ def test_slow_clients_get_their_moment_and_hold_up_nothing(make_cluster: MakeClu
 @pytest.mark.long("store")
 def test_a_client_that_stops_reading_loses_its_call(source: Member) -> None:
     _, call = stalled_download(source)
-    wait_until(lambda: metric(source, STREAMS) == 0, 240, "the view to be released")
+    wait_until(lambda: metric(source, STREAMS) == 0, "the view to be released", seconds=240)
     with pytest.raises(grpc.RpcError, match="took no part"):
         list(call)

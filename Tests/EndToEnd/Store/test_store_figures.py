@@ -3,7 +3,7 @@
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from gateway import Gateway, b64
-from harness import wait_until
+from waiting import wait_until
 
 VALUE_BYTES = 10_000
 
@@ -33,14 +33,14 @@ def test_what_is_in_use_is_counted_over_all_files_and_falls_with_a_compaction(ma
         for number in range(700):
             put(member, number)
         for _ in range(2):
-            wait_until(lambda: in_use(member) > 700 * VALUE_BYTES, 20, f"{member.name} to count all values")
+            wait_until(lambda: in_use(member) > 700 * VALUE_BYTES, f"{member.name} to count all values")
             total, used = figures(member)
             assert used <= total < 3 * 700 * VALUE_BYTES
             member.stop()
             member.start().wait_ready()
         for number in range(700):
             newest = put(member, number % 10)
-        wait_until(lambda: in_use(member) > 1400 * VALUE_BYTES, 20, f"{member.name} to count all revisions")
+        wait_until(lambda: in_use(member) > 1400 * VALUE_BYTES, f"{member.name} to count all revisions")
         before = in_use(member)
         compact(member, newest)
         assert 700 * VALUE_BYTES < in_use(member) < 0.85 * before
@@ -48,7 +48,7 @@ def test_what_is_in_use_is_counted_over_all_files_and_falls_with_a_compaction(ma
         compact(member, newest)
         # etcd frees the pages of a compaction only when it next writes.
         nudge = rpc_pb2.PutRequest(key=b"nudge")
-        wait_until(lambda: member.kv.Put(nudge, timeout=10) and in_use(member) < 0.05 * before, 60, "the space in use to fall")
+        wait_until(lambda: member.kv.Put(nudge, timeout=10) and in_use(member) < 0.05 * before, "the space in use to fall")
         member.maintenance.Defragment(rpc_pb2.DefragmentRequest(), timeout=30)
         assert figures(member)[0] < 0.05 * before
 
@@ -65,9 +65,9 @@ def test_a_few_large_values_among_many_small_ones_give_their_room_back(make_clus
         newest = member.kv.Put(rpc_pb2.PutRequest(key=b"large", value=b"v" * 500_000), timeout=10).header.revision
     member.stop()
     member.start().wait_ready()
-    wait_until(lambda: figures(member)[0] > 20_000_000, 20, "the size to count the large values")
+    wait_until(lambda: figures(member)[0] > 20_000_000, "the size to count the large values")
     compact(member, newest)
-    wait_until(lambda: figures(member)[0] < 2_000_000, 60, "the files to shrink")
+    wait_until(lambda: figures(member)[0] < 2_000_000, "the files to shrink")
     assert member.kv.Range(rpc_pb2.RangeRequest(key=b"7"), timeout=10).kvs[0].value == b"v" * VALUE_BYTES
 
 

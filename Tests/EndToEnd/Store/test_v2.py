@@ -12,10 +12,11 @@ from dataclasses import dataclass
 import pytest
 from discovery_harness import Seeker, control
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import ROOT, Cluster, Member, Processes, Server, clean_environment, current_etcd, free_ports, wait_until
+from harness import ROOT, Cluster, Member, Processes, Server, clean_environment, current_etcd, free_ports
 from logins import QUICK_HASHES, enable_logins, password_of
 from v2_client import V2, leaves
 from v2_comparison import compare
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd keeps its v2 keys apart from the v3 store")
 
@@ -24,7 +25,7 @@ STEADY = ["--election-timeout=5000"]
 
 
 def proxy_of(member: Member, *flags: str) -> Member:
-    return Seeker.make(member.server, member.processes, "proxy", f"--join={member.endpoint}", "--enable-v2", *flags).start().wait_ready(90)
+    return Seeker.make(member.server, member.processes, "proxy", f"--join={member.endpoint}", "--enable-v2", *flags).start().wait_ready()
 
 
 @dataclass
@@ -140,7 +141,7 @@ def test_a_later_write_replaces_the_ttl(v2: V2) -> None:
         v2.put(key, value="x", ttl=1)
         return key if v2.put(key, prevExist=True, **parameters).status == 200 else None
 
-    kept = [wait_until(lambda p=parameters: rewritten(**p), 60, "two quick writes") for parameters in ({}, {"refresh": True, "ttl": 3600})]
+    kept = [wait_until(lambda p=parameters: rewritten(**p), "two quick writes") for parameters in ({}, {"refresh": True, "ttl": 3600})]
     index = v2.put("/later", value="x", ttl=2).index
     event = v2.ask("GET", "/later", wait=True, waitIndex=index + 1).json
     assert (event["action"], event["prevNode"]["value"]) == ("expire", "x")
@@ -173,7 +174,7 @@ def test_a_client_that_leaves_takes_its_watch_along(v2: V2, site: Site) -> None:
         for number in range(20):
             waits.enter_context(v2.events(f"/never/{number}"))
         assert watchers() >= 20 and v2.send("GET", "/v2/stats/store").json["watchers"] >= 20
-    wait_until(lambda: watchers() < 20 and v2.send("GET", "/v2/stats/store").json["watchers"] == 0, 60, "the watches to end")
+    wait_until(lambda: watchers() < 20 and v2.send("GET", "/v2/stats/store").json["watchers"] == 0, "the watches to end")
 
 
 @pytest.mark.parametrize("v2", ["proxy"], indirect=True)
@@ -192,7 +193,7 @@ def test_keys_put_by_v3_and_bad_requests_do_no_harm(v2: V2, site: Site) -> None:
     assert leaves(v2.get("/", recursive=True).node) == {"/plain": "v2 file\ufffd"}
     assert v2.put("/plain", value="x").json["prevNode"]["value"] == "v2 file\ufffd"
     # The put takes the name that the POST would get, unless self-repair writes in between.
-    wait_until(lambda: v2.put(f"/{v2.get('/').index + 2:020}") and v2.ask("POST", "/").error == 105, 60, "a POST to find its name taken")
+    wait_until(lambda: v2.put(f"/{v2.get('/').index + 2:020}") and v2.ask("POST", "/").error == 105, "a POST to find its name taken")
     assert v2.put("/d" * 60).status == 201
     refused = [v2.put("/d" * 61), v2.put("/" + "n" * 5000), v2.put("/a\0"), v2.put("/a", value="x" * 110_000), v2.get("/", assembly="a/b")]
     assert [answer.error for answer in refused] == [209] * 5
@@ -260,7 +261,7 @@ def test_concurrent_changes_through_all_members_keep_the_tree_whole(make_cluster
             assert stored.get(key[: key.rindex(b"/", 0, -1) + 1], b"").startswith(b"v2 directory"), f"{key} has no parent at {revision}"
 
     # The followers have counted the TTL too.
-    leader = cluster.leader(60)
+    leader = cluster.leader()
     index = V2(leader).put("/brief", ttl=1).index
     leader.stop()
     survivor = V2(next(member for member in cluster.members if member is not leader))
@@ -278,7 +279,7 @@ def test_keys_history_and_ttls_survive_a_restart(make_cluster: Callable[..., Clu
     trees = [{}, {"assembly": "shop"}]
     indexes = [v2.put("/brief", ttl=2, **tree).index for tree in trees]
     member.kill()
-    member.start().wait_ready(60)
+    member.start().wait_ready()
     assert v2.get("/dir/kept").node | {"ttl": 0} == kept | {"ttl": 0}
     assert v2.ask("GET", "/gone", wait=True, waitIndex=removal.index).json == removal.json
     for tree, index in zip(trees, indexes, strict=True):
@@ -296,7 +297,7 @@ def test_a_full_store_still_deletes_and_expires(make_cluster: Callable[..., Clus
     rpc_pb2_grpc.MaintenanceStub(member.channel).Alarm(alarm, timeout=60)
     assert "database space exceeded" in v2.put("/b").json["cause"]
     assert v2.delete("/a", prevValue="x").json["action"] == "compareAndDelete"
-    wait_until(lambda: v2.get("/brief").error == 100, 60, "the key to expire")
+    wait_until(lambda: v2.get("/brief").error == 100, "the key to expire")
 
 
 def test_a_proxy_refuses_a_ttl_that_no_voter_would_end(make_cluster: Callable[..., Cluster]) -> None:

@@ -8,9 +8,10 @@ from collections.abc import Callable
 from contextlib import suppress
 
 import pytest
-from harness import ROOT, Cluster, Processes, clean_environment, free_ports, wait_until
+from harness import ROOT, Cluster, Processes, clean_environment, free_ports
 from logins import QUICK_HASHES, enable_logins, password_of
 from v2_client import V2
+from waiting import wait_until
 
 pytestmark = [pytest.mark.long("store"), pytest.mark.gulpd_only("etcd's v2 API has users of its own")]
 
@@ -62,10 +63,10 @@ def test_patroni_fails_over_when_its_leaders_key_expires(make_cluster: Callable[
     root.do("auth/role/grant", name="patroni", perm={"permType": "READWRITE", "key": "/_v2/service/", "range_end": "/_v2/service0"})
     databases = [Database("first", cluster, processes)]
     try:
-        wait_until(lambda: databases[0].sql("create table if not exists orders as select 'tea' as item"), 120, "a primary")
+        wait_until(lambda: databases[0].sql("create table if not exists orders as select 'tea' as item"), "a primary")
         databases.append(Database("second", cluster, processes))
         first, second = databases
-        wait_until(lambda: second.sql("select item from orders") == "tea", 120, "the replica to have the row")
+        wait_until(lambda: second.sql("select item from orders") == "tea", "the replica to have the row")
         assert second.sql("select pg_is_in_recovery()") == "t"
         # The primary's machine is lost, and the store's leader with it.
         name = V2(cluster.members[0], root.token).send("GET", "/v2/members/leader").json["name"]
@@ -78,7 +79,7 @@ def test_patroni_fails_over_when_its_leaders_key_expires(make_cluster: Callable[
             expiry, takeover = next(changes), next(changes)
         assert (expiry["action"], expiry["prevNode"]["value"]) == ("expire", "first")
         assert (takeover["action"], takeover["node"]["value"]) == ("create", "second")
-        wait_until(lambda: second.sql("insert into orders values ('cake')"), 120, "the replica to be promoted")
+        wait_until(lambda: second.sql("insert into orders values ('cake')"), "the replica to be promoted")
         assert second.sql("select string_agg(item, ' ') from orders") == "tea cake"
     finally:
         for database in databases:
