@@ -28,6 +28,7 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "EndToEnd"))
 
 from harness import free_ports  # noqa: E402
+from live_folder import contents_in
 from waiting import wait_until
 
 IS_OPTIMISED = "--optimised" in sys.argv
@@ -92,8 +93,8 @@ class CountedServer:
         """Waits for it to be whole: it is written when the program next does something."""
 
         def whole_dump():
-            for dump in self.directory.glob("callgrind.*"):
-                text = dump.read_text(errors="replace")
+            for dump, content in contents_in(self.directory, "callgrind.*").items():
+                text = content.decode(errors="replace")
                 if re.search(r"^totals: \d+$", text, re.M):
                     dump.unlink()
                     return text

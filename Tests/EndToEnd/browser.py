@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from harness import Processes, free_ports
+from live_folder import stats_in
 from selenium import webdriver
 from selenium.common import ElementClickInterceptedException, StaleElementReferenceException
 from selenium.webdriver import ActionChains, Keys
@@ -159,7 +160,7 @@ class Browser:
 
     def download(self, button: str) -> str:
         def finished() -> list[Path]:
-            return [file for file in self.downloads.glob("[!.]*") if file.suffix != ".crdownload" and file.stat().st_size]
+            return [file for file, status in stats_in(self.downloads, "[!.]*").items() if file.suffix != ".crdownload" and status.st_size]
 
         self.press(button)
         (file,) = self.wait(finished, "a download")

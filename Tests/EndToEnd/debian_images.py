@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from container_harness import busybox_layer, digest
+from live_folder import paths_in
 
 POSTGRES = "/usr/lib/postgresql/15"
 PATH = f"PATH=/bin:/usr/bin:{POSTGRES}/bin"
@@ -36,7 +37,7 @@ def _add(archive: tarfile.TarFile, name: str, content: bytes) -> None:
 
 
 def _files(folder: str, without: Sequence[str] = ()) -> list[Path]:
-    return [path for path in Path(folder).rglob("*") if path.is_file() and not set(without) & set(path.parts)]
+    return [path for path in paths_in(Path(folder)) if path.is_file() and not set(without) & set(path.parts)]
 
 
 def with_libraries(files: Sequence[Path | str]) -> list[str]:

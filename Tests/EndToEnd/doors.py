@@ -16,6 +16,7 @@ from typing import Any
 
 from harness import Processes, Server, free_ports
 from launch_harness import Agent, MachineAgent, Programs, Site, component, running_site
+from live_folder import contents_in
 from waiting import Complaint, no_complaint, wait_until
 
 # It answers with the request's headers and its own variables. After a request to upgrade, it sends back what it gets.
@@ -107,10 +108,10 @@ class Door:
     def haproxy_pids(self) -> list[int]:
         """HAProxy's processes are known by their working directory."""
         found = []
-        for process in Path("/proc").glob("[0-9]*"):
+        for path, name in contents_in(Path("/proc"), "[0-9]*/comm").items():
             with contextlib.suppress(OSError):
-                if (process / "cwd").readlink() == self.directory.resolve() and (process / "comm").read_text() == "haproxy\n":
-                    found.append(int(process.name))
+                if name == b"haproxy\n" and path.with_name("cwd").readlink() == self.directory.resolve():
+                    found.append(int(path.parent.name))
         return found
 
     def start_haproxy(self) -> None:

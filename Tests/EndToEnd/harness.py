@@ -28,13 +28,6 @@ READY = "ready to serve client requests"
 AGREED = "the cluster speaks a newer protocol"
 
 
-def files_in(folder: Path, pattern: str) -> list[Path]:
-    """`Path.glob` for the folder of a running program. It begins again if a directory is deleted during the search."""
-    while True:
-        with contextlib.suppress(FileNotFoundError):
-            return list(folder.glob(pattern))
-
-
 PORTS_OF_BLOCK = 50
 _block_locks: list[socket.socket] = []
 _unused_ports: list[int] = []

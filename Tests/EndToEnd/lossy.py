@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from harness import ROOT
+from live_folder import stats_in
 
 RECORD = struct.Struct("<QQQ")
 OVERWRITTEN = struct.Struct("<QQQQ")
@@ -79,11 +80,9 @@ class LossyDisk:
         return cuts
 
     def _files(self):
-        for base, _, names in sorted(os.walk(self.directory)):
-            for name in sorted(names):
-                path = Path(base) / name
-                if path.is_file() and not path.is_symlink():
-                    yield path, path.stat()
+        for path, status in stats_in(Path(self.directory)).items():
+            if path.is_file() and not path.is_symlink():
+                yield path, status
 
     def _overwritten(self):
         """Of each file what it held where it was overwritten since it was last synced, in the order of the writes."""

@@ -20,6 +20,7 @@ from typing import Any, Self
 import requests
 from harness import Processes, built, clean_environment, free_ports
 from launch_harness import Site, process_state
+from live_folder import paths_in
 from secure_mode import SecureStore, administrator
 from waiting import LIMIT_SECONDS, no_complaint, wait_until
 
@@ -200,7 +201,7 @@ class Postgres(Service):
     def __init__(self) -> None:
         super().__init__(Processes(tempfile.mkdtemp(prefix="gulp-postgres-")), "postgres")
         self.url = f"postgres://megam@127.0.0.1:{self.port}/postgres"
-        found = sorted(Path("/usr/lib/postgresql").glob("*/bin/postgres"))
+        found = paths_in(Path("/usr/lib/postgresql"), "*/bin/postgres")
         assert found, "no PostgreSQL; run: bash cluster/install-deps.sh system"
         self.programs = found[-1].parent
         # PostgreSQL refuses root. These are options of the setpriv that starts every process.

@@ -12,6 +12,7 @@ import grpc
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from harness import Member, built, clean_environment
 from launch_harness import Site, live_runs, process_environment
+from live_folder import contents_in
 from secure_cluster import Credentials
 from waiting import Complaint, no_complaint, wait_until
 
@@ -147,12 +148,7 @@ def web_environments(site: Site) -> list[dict[str, str]]:
 
 def files_with_secret(members: list[Member]) -> list[Path]:
     """Returns the files of the members' states and logs that have the secret in plain text."""
-    found = []
-    for path in (path for member in members for path in (member.data / "member").rglob("*")):
-        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
-            if SECRET.encode() in path.read_bytes():
-                found.append(path)
-    return found
+    return [path for member in members for path, content in contents_in(member.data / "member").items() if SECRET.encode() in content]
 
 
 def assert_secure(root: Root, instances: int) -> None:

@@ -11,6 +11,7 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
+from live_folder import paths_in
 from waiting import wait_until
 
 # systemd keeps its units in one of these hierarchies of control groups, or in the first two at once.
@@ -180,7 +181,7 @@ class Host:
 def remove_group(group: Path) -> bool:
     """Removes a control group with all below it. Returns false while processes are left."""
     try:
-        for folder, _, _ in os.walk(group, topdown=False):
+        for folder in reversed(paths_in(group, "**")):
             os.rmdir(folder)
     except OSError:
         return False

@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 
 from hosts import spawn
+from live_folder import paths_in
 from local_cloud import LocalCloud
 from waiting import wait_until
 
@@ -66,4 +67,4 @@ class Laptop:
 
     def assert_nothing_left(self) -> None:
         assert self.cloud.leftovers() == []
-        assert [path.name for path in (self.folder / ".config/megam").rglob("*") if path.is_file()] == ["here.json"]
+        assert [path.name for path in paths_in(self.folder / ".config/megam") if path.is_file()] == ["here.json"]

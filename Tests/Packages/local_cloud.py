@@ -15,6 +15,7 @@ from pathlib import Path
 
 from debian_mirror import PROGRAM
 from hosts import HIERARCHIES, Host
+from live_folder import contents_in, paths_in
 from waiting import wait_until
 
 CLONE_NEWNET = 0x40000000
@@ -63,11 +64,8 @@ class LocalCloud:
     def machines(self) -> dict[str, LocalMachine]:
         """The machines of all clusters, by name."""
         machines = {}
-        for file in self.directory.glob("machines/*.json"):
-            try:
-                machine = LocalMachine(json.loads(file.read_text()))
-            except FileNotFoundError:
-                continue
+        for record in contents_in(self.directory, "machines/*.json").values():
+            machine = LocalMachine(json.loads(record))
             machines[machine.name] = machine
         return machines
 
@@ -89,7 +87,7 @@ class LocalCloud:
         """The files, links, control groups, mounts and firewall rules of this cloud. Its processes would keep their groups."""
         name = "mgm" + hashlib.sha256(bytes(self.directory.resolve())).hexdigest()[:6]
         paths = [self.directory, *(hierarchy / name for hierarchy in HIERARCHIES)]
-        paths += [Path(folder) for folder, _, _ in os.walk("/sys/fs/cgroup") if Path(folder).name.startswith(f"{name}-")]
+        paths += paths_in(Path("/sys/fs/cgroup"), f"**/{name}-*")
         tables = [line for line in subprocess.check_output(["nft", "list", "tables"], text=True).splitlines() if name in line]
         links = [link["ifname"] for link in json.loads(subprocess.check_output(["ip", "-json", "link"]))]
         mounts = [line for line in Path("/proc/mounts").read_text().splitlines() if str(self.directory) in line]

@@ -1,6 +1,7 @@
 """An operator's steps on a host, and the checks after them."""
 
 from hosts import Host
+from live_folder import paths_in
 from waiting import wait_until
 
 JOINED = "/etc/default/gulpd-join"
@@ -46,7 +47,7 @@ def launch_keeper(host: Host) -> None:
 
 def keeper_starts(host: Host) -> int:
     """How often the instance of KEEPER has started."""
-    [file] = host.path("/var/lib/gulpd/agent/volumes").glob("*/*/data/starts")
+    [file] = paths_in(host.path("/var/lib/gulpd/agent/volumes"), "*/*/data/starts")
     return len(file.read_text().splitlines())
 
 

@@ -12,6 +12,7 @@ import pytest
 from conftest import PROGRAMS, Packages
 from hosts import spawn
 from libvirt_host import ADDRESS, LibvirtHost
+from live_folder import contents_in
 from local_cloud import own_network
 from waiting import wait_until
 
@@ -40,8 +41,8 @@ def libvirt(local_image: list[Path], tmp_path_factory: pytest.TempPathFactory) -
             yield host
         finally:
             # pytest shows this if a test has failed.
-            for console in host.images.glob("*.console"):
-                print(console.read_text(errors="replace")[-6000:])
+            for console in contents_in(host.images, "*.console").values():
+                print(console.decode(errors="replace")[-6000:])
             host.end()
             shutil.rmtree(host.folder, ignore_errors=True)
 

@@ -56,7 +56,7 @@ def break_programs(name: str, content: Path) -> None:
 
 def raise_format(name: str, content: Path) -> None:
     break_programs(name, content)
-    for file in content.glob("usr/share/gulpd/formats"):
+    if (file := content / "usr/share/gulpd/formats").exists():
         file.write_text(re.sub(r"(?m)^archive \d+", "archive 99", file.read_text()))
 
 

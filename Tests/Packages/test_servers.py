@@ -16,6 +16,7 @@ from debian_mirror import prepare_mirror
 from guide import Guide
 from internet import Internet
 from laptop import PATIENCE, Laptop
+from live_folder import paths_in
 from local_cloud import LocalCloud, LocalMachine
 from notes_assembly import BUCKET_KEYS, inside, launch_notes
 from onlooker import capturing, open_ports
@@ -176,9 +177,9 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
         # podman keeps one for a while after each health command.
         wait_until(lambda machine=machine: not machine.processes("conmon"), "all containers to end", seconds=PATIENCE)
         assert not re.search("gulp|2390:", machine.run("sh", "-c", "nft list tables; ip link; ip rule").stdout)
-        assert list(machine.path("/var/lib/megam-kept").glob("shop-*/var/lib/gulpd/member"))
-    assert any(list(machine.path("/var/lib/megam-kept").rglob("PG_VERSION")) for machine in machines)
-    assert [path.name for path in (laptop.folder / ".config/megam").rglob("*") if path.is_file()] == ["here.json"]
+        assert paths_in(machine.path("/var/lib/megam-kept"), "shop-*/var/lib/gulpd/member")
+    assert any(paths_in(machine.path("/var/lib/megam-kept"), "**/PG_VERSION") for machine in machines)
+    assert [path.name for path in paths_in(laptop.folder / ".config/megam") if path.is_file()] == ["here.json"]
 
 
 def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(laptop: Laptop, bucket: str) -> None:

@@ -24,6 +24,7 @@ from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from harness import Processes, Server, built
 from identity import give_to_user, is_root, ordinary_user
 from launch_harness import find_programs, running_site
+from live_folder import stats_in
 
 MINUTES = float(os.environ.get("SOAK_MINUTES", "30"))
 # (times, and so much more) that a witness may hold at the end.
@@ -130,7 +131,7 @@ def holdings(site):
             "threads": int(status["Threads"]),
         }
         if data := getattr(witness, "data", None):
-            held["disk MiB"] = sum(path.stat().st_blocks for path in Path(data).rglob("*")) / 2048
+            held["disk MiB"] = sum(status.st_blocks for status in stats_in(Path(data)).values()) / 2048
         found |= {(witness.name, what): amount for what, amount in held.items()}
     return found
 

@@ -9,8 +9,9 @@ from pathlib import Path
 
 import pytest
 from container_harness import ContainerEngine, Registry, require_containers
-from harness import Processes, Server, files_in
+from harness import Processes, Server
 from launch_harness import Programs, Site, running_site, tidy
+from live_folder import size_of
 from platform_harness import Platform
 from test_remote_commands import Laptop
 from waiting import Complaint, holds_for, wait_until
@@ -51,7 +52,7 @@ class Nodes:
         return [image_ids(engine) for engine in self.engines]
 
     def shelf_bytes(self) -> list[int]:
-        return [sum(file.stat().st_size for file in files_in(agent.data, "**/files/*/*")) for agent in self.site.agents]
+        return [size_of(agent.data, "**/files/*/*") for agent in self.site.agents]
 
 
 @pytest.fixture(scope="module")

@@ -1,7 +1,6 @@
 """`megam registries` on a secure cluster, with podman and a registry that asks for a login: docs/reference/containers.md."""
 
 import base64
-import contextlib
 import json
 import subprocess
 from collections.abc import Iterator
@@ -11,6 +10,7 @@ import pytest
 from container_harness import LOGIN, ContainerEngine, Registry, require_containers
 from harness import Processes, Server, clean_environment
 from launch_harness import Programs, agent_flags, end_components_in
+from live_folder import contents_in
 from platform_harness import Gateway
 from sealed_values import key_id, sealed_by, sealing_keys, unseal
 from secure_cluster import SecureCluster
@@ -94,9 +94,7 @@ def test_a_login_is_sealed_and_reaches_a_later_worker(site: Site) -> None:
     assert {key for key in site.holders("/") if "shop" in key} == {assignment}
     (container,) = (each["Id"] for each in site.engine.containers() if "shop.web" in each["Names"][0] and each["State"] == "running")
     assert PASSWORD.encode() not in site.engine.call("GET", f"/containers/{container}/json")
-    for file in site.folder.rglob("*"):
-        with contextlib.suppress(FileNotFoundError):
-            assert not file.is_file() or PASSWORD.encode() not in file.read_bytes(), file
+    assert not [file for file, content in contents_in(site.folder).items() if PASSWORD.encode() in content]
 
     site.cluster.control("sealing-key", "rotate")
     assert {sealed_by(value) for value in site.stored("/megam/registries/").values()} == {key_id(sealing_keys(site.voter.data)[-1])}

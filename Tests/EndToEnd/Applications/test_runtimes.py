@@ -19,6 +19,7 @@ import pytest
 from container_harness import LOGIN, ContainerEngine, Registry, require_containers
 from harness import ROOT, Processes, Server, clean_environment
 from launch_harness import Programs, Site, live_runs, process_environment, process_state, running_site, tidy
+from live_folder import contents_in, paths_in
 from waiting import Complaint, holds_for, no_complaint, wait_until
 
 pytestmark = pytest.mark.needs_root("it runs a container engine")
@@ -204,8 +205,8 @@ def test_a_run_is_adopted_with_no_line_lost_or_doubled(app: App) -> None:
 
     def write_lines(last: int) -> None:
         os.kill(pid, signal.SIGUSR1)
-        logs = list(app.site.agents[0].data.glob(f"agent/runs/{app.name}.main.0/*/log.*"))
-        wait_until(lambda: any(f"line-{last}".encode() in log.read_bytes() for log in logs), f"line {last}")
+        runs = app.site.agents[0].data / f"agent/runs/{app.name}.main.0"
+        wait_until(lambda: any(f"line-{last}".encode() in log for log in contents_in(runs, "*/log.*").values()), f"line {last}")
 
     write_lines(2000)
     with app.dead_agent():
@@ -473,7 +474,7 @@ def test_a_damaged_run_does_not_live_beside_the_next(app: App, damage: str) -> N
     pid = app.wait("running")["pid"]
     with app.dead_agent():
         os.kill(app.guard(), signal.SIGKILL)
-        (path,) = app.site.agents[0].data.glob(f"agent/runs/{app.name}.main.0/*/specification")
+        (path,) = paths_in(app.site.agents[0].data, f"agent/runs/{app.name}.main.0/*/specification")
         path.write_text("damaged") if damage == "specification" else shutil.rmtree(path.parent)
     app.wait("running", lambda report: report["pid"] != pid)
     assert process_state(pid) in (None, "Z") and len(app.engine.containers()) == 1

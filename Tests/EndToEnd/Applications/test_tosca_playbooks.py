@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from harness import Processes, Server
 from launch_harness import Programs, Site, process_state, running_site
+from live_folder import paths_in
 from shared_data import shared_data
 from waiting import wait_until
 
@@ -110,7 +111,7 @@ def test_a_playbook_from_a_mapped_import_gets_its_inputs_and_files_and_sets_attr
     assert outputs["count"] == "2"
     log = site.megam("logs", name).out
     assert "the password is (secret)" in log and "horse" not in log, log
-    assert not list(site.processes.directory.glob("**/.lifecycle/ansible"))
+    assert not paths_in(site.processes.directory, "**/.lifecycle/ansible")
 
     shutil.rmtree(folder)
     assert "inputs.unused" in site.megam("plan", name, "--input", "unused=b").out

@@ -14,10 +14,11 @@ from typing import Any
 
 import pytest
 from cloud_drivers import installed
-from harness import Processes, Server, clean_environment, files_in, free_ports
+from harness import Processes, Server, clean_environment, free_ports
 from launch_harness import Answer, Programs, Site, live_runs, running_site
+from live_folder import paths_in
 from platform_harness import Platform
-from waiting import wait_until
+from waiting import LIMIT_SECONDS, wait_until
 
 NEVER = "0 0 29 2 *"
 PASSWORD = "correct-horse-of-the-repository"
@@ -59,7 +60,7 @@ def node_of(site: Site, instance: str) -> str:
 
 
 def folder(site: Site, instance: str, volume: str = "data", node: str | None = None) -> Path:
-    [found] = files_in(site.agent(node or node_of(site, instance)).data, f"**/volumes/*/{instance}.{volume}/data")
+    [found] = paths_in(site.agent(node or node_of(site, instance)).data, f"**/volumes/*/{instance}.{volume}/data")
     return found
 
 
@@ -83,7 +84,7 @@ def content(path: Path) -> dict[str, tuple]:
     def read(each: Path) -> object:
         return each.readlink() if each.is_symlink() else each.is_file() and each.read_bytes()
 
-    return {str(each.relative_to(path)): (each.lstat().st_mode, each.lstat().st_uid, read(each)) for each in [path, *path.rglob("*")]}
+    return {str(each.relative_to(path)): (each.lstat().st_mode, each.lstat().st_uid, read(each)) for each in [path, *paths_in(path)]}
 
 
 def backups(site: Site, instance: str) -> dict[str, Any]:
@@ -131,7 +132,7 @@ def test_a_drain_with_data_moves_each_volume_and_deletes_only_its_original(platf
     try:
         through(platform, "drain", "n3", "--with-data", "--wait")
         assert content(folder(site, first)) == content(folder(site, second)) == before
-        wait_until(lambda: not any(files_in(site.agent("n3").data, f"**/{db}.data") for db in (first, second)), "the originals to go")
+        wait_until(lambda: not any(paths_in(site.agent("n3").data, f"**/{db}.data") for db in (first, second)), "the originals to go")
         assert folder(site, kept, node="n3").exists()
     finally:
         site.megam("drain", "n3", "--cancel")
@@ -171,7 +172,7 @@ def test_a_bad_archive_changes_nothing_and_writes_nowhere_else(site: Site, tmp_p
     site.megam("drain", node_of(site, db))
     assert "is drained" in site.megam("volumes", "import", f"{db}:data", tmp_path / "whole.tar", expect=1).err
     site.megam("drain", node_of(site, db), "--cancel")
-    assert [(each.name, each.read_text()) for each in outside.iterdir()] == [("there", "mine")]
+    assert paths_in(outside) == [outside / "there"] and (outside / "there").read_text() == "mine"
     assert content(folder(site, db)) == before and site.report(db.split(".")[0], db)["pid"] == pid
     assert [each.name for each in folder(site, db).parent.parent.glob(f"{db}*")] == [f"{db}.data"]
 
@@ -200,8 +201,8 @@ def test_backups_on_another_node_are_pruned_verified_and_restored(platform: Plat
     assert (folder(site, db, "data-replaced-*") / "refuse").exists()
 
     wait_until(lambda: backups(site, db)["backups"] == times, "the repository to be read again")
-    [repository] = files_in(site.agent("n1").data, f"**/backups/**/{db}")
-    pack = max(repository.glob("data/*/*"), key=lambda each: each.stat().st_size)
+    [repository] = paths_in(site.agent("n1").data, f"**/backups/**/{db}")
+    pack = max(paths_in(repository, "data/*/*"), key=lambda each: each.stat().st_size)
     pack.write_bytes(bytes(pack.stat().st_size))
     assert "verification" in site.megam("backups", "run", db, "--wait", expect=1, deadline=200).err
     present = content(folder(site, db))
@@ -210,6 +211,31 @@ def test_backups_on_another_node_are_pruned_verified_and_restored(platform: Plat
     site.megam("volumes", "cancel", db, "--wait")
     assert content(folder(site, db)) == present
     assert all(PASSWORD not in program.log for program in site.agents + site.engines)
+
+
+@pytest.mark.long("applications")
+def test_a_restore_waits_until_the_node_has_read_the_repository(server: Server, programs: Programs, processes: Processes) -> None:
+    with running_site(server, programs, processes, agents=2, engines=1, lease=120) as site:
+        name = site.name("unread")
+        set_secret(site, name, "word", PASSWORD)
+        backup = {"schedule": NEVER, "to": "node:n1", "password": {"secret": "word"}}
+        db = launch(site, "unread", on="n2", backup=backup)
+        (folder(site, db) / "note").write_text("saved")
+        site.megam("backups", "run", db, "--wait")
+        site.megam("destroy", name, "--volumes", "--wait")
+        wait_until(lambda: not site.keys("/megam/volumes/"), "the volume and its list of backups to go")
+
+        set_secret(site, name, "word", PASSWORD)
+        site.megam("drain", "n1")
+        node = site.agent("n2").freeze()
+        site.launch("unread", site.shell("db", "exec sleep 600", volumes=["data"], backup=backup), wait=False)
+        wait_until(lambda: site.assignments(name), "the instance to be placed")
+        assert "has not read the repository yet" in site.megam("backups", "restore", db, expect=1).err
+        command, log = site.start_megam("backups", "restore", db, "--wait")
+        wait_until(lambda: "waiting for the node" in log.read_text() or command.poll() is not None, "megam to find no backup")
+        node.thaw()
+        assert command.wait(LIMIT_SECONDS) == 0, log.read_text()
+        assert (folder(site, db) / "note").read_text() == "saved"
 
 
 @pytest.mark.long("applications")

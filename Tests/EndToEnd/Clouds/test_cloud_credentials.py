@@ -7,6 +7,7 @@ import pytest
 from etcd3.etcdrpc import rpc_pb2
 from fake_cloud import FakeCloud
 from harness import Processes, Server
+from live_folder import contents_in
 from platform_harness import Gateway
 from sealed_values import sealed_by
 from secure_cluster import SecureCluster
@@ -56,7 +57,7 @@ def test_credentials_are_the_callers_and_stay_hidden(server: Server, processes: 
     audit = admin.items("/v2/audit")
     assert {"lab", "workers"} <= {entry.get("subject") for entry in audit}
     keys = voter.kv.Range(rpc_pb2.RangeRequest(key=b"/", range_end=b"0"), timeout=60)
-    database = b"".join(file.read_bytes() for file in processes.directory.glob("gateway.db*"))
+    database = b"".join(contents_in(processes.directory, "gateway.db*").values())
     everything = str([shown, audit, gateway.log_text(), keys.SerializeToString(), database])
     assert FIRST not in everything and SECOND not in everything
 

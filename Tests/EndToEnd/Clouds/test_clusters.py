@@ -14,6 +14,7 @@ import pytest
 from browser import Browser
 from fake_cloud import FakeCloud
 from harness import Processes, Server, built, clean_environment
+from live_folder import stats_in
 from platform_harness import Gateway
 from secure_mode import SecureStore
 from waiting import wait_until
@@ -142,7 +143,7 @@ def test_a_killed_command_goes_on_and_destroy_asks(laptop: Laptop, processes: Pr
     assert "is in the cloud sky" in laptop.megam("clouds", "rm", "sky", "--here", code=1).stderr
     [machine] = laptop.cloud.machines()
     assert TOKEN not in machine["userData"] and sorted(machine["publicPorts"]) == [22, 80, 443]
-    assert all(stat.S_IMODE(path.stat().st_mode) & 0o077 == 0 for path in laptop.config.rglob("*"))
+    assert all(stat.S_IMODE(status.st_mode) & 0o077 == 0 for status in stats_in(laptop.config).values())
 
     assert machine["name"] in laptop.megam("clusters", "destroy", "shop", typed="no\n", code=1).stderr
     laptop.change_cloud(token="another")

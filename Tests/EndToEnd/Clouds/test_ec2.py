@@ -19,6 +19,7 @@ from certificates import Authority
 from cloud_drivers import DEADLINE, Driver, forget_real_clouds, installed, keep_a_pool
 from harness import ROOT, Processes, Server, built, free_ports
 from launch_harness import Programs
+from live_folder import contents_in
 from platform_harness import Gateway
 from secure_mode import SecureStore
 from test_clusters import Laptop
@@ -300,7 +301,7 @@ def test_a_session_creates_a_cluster_that_lives_on_its_role(moto: Moto, store: S
     creator.wait()
     [role] = set(moto.profiles().values())
     assert len(moto.profiles()) == 3 and moto.call("describe_addresses")["Addresses"][0]["InstanceId"] in moto.profiles()
-    assert not any(key["SecretAccessKey"] in path.read_text() for path in laptop.config.rglob("*") if path.is_file())
+    assert not any(key["SecretAccessKey"].encode() in content for content in contents_in(laptop.config).values())
 
     # This shell's AWS_PROFILE has a lasting key, which must not replace the role.
     gateway = Gateway(processes, store.endpoints, str(laptop.folder / "gateway.db")).start()

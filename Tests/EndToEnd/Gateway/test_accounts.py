@@ -21,6 +21,7 @@ import requests
 from etcd3.etcdrpc import rpc_pb2
 from harness import ROOT, Processes, Server, clean_environment
 from launch_harness import Programs, Site, freeze, running_site, thaw
+from live_folder import contents_in, stats_in
 from platform_harness import Client, Gateway, Platform, program
 from waiting import no_complaint, wait_until
 
@@ -117,7 +118,7 @@ def test_a_first_run_on_gateways_that_start_together(platform: Platform, site: S
     resigning = [(ada, path), (b.client("bob@example.org"), "/v2/people/bob@example.org")]
     assert sorted(together(lambda pair: pair[0].delete(pair[1]).status_code, resigning)) == [204, 409]
     if not platform.postgres:
-        assert {file.stat().st_mode & 0o777 for file in (tmp_path / "new").iterdir()} == {0o600}
+        assert {status.st_mode & 0o777 for status in stats_in(tmp_path / "new", "*").values()} == {0o600}
     assert (a.stop(), b.stop()) == (0, 0)
     starters.shutdown()
 
@@ -227,7 +228,7 @@ def test_credentials_expire_and_no_secret_is_kept(platform: Platform, second: Ga
     if platform.postgres:
         kept = run(platform.postgres.programs / "pg_dump", platform.database)
     else:
-        kept = "".join(file.read_text(errors="replace") for file in platform.directory.glob("gateway.db*"))
+        kept = b"".join(contents_in(platform.directory, "gateway.db*").values()).decode(errors="replace")
     assert email in kept and "$argon2id$v=19$m=19456,t=2,p=1$" in kept
     for secret in (PASSWORD, key, link, client.token, "my-p@ssword"):
         assert secret not in kept + platform.gateway.log_text()

@@ -16,6 +16,7 @@ import pytest
 from analytics_harness import Printer, figure
 from harness import Processes, Server, clean_environment, released_gulpd
 from launch_harness import Programs, running_site
+from live_folder import size_of
 from platform_harness import Client, Platform, Service, program
 from waiting import Complaint, no_complaint, wait_until
 
@@ -227,7 +228,7 @@ def test_the_size_holds_and_a_disk_without_room_loses_nothing(platform: Platform
     resource.prlimit(analytics.pid, resource.RLIMIT_FSIZE, (-1, -1))
     wait_found(platform, name, "n699")
     assert analytics.stop() == 0
-    assert sum(file.stat().st_size for file in (platform.directory / "analytics").iterdir()) <= 16 << 20
+    assert 0 < size_of(platform.directory / "analytics") <= 16 << 20
     analytics.start()
     kept = whole_log(platform.admin, name)
     assert 100 < len(kept) < 700 and kept == lines[-len(kept) :]

@@ -23,6 +23,7 @@ from doors import Door, echo
 from etcd3.etcdrpc import rpc_pb2
 from harness import Processes, Server, built, clean_environment, free_ports
 from launch_harness import Agent, Answer, Engine, Programs, Site
+from live_folder import contents_in
 from platform_harness import Client, Gateway
 from waiting import no_complaint, wait_until
 
@@ -329,7 +330,7 @@ def test_the_page_outlasts_a_new_address_a_gateway_and_the_authority(front: Fron
     front.door.wait_status(200, IP, tls=front.tls())
 
     def link_keys() -> set[str]:
-        return {file.read_text() for file in (front.door.directory / "current").glob("gateway*.pem")}
+        return {content.decode() for content in contents_in(front.door.directory / "current", "gateway*.pem").values()}
 
     former, former_keys = front.tls(), link_keys()
     run(built("gulpctl"), f"--endpoints={front.site.store.endpoints}", "--command-timeout=60s", "authority", "rotate")

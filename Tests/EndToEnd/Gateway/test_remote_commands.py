@@ -17,9 +17,10 @@ from typing import Any
 
 import pytest
 from discovery_harness import make_certificate, web_server
-from harness import ROOT, Processes, Server, clean_environment, files_in
+from harness import ROOT, Processes, Server, clean_environment
 from hosts import Host
 from launch_harness import Answer, Programs, Site, agent_flags, running_site
+from live_folder import paths_in
 from platform_harness import Client, Platform, program
 from secure_mode import administrator
 from waiting import wait_until
@@ -300,7 +301,7 @@ def test_an_upload_outlasts_its_gateway(platform: Platform, site: Site, remote: 
     remote.write({"vault.yaml": VAULT, "public/large": large})
     line = f"launch vault.yaml --name {name} --input password={SECRET} --wait --timeout 60s"
     launch = processes.start(remote.argv + line.split(), "launch", env=remote.environment)
-    wait_until(lambda: files_in(site.agents[0].data, "**/*.part"), "the upload to begin")
+    wait_until(lambda: paths_in(site.agents[0].data, "**/*.part"), "the upload to begin")
     platform.gateway.kill().start()
     assert launch.wait(240) == 0
     remote.wait_output(f"logs {name}", hashlib.sha256(large.encode()).hexdigest())

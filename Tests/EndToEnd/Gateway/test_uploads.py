@@ -3,7 +3,6 @@
 import base64
 import gzip
 import json
-import os
 import random
 import subprocess
 from collections.abc import Iterator
@@ -15,6 +14,7 @@ import pytest
 from archives import mutated, tar, zipped
 from harness import Processes, Server
 from launch_harness import Programs, running_site
+from live_folder import stats_in
 from platform_harness import Platform
 from waiting import no_complaint, wait_until
 
@@ -123,7 +123,7 @@ def test_files_that_grow_or_are_unclear_are_refused(platform: Platform) -> None:
         for result, (_, words) in zip(pool.map(lambda case: check(platform, case[0]), cases), cases, strict=True):
             assert words in json.dumps(result["errors"] + result["warnings"])
     descriptors = Path(f"/proc/{platform.gateway.pid}/fd")
-    wait_until(lambda: no_complaint([path for path in descriptors.iterdir() if "(deleted)" in os.path.realpath(path)]), "scratch files to be closed")
+    wait_until(lambda: no_complaint([path for path, status in stats_in(descriptors, "*").items() if status.st_nlink == 0]), "scratch files to be closed")
 
 
 def test_damaged_uploads_get_an_answer(platform: Platform) -> None:

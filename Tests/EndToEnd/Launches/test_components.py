@@ -12,10 +12,11 @@ from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Processes, Server, files_in, in_venv
+from harness import ROOT, Processes, Server, in_venv
 from identity import USER
 from launch_harness import Programs, Site, component, process_environment, process_state, running_site, tidy
-from waiting import holds_for, no_complaint, wait_until
+from live_folder import contents_in, paths_in
+from waiting import LIMIT_SECONDS, holds_for, no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("it tests the agent")
 
@@ -141,6 +142,30 @@ def test_checks_tell_their_answers_and_cost_no_write_while_nothing_changes(site:
         assert reported(site, name, part)["pid"] == report["pid"]
 
 
+def launch_unhealthy(site: Site, timeout: str) -> tuple[str, Path]:
+    """Returns the name and the file of an assembly that fails its check until its directory has the file `well`."""
+    health = {"command": ["test", "-e", "well"], "interval": "200ms", "timeout": timeout, "grace": "0", "threshold": 1}
+    name = site.launch("ill", site.shell("main", IDLE, health=health, **QUICK), expect=3)
+    return name, site.processes.directory / f"{name}.yaml"
+
+
+@pytest.mark.parametrize("verb", ["start", "update"])
+def test_a_wait_lets_an_unhealthy_instance_pass_its_next_check(site: Site, verb: str) -> None:
+    name, file = launch_unhealthy(site, timeout="1m")
+    report = reported(site, name, "main", lambda report: "unhealthy" in report)
+    command, log = site.start_megam(verb, name if verb == "start" else file, "--wait")
+    wait_until(lambda: "to pass its health check" in log.read_text() or command.poll() is not None, "megam to see the old result")
+    (work(report) / "well").touch()
+    assert command.wait(LIMIT_SECONDS) == 0, log.read_text()
+    assert site.record(name)["state"] == "running" and reported(site, name, "main")["pid"] == report["pid"]
+
+
+def test_a_wait_fails_if_the_instance_stays_unhealthy(site: Site) -> None:
+    name, file = launch_unhealthy(site, timeout="300ms")
+    assert "is unhealthy" in site.megam("update", file, "--wait", "--wait-timeout", "1s", expect=3).err
+    assert "is unhealthy" in site.megam("start", name, "--wait", "--wait-timeout", "1h", expect=3).err
+
+
 def test_checks_that_get_no_answer_fail_and_leave_no_process(site: Site) -> None:
     impatient = {"timeout": "300ms", "grace": "0", "threshold": 1, "interval": "300ms"}
     command = ["sh", "-c", "setsid sleep 1000 & echo $! >> children; wait"]
@@ -225,7 +250,7 @@ def test_secrets_are_awaited_read_at_each_start_and_never_shown(site: Site) -> N
     assert second["lastEnd"]["lastLines"] == [*map(str, range(12, 21)), "I know *** and ***"]
     assert "hush" not in json.dumps([entry.value for entry in site.keys().values()]) + site.agents[0].log
     site.agents[0].kill()
-    holders = [path for path in files_in(site.agents[0].data, "**/*") if path.is_file() and b"hush" in path.read_bytes()]
+    holders = [path for path, content in contents_in(site.agents[0].data).items() if b"hush" in content]
     assert holders and all(path.stat().st_mode & 0o077 == 0 for path in holders)
 
 
@@ -287,7 +312,7 @@ def test_a_volume_and_a_check_follow_the_components_user(server: Server, program
         db = site.shell("db", IDLE, health={"command": ["sh", "-c", check]}, **fields)
         name = site.launch("user", other, db)
         update(site, name, other, {**db, "user": USER})
-        (table,) = site.agents[0].data.glob("agent/volumes/*/*/data/table")
+        (table,) = paths_in(site.agents[0].data, "agent/volumes/*/*/data/table")
         assert table.stat().st_uid == pwd.getpwnam(USER).pw_uid
 
 

@@ -10,6 +10,7 @@ import pytest
 from harness import Processes, Server
 from identity import USER
 from launch_harness import Programs, Site, process_environment, running_site, tidy
+from live_folder import contents_in
 from policy_harness import python, reporter, top
 from waiting import holds_for, wait_until
 
@@ -102,7 +103,7 @@ def test_reports_arrive_by_a_long_path_and_after_a_restart_and_then_the_sampler_
     assert link.is_symlink()
     site.destroy_all()
     wait_until(lambda: not link.is_symlink(), "the link to go")
-    thread = next(task for task in Path(f"/proc/{agent.process.pid}/task").iterdir() if (task / "comm").read_text() == "feedback\n")
+    thread = next(path.parent for path, name in contents_in(Path(f"/proc/{agent.process.pid}/task"), "*/comm").items() if name == b"feedback\n")
 
     def sleeps() -> int:
         return int((thread / "status").read_text().split("\nvoluntary_ctxt_switches:")[1].split()[0])

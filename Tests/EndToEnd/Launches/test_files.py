@@ -16,9 +16,10 @@ from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from harness import ROOT, Processes, Server, files_in, free_ports
+from harness import ROOT, Processes, Server, free_ports
 from hosts import Host
 from launch_harness import Agent, Programs, Site, running_site
+from live_folder import paths_in
 from proxy_harness import metric
 from test_hosts import Cluster
 from waiting import holds_for, limited_to, wait_until
@@ -79,7 +80,7 @@ def test_every_form_of_a_tree_has_one_digest_and_arrives_whole(site: Site) -> No
     jobs = [site.shell(f"c{i}", check, files=path, restart="never", ready_after="1h") for i, (path, check) in enumerate(checks.items())]
     for command in ("check", "plan"):
         site.megam(command, site.write({"name": site.name("forms"), "components": jobs}))
-    assert not files_in(site.agents[0].data, "**/files/*/*")
+    assert not paths_in(site.agents[0].data, "**/files/*/*")
     name = site.launch("forms", *jobs)
     digests = [each["files"]["digest"] for each in site.keys()[f"/megam/assemblies/{name}/spec"].value["components"]]
     assert [digests.index(digest) for digest in digests] == [0, 0, 0, 0, 0, 5, 5, 7, 8, 9]
@@ -128,7 +129,7 @@ def test_files_outlast_dead_and_damaged_holders(hosts: list[Host], programs: Pro
     cluster.wait_nodes({node.name: node.address for node in nodes})
 
     def copies(digest: str) -> dict[Host, Path]:
-        return {node: path for node in nodes for path in node.directory.glob(f"data/agent/files/*/{digest}")}
+        return {node: path for node in nodes for path in paths_in(node.directory, f"data/agent/files/*/{digest}")}
 
     def is_everywhere(digest: str) -> bool:
         return [hashlib.sha256(path.read_bytes()).hexdigest() for path in copies(digest).values()] == [digest] * len(nodes)
@@ -191,7 +192,7 @@ def test_files_belong_to_the_user_and_no_foreign_store_has_them_dropped(server: 
     with running_site(server, programs, processes, keep_briefly, agents=1, engines=1) as site:
         write_app(processes.directory / "app", "hello")
         name = site.launch("own", site.shell("job", "test -O hello.sh", files="app", user="nobody", restart="never", ready_after="1h"))
-        [copy] = files_in(site.agents[0].data, "**/files/*/*")
+        [copy] = paths_in(site.agents[0].data, "**/files/*/*")
         holds_for(lambda: not copy.exists(), 8, "a revision names the files")
         store, identity = site.store.members[0].kv, site.keys()["/megam/cluster"].value
         store.Put(rpc_pb2.PutRequest(key=b"/megam/cluster", value=json.dumps(identity | {"id": "other"}).encode()))
@@ -231,7 +232,7 @@ def test_holders_in_a_large_fleet_watch_only_each_other(server: Server, programs
             return calls("Range") == ranges
 
         def holders() -> list[Agent]:
-            return [agent for agent in site.agents if agent.is_running and files_in(agent.data, "**/files/*/*")]
+            return [agent for agent in site.agents if agent.is_running and paths_in(agent.data, "**/files/*/*")]
 
         wait_until(is_quiet, "the holders to stop reading all nodes")
         for agent in holders()[2:]:

@@ -4,7 +4,6 @@ import queue
 import signal
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 
 import hostile
@@ -14,6 +13,7 @@ from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
 from harness import Cluster, Member, Processes, Server
 from launch_harness import freeze, running_site
+from live_folder import contents_in
 from proxy_harness import Proxy, metric
 from secure_cluster import SecureCluster
 from waiting import no_complaint, wait_until
@@ -32,11 +32,7 @@ MakeCluster = Callable[..., Cluster]
 
 def wakings(process):
     """How often the threads of a process went to sleep so far."""
-    lines = []
-    for thread in Path(f"/proc/{process.pid}/task").iterdir():
-        # An idle thread of a pool may end at any moment.
-        with suppress(ProcessLookupError, FileNotFoundError):
-            lines += (thread / "status").read_text().splitlines()
+    lines = b"".join(contents_in(Path(f"/proc/{process.pid}/task"), "*/status").values()).decode().splitlines()
     return sum(int(line.split()[1]) for line in lines if line.startswith("voluntary_ctxt_switches"))
 
 

@@ -10,8 +10,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from harness import ROOT, Processes, Server, files_in
+from harness import ROOT, Processes, Server
 from launch_harness import Programs, Site, process_environment, running_site, tidy
+from live_folder import paths_in
 from waiting import no_complaint, wait_until
 
 
@@ -202,7 +203,7 @@ def test_a_volume_outlasts_its_node_a_move_and_its_assembly(site: Site) -> None:
     wait_said(site, ["show", name], f"seen={home},{home},{home},\n")
 
     for node, command in ((away, ["volumes", "rm", volume, "--node", away]), (home, ["destroy", name, "--volumes"])):
-        (data,) = [path for path in files_in(site.agent(node).data, "**/seen") if name in str(path)]
+        (data,) = [path for path in paths_in(site.agent(node).data, "**/seen") if name in str(path)]
         site.megam(*command)
         wait_until(lambda: no_complaint(data.exists()), f"the volume on {node} to go")
 

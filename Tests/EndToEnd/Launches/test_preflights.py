@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from harness import Processes, Server, free_ports
 from launch_harness import Programs, Site, running_site, tidy
+from live_folder import paths_in
 from waiting import Complaint, wait_until
 
 long = pytest.mark.long("launches")
@@ -71,7 +72,7 @@ def test_a_failed_preflight_leaves_the_old_run_untouched(site: Site, kind: str, 
         assert any("/absent" in warning for warning in warnings) == (kind == "secret")
         site.megam("update", path)
         if kind == "files":
-            for copy in (site.processes.directory / "agents").glob("*/agent/files/*/*"):
+            for copy in paths_in(site.processes.directory / "agents", "*/agent/files/*/*"):
                 copy.unlink()
             site.engines[0].thaw()
         wait_until(lambda: site.record(name).get("settledRevision") == 3, "the rollback")

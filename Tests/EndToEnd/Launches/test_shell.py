@@ -22,6 +22,7 @@ from container_harness import ContainerEngine, Registry, require_containers
 from etcd3.etcdrpc import rpc_pb2
 from harness import Processes, Server
 from launch_harness import Programs, Site, process_state, running_site
+from live_folder import contents_in
 from platform_harness import Client, Events, Platform
 from test_remote_commands import Laptop
 from waiting import wait_until
@@ -112,11 +113,7 @@ class Sleepers:
         self.script = f"trap '' HUP; setsid sleep {self.mark} & env -i /bin/sleep {self.mark} & echo up; wait"
 
     def count(self) -> int:
-        found = 0
-        for path in Path("/proc").glob("[0-9]*/cmdline"):
-            with contextlib.suppress(OSError):
-                found += path.read_bytes().endswith(f"sleep\0{self.mark}\0".encode())
-        return found
+        return sum(line.endswith(f"sleep\0{self.mark}\0".encode()) for line in contents_in(Path("/proc"), "[0-9]*/cmdline").values())
 
     @contextlib.contextmanager
     def running(self, way: Way) -> Iterator[subprocess.Popen]:

@@ -8,8 +8,9 @@ from collections.abc import Iterator
 import pytest
 from archives import zipped
 from etcd3.etcdrpc import rpc_pb2
-from harness import Processes, Server, files_in
+from harness import Processes, Server
 from launch_harness import Programs, Site, running_site
+from live_folder import paths_in
 from platform_harness import Client, Platform
 from test_remote_commands import Laptop
 from waiting import wait_until
@@ -102,7 +103,7 @@ def test_a_new_password_keeps_the_volume_and_the_count(platform: Platform, direc
     platform.admin.ok("PUT", path, json={"text": file["text"], "inputs": {"db-password": "Fourth4"}})
     direct(f"update {name} --wait")
 
-    (starts,) = files_in(site.agent(next(iter(site.assignments(name)))[0]).data, "**/starts")
+    (starts,) = paths_in(site.agent(next(iter(site.assignments(name)))[0]).data, "**/starts")
     passwords = ["postgres", "Second2", "Third 3", "Fourth4"]
     assert starts.read_text().splitlines() == [f"{password} /var/lib/postgresql/data hi" for password in passwords]
     assert [component["count"] for component in specification(site, name)["components"]] == [1, 2]

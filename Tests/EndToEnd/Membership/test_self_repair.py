@@ -8,6 +8,7 @@ from collections.abc import Callable
 import pytest
 from discovery_harness import Seeker, ask, run
 from harness import READY, Cluster, Member, Processes, Server, built
+from live_folder import contents_in, paths_in
 from waiting import holds_for, wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd repairs nothing")
@@ -136,7 +137,7 @@ def stopped(make_cluster: Callable[..., Cluster]) -> list[Member]:
 def test_a_damaged_member_is_rebuilt_and_its_files_are_kept(stopped: list[Member], pattern: str) -> None:
     first, _, damaged = stopped
     old = members(first)["m3"]
-    path = min(damaged.data.parent.glob(pattern))
+    path = min(paths_in(damaged.data.parent, pattern))
     with open(path, "r+b") as file:
         file.seek(12)
         file.write(b"garbage!" * 12)
@@ -144,7 +145,7 @@ def test_a_damaged_member_is_rebuilt_and_its_files_are_kept(stopped: list[Member
     damaged.start()
     wait_log(REPLACED, *stopped)
     assert members(first)["m3"] != old and len(members(first)) == 3
-    assert garbled in [kept.read_bytes() for kept in damaged.data.parent.glob(f"*/set-aside/{old}/**/{path.name}")]
+    assert garbled in contents_in(damaged.data.parent, f"*/set-aside/{old}/**/{path.name}").values()
     assert json.loads(records(first, "/gulp/repair")[0])["reason"] == "damaged"
     # It votes, and it starts again with its old flags.
     first.kill()

@@ -10,6 +10,7 @@ import pytest
 from discovery_harness import Seeker, ask, run
 from harness import Cluster, Member, Processes, Server, built, clean_environment
 from launch_harness import Programs, Site, live_runs, running_site
+from live_folder import paths_in
 from platform_harness import Platform
 from waiting import holds_for, wait_until
 
@@ -226,4 +227,4 @@ def test_a_dead_machine_is_retired_with_its_volume_and_stops_its_runs_when_it_re
     wait_until(lambda: (count_runs(site, web), count_runs(site, db)) == (3, 0), "the runs of the retired machine to end")
     assert roles(site) == others
     assert [each["directory"] for each in site.megam("volumes", "-o", "json").json if each["kind"] == "volume"] == [volume["directory"]]
-    assert list(dead.data.glob("agent/volumes/**/data"))
+    assert paths_in(dead.data, "agent/volumes/**/data")

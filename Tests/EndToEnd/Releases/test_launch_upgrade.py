@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 from launch_harness import LEASE_SECONDS, Programs, process_state, running_site, tidy
+from live_folder import contents_in
 from waiting import holds_for, no_complaint, wait_until
 
 pytestmark = pytest.mark.open_cluster("it is about releases without secure clusters")
@@ -81,8 +82,8 @@ def test_a_component_runs_on_while_its_gulpd_is_stopped_killed_and_replaced(site
 def numbers_in_files(agent):
     """The lines that the guard has written, by its own files: gulpd need not be there."""
     found = []
-    for path in sorted(agent.data.glob("agent/runs/**/log.*")):
-        found += re.findall(rb" stdout F line (\d+)\n", path.read_bytes())
+    for content in contents_in(agent.data, "agent/runs/**/log.*").values():
+        found += re.findall(rb" stdout F line (\d+)\n", content)
     return found
 
 

@@ -10,6 +10,7 @@ import pytest
 from discovery_harness import Seeker
 from harness import Cluster, Processes, Server, clean_environment, free_ports
 from launch_harness import Engine, MachineAgent, Programs, Site, agent_flags
+from live_folder import stats_in
 from platform_harness import Client, Gateway, Service
 from securing_harness import Root, Visitor, Writer, assert_secure, on
 from shared_data import shared_data
@@ -145,7 +146,7 @@ def test_the_released_platform_becomes_secure_while_it_works(site: Site, server:
     wait_until(lambda: "born as first" in root.attempt("megam", "logs", "notes.db", "--tail", "1").stdout, "db to find its volume")
     assert [report for report in root.records("/megam/reports/") if report["state"] == "completed"] == [job]
     if is_interrupted:
-        assert {path.stat().st_uid != 0 for path in run.rglob("born")} == {True}
+        assert {status.st_uid != 0 for status in stats_in(run, "**/born").values()} == {True}
     gateway.wait_parts(store="ok", database="ok", analytics="ok")
 
     # The machine that was off says what to do, and that works.

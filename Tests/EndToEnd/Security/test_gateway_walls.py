@@ -10,8 +10,9 @@ from typing import Any
 
 import pytest
 import requests
-from harness import Processes, Server, files_in
+from harness import Processes, Server
 from launch_harness import Programs, freeze, running_site, thaw
+from live_folder import paths_in
 from platform_harness import Client, Gateway, Platform
 from test_remote_commands import Laptop
 from waiting import wait_until
@@ -118,7 +119,7 @@ def test_the_audit_has_a_whole_command_before_it_runs(platform: Platform) -> Non
 def test_a_download_ends_with_its_callers_rights(platform: Platform) -> None:
     person = operator(platform, "leaving")
     name = launch(platform, person, "leaving", volumes=["data"])
-    [volume] = files_in(platform.site.agent("n1").data, f"**/volumes/*/{name}.web.0.data/data")
+    [volume] = paths_in(platform.site.agent("n1").data, f"**/volumes/*/{name}.web.0.data/data")
     (volume / "large").write_bytes(b"x" * (64 << 20))
     export = person.ok("POST", f"/v2/volumes/{name}.web.0:data/exports", json={})
     with person.get(f"/v2/volumes/{name}.web.0:data/exports/{export['id']}", params={"node": export["node"]}, stream=True) as answer:

@@ -10,6 +10,7 @@ import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from harness import Cluster, Member, Processes, Server, clean_environment, current_etcd_program
+from live_folder import contents_in
 from logins import (
     BAD_LOGIN,
     BAD_TOKEN,
@@ -269,8 +270,7 @@ def test_cve_2021_28235_no_password_or_token_reaches_a_log_or_a_file(cluster: Cl
     assert user.error("auth/authenticate", name=password_of("discreet"), password="mistyped secret") == BAD_LOGIN
     for member in cluster.members:
         user.at(member).do("kv/range", key="discreet/a")
-        files = [member.log_path, *member.data.glob("member/log/records/*.log")]
-        written = b"".join(file.read_bytes() for file in files)
+        written = b"".join([member.log_path.read_bytes(), *contents_in(member.data, "member/log/records/*.log").values()])
         assert b"a value in the files" in written
         for secret in (password_of("discreet"), "mistyped secret", user.token[:16]):
             assert secret.encode() not in written

@@ -12,7 +12,7 @@ import shutil
 import sqlite3
 import subprocess
 from collections.abc import Iterator
-from contextlib import closing, suppress
+from contextlib import closing
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -20,6 +20,7 @@ import pytest
 import requests
 from harness import Processes, Server, built, clean_environment, current_etcd_program, free_ports
 from launch_harness import Programs, agent_flags, end_components_in
+from live_folder import contents_in
 from platform_harness import Client, Gateway, program
 from sealed_values import key_id, sealed_by, sealing_keys, unseal
 from secure_cluster import Machine, SecureCluster
@@ -78,13 +79,8 @@ def encodings(secret: bytes) -> list[bytes]:
 
 
 def contents(place: Path) -> dict[Path, bytes]:
-    """Reads a file, or all files below a folder. Their programs run, and may delete some meanwhile."""
-    found = {}
-    for file in [place, *place.rglob("*")]:
-        with suppress(FileNotFoundError):
-            if file.is_file():
-                found[file] = file.read_bytes()
-    return found
+    """Reads a file, or all files below a folder."""
+    return {place: place.read_bytes()} if place.is_file() else contents_in(place)
 
 
 def assert_nowhere(hidden: dict[str, bytes], *places: Path) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+from live_folder import paths_in
 from test_sealing import assert_nowhere, contents
 from test_secure_components import running  # noqa: F401
 from test_walls import CONTAINER, pytestmark, walls  # noqa: F401
@@ -180,7 +181,7 @@ def test_a_secret_in_any_field_is_found_nowhere(walls: Walls, tmp_path: Path) ->
     walls.scene.control("snapshot", "save", str(tmp_path / "snapshot.db"))
     logs = [walls.folder / f"{name}.log" for name in ("voter", "worker", "engine", "megam-gateway", "megam-analytics")]
     # The instances' own directories have their secrets, and are gone by now.
-    wait_until(lambda: not list(walls.agent().glob("runs/fields.*")), "the instances' directories to go")
+    wait_until(lambda: not paths_in(walls.agent(), "runs/fields.*"), "the instances' directories to go")
     machines = [walls.scene.data("voter"), walls.scene.data("worker")]
     assert_nowhere({"the marker": MARKER.encode()}, tmp_path, walls.database.parent, walls.archive, *machines, *logs)
     assert any(b"/megam/assemblies/fields/spec" in content for content in contents(tmp_path).values())

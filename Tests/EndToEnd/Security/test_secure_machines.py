@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from discovery_harness import Seeker, control, run
 from harness import READY, Processes, Server, built, clean_environment, free_ports
+from live_folder import contents_in
 from lossy import compile_c
 from secure_cluster import Machine, SecureCluster
 from waiting import holds_for, wait_until
@@ -68,7 +69,7 @@ def test_a_worker_has_the_labels_of_its_url_and_never_the_stores_data(cluster: S
 
     worker.kill()
     secret = url.split(".")[-2].encode()
-    assert not any(secret in file.read_bytes() for file in [worker.log_path, *worker.data.rglob("*")] if file.is_file())
+    assert not any(secret in content for content in [worker.log_path.read_bytes(), *contents_in(worker.data).values()])
     assert (worker.data / "trust").stat().st_mode & 0o077 == 0
 
 

@@ -23,6 +23,7 @@ import pytest
 from etcd3.etcdrpc import rpc_pb2
 from harness import ROOT, Processes, Server, built, clean_environment, free_ports
 from launch_harness import end_runs, live_runs, process_environment
+from live_folder import paths_in
 from secure_cluster import Credentials, Machine, SecureCluster
 from waiting import wait_until
 
@@ -77,7 +78,7 @@ def field(text: str, number: int = 1) -> bytes:
 
 
 def bundle_files(machine: Machine) -> list[Path]:
-    return [path for path in machine.data.glob("agent/files/*/*") if re.match("[0-9a-f]{64}", path.name)]
+    return [path for path in paths_in(machine.data, "agent/files/*/*") if re.match("[0-9a-f]{64}", path.name)]
 
 
 class Scene:

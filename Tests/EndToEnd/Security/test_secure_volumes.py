@@ -5,6 +5,7 @@ import tarfile
 from pathlib import Path
 
 import pytest
+from live_folder import paths_in
 from test_secure_components import Component, Scene, running  # noqa: F401
 
 pytestmark = [pytest.mark.long("security"), pytest.mark.needs_root("the agents change users"), pytest.mark.gulpd_only("etcd has no secure clusters")]
@@ -27,7 +28,7 @@ def test_a_workers_volume_is_read_and_written_without_root(running: Scene, tmp_p
     scene.megam("backups", "restore", "confined.main.0", "--wait")
     assert db('cd "$MEGAM_VOLUME_DATA"; cat file; stat -c %a file; test -O file && echo mine').split() == ["first", "640", "mine"]
 
-    [volume] = scene.data("worker").glob("agent/volumes/*/confined.main.0.data/data")
+    [volume] = paths_in(scene.data("worker"), "agent/volumes/*/confined.main.0.data/data")
     (volume / "of-root").touch(mode=0o600)
     assert "Permission denied" in scene.megam("volumes", "export", "confined.main.0:data", tmp_path / "refused.tar", check=False)
     assert not list(tmp_path.iterdir())

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 from launch_harness import Site
+from live_folder import paths_in
 from securing_harness import Root
 from test_securing import site  # noqa: F401
 from waiting import wait_until
@@ -29,5 +30,5 @@ def test_a_run_of_root_gets_a_user_of_its_own_and_keeps_its_files(site: Site) ->
     key = f"/megam/reports/m1/{name}.main.0"
     report = json.loads(root.run("gulpctl", "get", "--unseal", "--print-value-only", key))
     assert report["isOpenRun"] is False
-    files = [next(root.member.data.glob("agent/volumes/*/*/data/db/table")), Path(f"/proc/{report['pid']}/cwd/notes")]
+    files = [paths_in(root.member.data, "agent/volumes/*/*/data/db/table")[0], Path(f"/proc/{report['pid']}/cwd/notes")]
     wait_until(lambda: all(file.read_text().split() == ["root", f"gulp-{name}"] for file in files), "both runs' lines")

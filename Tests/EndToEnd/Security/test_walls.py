@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from container_harness import busybox_layer
+from live_folder import contents_in, paths_in
 from secure_scene import Scene
 from test_secure_components import running  # noqa: F401
 from waiting import wait_until
@@ -75,13 +76,13 @@ def test_links_lead_the_agent_nowhere(walls: Walls, kind: str, tmp_path: Path) -
     swapping.wait()
 
     assert person("backups", "list", name, "-o", "json").count("Z") > 2 and list(tmp_path.glob("*.tar"))
-    seen += [path.read_text(errors="replace") for path in tmp_path.glob("*.tar")]
+    seen += [content.decode(errors="replace") for content in contents_in(tmp_path, "*.tar").values()]
     seen += [person(verb, name, succeeds=None) for verb in ("logs", "show", "why")]
     person("destroy", name, "--volumes", "--wait")
     wait_until(lambda: not work.exists(), "the instance's directory to go")
     assert not [text for text in seen if MARKER in text]
     assert state_of(outside) == before and (outside / "inner/file").read_text() == f"A={MARKER}\n"
-    wait_until(lambda: not list(walls.agent().glob("pins/*")), "the pins to go")
+    wait_until(lambda: not paths_in(walls.agent(), "pins/*"), "the pins to go")
 
 
 def test_a_component_sees_nothing_of_its_tools(walls: Walls) -> None:
@@ -128,7 +129,7 @@ def test_a_hook_and_a_command_get_the_permissions_of_their_moment(walls: Walls) 
     walls.admin("organisations", "revoke", "hooks", "container-engine", "metadata")
     wait_until(lambda: "lacks the permission" in person.shell("hooks", "id -u", succeeds=None), "the revocation to arrive")
     assert "lacks the permission" in person("backups", "run", "hooks.main.0", "--wait", succeeds=False)
-    assert not list(walls.agent().glob("volumes/*/hooks.main.0.data/data/ran"))
+    assert not paths_in(walls.agent(), "volumes/*/hooks.main.0.data/data/ran")
     wait_until(lambda: "refused" in person.shell("reaching", reach, "run", succeeds=None), "the addresses to be closed")
     walls.admin("organisations", "grant", "hooks", "container-engine")
     wait_until(lambda: "refused" in person.shell("bridged", reach, "run", succeeds=None), "a command without the addresses")
@@ -155,7 +156,7 @@ def test_the_next_owner_of_a_name_finds_nothing_of_the_first(walls: Walls) -> No
     first("backups", "run", "shop.main.0", "--wait")
     first("destroy", "shop", "--volumes", "--wait")
     wait_until(lambda: "shop." not in walls.admin("volumes"), "the volumes to go")
-    [snapshot] = walls.agent("voter").glob("backups/first/shop.main.0/snapshots/*")
+    [snapshot] = paths_in(walls.agent("voter"), "backups/first/shop.main.0/snapshots/*")
 
     second.launch("shop", volumes=["data"], backup=BACKUP)
     second.shell("shop", 'touch "$MEGAM_VOLUME_DATA/own"')
@@ -179,13 +180,13 @@ def test_a_repository_without_an_organisation_goes_to_the_one_with_its_password(
     owner("destroy", "old", "--volumes", "--wait")
     # This is where release 0.3 has it.
     (shelf / "owner/old.main.0").rename(shelf / "old.main.0")
-    files = sorted((shelf / "old.main.0").rglob("*"))
+    files = paths_in(shelf / "old.main.0")
 
     wait_until(lambda: "old." not in walls.admin("volumes"), "the volumes to go")
     stranger.launch("old", volumes=["data"], backup=BACKUP)
     assert "wrong password" in stranger("backups", "run", "old.main.0", "--wait", succeeds=False)
     stranger("destroy", "old", "--volumes", "--wait")
-    assert sorted((shelf / "old.main.0").rglob("*")) == files
+    assert paths_in(shelf / "old.main.0") == files
 
     wait_until(lambda: "old." not in walls.admin("volumes"), "the volumes to go")
     owner.launch("old", volumes=["data"], backup=BACKUP)
@@ -193,4 +194,4 @@ def test_a_repository_without_an_organisation_goes_to_the_one_with_its_password(
     owner("backups", "restore", "old.main.0", "--wait")
     assert owner.shell("old", 'cd "$MEGAM_VOLUME_DATA"; cat file; find . ! -gid "$(id -g)"') == "kept"
     owner("backups", "run", "old.main.0", "--wait")
-    assert len(list(shelf.glob("owner/old.main.0/snapshots/*"))) == 2 and not (shelf / "old.main.0").exists()
+    assert len(paths_in(shelf, "owner/old.main.0/snapshots/*")) == 2 and not (shelf / "old.main.0").exists()

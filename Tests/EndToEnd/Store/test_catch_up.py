@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from harness import Cluster, Member, Server, free_ports, released_gulpd
+from live_folder import paths_in
 from waiting import wait_until
 from writers import Writers, assert_nothing_lost
 
@@ -61,7 +62,7 @@ def assert_caught_up_by_one_snapshot(cluster: Cluster, away: Member) -> None:
     cluster.wait_same_revision()
     cluster.assert_same_hash()
     assert len(lines(away, "installing a snapshot")) == 1
-    assert not list(away.data.glob("member/state/incoming-*"))
+    assert not paths_in(away.data, "member/state/incoming-*")
 
 
 @pytest.mark.long("store")

@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 from harness import clean_environment
+from live_folder import contents_in, stats_in
 from test_damaged_log import flip, log_files, put_payloads
 
 pytestmark = pytest.mark.gulpd_only("its files have another form")
@@ -38,11 +39,8 @@ def stopped(make_cluster):
 
 def everything(directory):
     """Each file's content and times."""
-    found = {}
-    for path in sorted(directory.rglob("*")):
-        status = path.stat()
-        found[str(path)] = (status.st_size, status.st_mtime_ns, path.read_bytes() if path.is_file() else None)
-    return found
+    contents = contents_in(directory)
+    return {str(path): (status.st_size, status.st_mtime_ns, contents.get(path)) for path, status in stats_in(directory).items()}
 
 
 def test_a_sound_member_is_described_and_left_as_it_is(stopped, check):

@@ -1,12 +1,12 @@
 """A log that ends in a torn write is recovered; one that was damaged where it was whole, or lost a part, is refused."""
 
-import glob
 import struct
 
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from harness import READY
+from live_folder import paths_in
 from waiting import wait_until
 
 PUTS = 400
@@ -18,7 +18,7 @@ only_gulpd = pytest.mark.gulpd_only("its files have another form")
 def log_files(member):
     """The files of the member's Raft log, oldest first."""
     pattern = "member/wal/*.wal" if member.server.is_etcd else "member/log/records/*.log"
-    found = sorted(glob.glob(str(member.data / pattern)))
+    found = [str(path) for path in paths_in(member.data, pattern)]
     assert found, f"no {pattern} in {member.data}"
     return found
 

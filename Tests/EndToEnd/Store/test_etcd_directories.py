@@ -19,6 +19,7 @@ from snapshots import MakeCluster, founder_flags, keys, leases, put, save, snaps
 
 sys.path.append(str(ROOT / "Tests/CrashPoints"))
 import model
+from live_folder import contents_in, paths_in
 from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("etcd converts nothing")
@@ -49,7 +50,7 @@ def restore(file: Path, member: Member, *flags: str) -> Member:
 
 
 def files(directory: Path) -> dict[str, str]:
-    return {str(path.relative_to(directory)): hashlib.sha1(path.read_bytes()).hexdigest() for path in directory.rglob("*") if path.is_file()}
+    return {str(path.relative_to(directory)): hashlib.sha1(content).hexdigest() for path, content in contents_in(directory).items()}
 
 
 def listed(member: Member) -> list[tuple]:
@@ -148,7 +149,7 @@ def test_a_power_cut_at_any_step_loses_nothing(make_cluster: MakeCluster, proces
     member.flags += [f"--wal-dir={root}/log"] * has_own_log
     restore(saved[0], member)
     # The rest of etcd's log is zeros, which the model would have to hold.
-    os.truncate(next(root.rglob("*.wal")), 4096)
+    os.truncate(paths_in(root, "**/*.wal")[0], 4096)
     original = set(files(root).values())
     compiler = os.environ.get("CC", "cc")
     subprocess.run([compiler, "-shared", "-fPIC", "-O1", ROOT / "Tests/CrashPoints/shim.c", "-o", shim, "-ldl", "-lpthread"], check=True)
@@ -171,4 +172,4 @@ def test_a_power_cut_at_any_step_loses_nothing(make_cluster: MakeCluster, proces
             assert member.start().wait_ready().hash_kv(timeout=30) == saved[1], f"after {call}"
             member.kill()
             member.close()
-            assert original <= set(files(root).values()) and not list(root.rglob("conversion-*")), f"after {call}"
+            assert original <= set(files(root).values()) and not paths_in(root, "**/conversion-*"), f"after {call}"

@@ -4,11 +4,13 @@ import json
 import os
 import socket
 import subprocess
+from pathlib import Path
 
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from gateway import Gateway
 from harness import built, clean_environment, free_ports
+from live_folder import stats_in
 
 
 class Tried:
@@ -34,13 +36,10 @@ class Tried:
 
 def picture(directory):
     """Every path under `directory` with its size and content's time: equal pictures mean nothing was touched."""
-    found = {}
-    for base, folders, files in os.walk(directory):
-        for name in folders + files:
-            path = os.path.join(base, name)
-            about = os.lstat(path)
-            found[os.path.relpath(path, directory)] = (about.st_size if name in files else None, about.st_mtime_ns)
-    return found
+    return {
+        os.path.relpath(path, directory): (None if path.is_dir() else about.st_size, about.st_mtime_ns)
+        for path, about in stats_in(Path(directory)).items()
+    }
 
 
 @pytest.fixture

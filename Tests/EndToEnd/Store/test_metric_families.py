@@ -16,6 +16,7 @@ from certificates import DAY, Authority
 from discovery_harness import run
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from harness import ROOT, Cluster, Member, Processes, Server, built, current_etcd, free_ports
+from live_folder import contents_in
 from logins import BAD_LOGIN, QUICK_HASHES, enable_logins
 from snapshots import metric, put, save
 from waiting import wait_until
@@ -183,9 +184,9 @@ def test_a_login_keeps_up_with_busy_neighbours(make_cluster: MakeCluster) -> Non
 
     def niceness() -> dict[str, int]:
         found = {}
-        for task in tasks.iterdir():
-            with contextlib.suppress(OSError):
-                found[(task / "comm").read_text().strip()] = int((task / "stat").read_text().rpartition(")")[2].split()[16])
+        for status in contents_in(tasks, "*/stat").values():
+            name, _, fields = status.decode().partition("(")[2].rpartition(")")
+            found[name.strip()] = int(fields.split()[16])
         return found
 
     with ThreadPoolExecutor() as pool:
