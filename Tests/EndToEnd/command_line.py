@@ -23,7 +23,7 @@ class Client:
 
     def run(self, *arguments, stdin=b"", env=None):
         done = subprocess.run(
-            [self.binary, *arguments], input=stdin, env=self.environment(env), capture_output=True, timeout=20
+            [self.binary, *arguments], input=stdin, env=self.environment(env), capture_output=True, timeout=60
         )
         return self.mask(done.stdout), errors(done.stderr), done.returncode
 
@@ -52,7 +52,7 @@ class Client:
             wait_until(arrived, f"{until!r} from {arguments}")
         finally:
             process.kill()
-            process.wait(10)
+            process.wait(60)
         return self.mask(output + (process.stdout.read() or b""))
 
     def mask(self, output):

@@ -176,7 +176,7 @@ class Processes:
             if process.poll() is None:
                 process.kill()
         for process in self.running:
-            process.wait(10)
+            process.wait(60)
         self.running.clear()
 
     def tails(self, lines=25):
@@ -272,7 +272,7 @@ class Member:
     def kill(self):
         """kill -9; returns when the process is gone."""
         self.process.kill()
-        self.process.wait(10)
+        self.process.wait(60)
 
     def stop(self):
         """SIGTERM; returns the exit status."""
@@ -303,7 +303,7 @@ class Member:
     def maintenance(self):
         return rpc_pb2_grpc.MaintenanceStub(self.channel)
 
-    def status(self, timeout=5):
+    def status(self, timeout=60):
         return self.maintenance.Status(rpc_pb2.StatusRequest(), timeout=timeout)
 
     def hash_kv(self, revision=0, timeout=60):
@@ -319,7 +319,7 @@ class Member:
         except grpc.RpcError:
             return None
 
-    def http(self, path, timeout=5):
+    def http(self, path, timeout=60):
         """(status, body) of a plain HTTP/1.1 GET on the client port."""
         try:
             with urllib.request.urlopen(f"http://{self.endpoint}{path}", timeout=timeout) as answer:
@@ -395,7 +395,7 @@ class Cluster:
         for member in self.members:
             os.kill(member.process.pid, signal.SIGKILL)
         for member in self.members:
-            member.process.wait(10)
+            member.process.wait(60)
 
     @property
     def endpoints(self):

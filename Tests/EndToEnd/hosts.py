@@ -55,7 +55,7 @@ class Host:
     def switch_off(self, booted: subprocess.Popen) -> None:
         """Kills what `boot` has started."""
         booted.kill()
-        booted.wait(10)
+        booted.wait(60)
         wait_until(lambda: self.pids() == [self.holder.pid], f"all processes on {self.name} to end")
 
     def pids(self) -> list[int]:

@@ -203,7 +203,7 @@ class Program:
 
     def kill(self):
         self.process.kill()
-        self.process.wait(10)
+        self.process.wait(60)
         return self
 
     def stop(self, deadline=LIMIT_SECONDS):
@@ -474,6 +474,12 @@ class Site:
         said = f"megam {' '.join(map(str, arguments))} ended with {answer.code}:\n{answer.text[-3000:]}"
         assert expect is None or answer.code == expect, f"{said}\nnot with {expect}"
         return answer
+
+    def start_megam(self, *arguments: object) -> tuple[subprocess.Popen[bytes], Path]:
+        """Starts megam beside the test; returns its process and the file of its output."""
+        name = f"megam-{len(self.processes.logs)}"
+        process = self.processes.start([self.programs.megam, "--endpoints", self.store.endpoints, *arguments], name)
+        return process, self.processes.directory / f"{name}.log"
 
     def launch(self, name, *components, wait=True, expect=0, **fields):
         """Launches an assembly of that name (without the tag); returns its whole name."""

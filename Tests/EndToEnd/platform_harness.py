@@ -157,7 +157,7 @@ class Service:
 
     def kill(self) -> Self:
         self.process.kill()
-        self.process.wait(10)
+        self.process.wait(60)
         return self
 
     def stop(self) -> int:

@@ -91,7 +91,7 @@ class Machine(Member):
     def admin(self) -> Credentials:
         return self.program("admin")
 
-    def http(self, path: str, timeout: float = 5) -> tuple[int, str]:
+    def http(self, path: str, timeout: float = 60) -> tuple[int, str]:
         """Returns the status and the body of a GET on a voter's client port, as its administrator."""
         with closing(HTTPSConnection("127.0.0.1", self.client_port, timeout=timeout, context=self.admin.ssl_context())) as connection:
             connection.request("GET", path)

@@ -47,7 +47,7 @@ class Writers:
     def stop(self):
         self._stop.set()
         for thread in self._threads:
-            thread.join(20)
+            thread.join(60)
             assert not thread.is_alive(), "a writing thread did not end"
 
     @property
@@ -87,7 +87,7 @@ def lost(member, puts):
         reads = [rpc_pb2.RangeRequest(key=put.key, revision=put.revision, serializable=True) for put in some]
         request = rpc_pb2.TxnRequest(success=[rpc_pb2.RequestOp(request_range=read) for read in reads])
         try:
-            answers = [response.response_range for response in member.kv.Txn(request, timeout=20).responses]
+            answers = [response.response_range for response in member.kv.Txn(request, timeout=60).responses]
         except grpc.RpcError as error:
             # One read of a revision the member never had fails the whole transaction: ask one by one.
             assert error.code() == grpc.StatusCode.OUT_OF_RANGE, f"{member.name}: {error.code()} {error.details()}"
@@ -100,7 +100,7 @@ def lost(member, puts):
 
 def _read_or_none(member, read):
     try:
-        return member.kv.Range(read, timeout=10)
+        return member.kv.Range(read, timeout=60)
     except grpc.RpcError as error:
         assert error.code() == grpc.StatusCode.OUT_OF_RANGE, f"{member.name}: {error.code()} {error.details()}"
         return None

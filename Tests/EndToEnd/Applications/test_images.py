@@ -74,7 +74,7 @@ def shared(server: Server, programs: Programs, module_processes: Processes) -> I
         patch = stack.enter_context(pytest.MonkeyPatch.context())
         for variable in "DOCKER_CONFIG", "XDG_RUNTIME_DIR":
             patch.setenv(variable, str(module_processes.directory))
-        site = stack.enter_context(running_site(server, programs, module_processes, prepare, agents=1, engines=1))
+        site = stack.enter_context(running_site(server, programs, module_processes, prepare, agents=1, engines=1, lease=30))
         stack.callback(engine.end)
         yield App(site, engine, registry)
 

@@ -86,11 +86,12 @@ def test_two_assemblies_reach_their_own_database_at_the_same_port_of_one_node(fl
     # The first assembly learns of the second while it runs.
     wait_until(lambda: "db.blog" in fleet.hosts_file("shop.web.0"), "the name of the other assembly")
     wait_until(lambda: fleet.ask("shop.web.0", "db.blog") == "blog.db.0 vm3", "the other assembly's database")
-    assert fleet.ask("shop.web.0", "main_db") == "shop.db.0 vm3"
+    wait_until(lambda: fleet.ask("shop.web.0", "main_db") == "shop.db.0 vm3", "its own database")
     assert "refused" in fleet.ask("shop.web.0", "db", 5433)
 
     wait_until(lambda: "pg://app:open-sesame@10.77.0.3:6" in fleet.megam("logs", "shop.web"), "the URL in the log")
-    assert "/app live" in fleet.megam("logs", "shop.web") and "@${db.host}:" in fleet.megam("show", "shop", "-o", "json")
+    wait_until(lambda: "/app live" in fleet.megam("logs", "shop.web"), "the rest of the log")
+    assert "@${db.host}:" in fleet.megam("show", "shop", "-o", "json")
     assert "gulpd needs root" in fleet.megam("plan", fleet.write("weak", {"web": IDLE | on("vm1")}), check=False)
 
 

@@ -31,7 +31,7 @@ FILE = "name: tiny\ninputs: {seconds: 600}\ncomponents:\n  web:\n    command: sl
 
 @pytest.fixture(scope="module")
 def site(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Site]:
-    with running_site(server, programs, module_processes, agents=0, engines=1) as site:
+    with running_site(server, programs, module_processes, agents=0, engines=1, lease=30) as site:
         yield site
 
 

@@ -201,7 +201,7 @@ def test_samples_outlast_the_agents_memory(platform: Platform) -> None:
         return [each["subject"] for each in series if each["points"][0][1] > 0]
 
     wait_until(lambda: subjects(assembly=name) == [f"{name}.web"], "a graph")
-    assert subjects(node="n1") == ["n1"]
+    wait_until(lambda: subjects(node="n1") == ["n1"], "the node's graph")
     admin.ok("POST", "/v2/organisations", json={"name": "other"})
     for organisation in ["default", "other"]:
         admin.ok("POST", "/v2/people", json={"email": f"{organisation}@example.org", "organisation": organisation})

@@ -142,7 +142,7 @@ def test_a_lost_node_is_foreseen_and_is_one_incident_that_outlasts_the_leader(si
     incident = open_incident(site, "node-lost")
     wait_until(lambda: "HTTP 503" in site.megam("notify").out and red.items("/v2/incidents"), "a failed delivery")
     (move,) = forecast["moves"]
-    assert (move["to"], move["instance"]) in site.assignments()
+    wait_until(lambda: (move["to"], move["instance"]) in site.assignments(), "the move that was forecast")
     site.leading_engine().kill()
     web.status = 200
     wait_until(lambda: web.story("/all", secrets["all"]) and web.story("/red", secrets["red"]), "the next leader's deliveries")

@@ -62,7 +62,7 @@ topology_template:
 
 @pytest.fixture(scope="module")
 def platform(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Platform]:
-    with running_site(server, programs, module_processes, agents=2, engines=1) as site, Platform(site, analytics=True) as platform:
+    with running_site(server, programs, module_processes, agents=2, engines=1, lease=30) as site, Platform(site, analytics=True) as platform:
         try:
             yield platform
         finally:

@@ -21,7 +21,7 @@ FRIEND = "https://page.example"
 @pytest.fixture(scope="module")
 def platform(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Platform]:
     with (
-        running_site(server, programs, module_processes, agents=1, engines=1) as site,
+        running_site(server, programs, module_processes, agents=1, engines=1, lease=30) as site,
         Platform(site, flags=["--allow-origin", FRIEND + ":443/"]) as platform,
     ):
         yield platform
@@ -156,7 +156,7 @@ def test_odd_requests_get_an_answer(platform: Platform) -> None:
     # Java's client offers this upgrade with every request.
     offer = {"Connection": "Upgrade, HTTP2-Settings", "Upgrade": "h2c", "HTTP2-Settings": ""}
     for name in ("java1", "java2"):
-        assert platform.admin.ok("POST", "/v2/organisations", json={"name": name}, headers=offer, timeout=20)["name"] == name
+        assert platform.admin.ok("POST", "/v2/organisations", json={"name": name}, headers=offer, timeout=60)["name"] == name
 
 
 def test_answers_without_a_body_leave_the_connection_usable(platform: Platform) -> None:

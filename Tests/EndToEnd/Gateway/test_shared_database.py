@@ -110,7 +110,8 @@ def test_a_used_database_is_taken_over_and_outlasts_its_gateway(fleet: Fleet) ->
     Client(alone.url, token).ok("POST", "/v2/people", json={"email": "ada@example.org"})
     alone.stop()
     second = fleet.gateway("second", "join").start()
-    assert second.parts()["database"] == "away" and "--share-database start" in second.log_text() and not fleet.stored()
+    wait_until(lambda: "--share-database start" in second.log_text(), "the reason in the log")
+    assert second.parts()["database"] == "away" and not fleet.stored()
 
     first = fleet.start("first", "start")
     second.wait_parts(database="ok")
@@ -195,7 +196,8 @@ def test_a_file_that_was_changed_by_hand_is_loaded_again_once(fleet: Fleet) -> N
     admin.ok("POST", "/v2/organisations", json={"name": "newer"})
     second.wait_parts(database="away")
     assert [Client(second.url, admin.token).post("/v2/keys", json={"name": "k"}).status_code for _ in range(5)] == [503] * 5
-    assert "does not fit" in second.log_text() and len(list(Path(second.database).parent.glob("second.db.replaced-*"))) == 1
+    wait_until(lambda: "does not fit" in second.log_text(), "the reason in the log")
+    assert len(list(Path(second.database).parent.glob("second.db.replaced-*"))) == 1
 
 
 def test_an_admin_gets_in_while_the_store_is_full(server: Server, processes: Processes) -> None:

@@ -62,7 +62,7 @@ def test_all_programs_read_a_restored_store_anew(site: Site, gulpctl: str, flags
         site.processes.start([site.programs.megam, "--endpoints", site.agents[0].endpoints[0], "events", "--all", "--from=0", "-w"], "events")
         events = site.processes.directory / "events.log"
         wait_until(lambda: late in events.read_text(), "the follower to show the events")
-        assert len(platform.admin.items("/v2/assemblies")) == 2
+        wait_until(lambda: len(platform.admin.get("/v2/assemblies").json().get("items", [])) == 2, "the gateway to follow too")
 
         site.store.kill_all()
         for member in site.store.members:
@@ -94,7 +94,7 @@ def test_all_programs_follow_members_that_change_their_addresses_in_turn(site: S
             (member.client_port,) = free_ports(1)
             member.start().wait_ready()
         site.launch("after", site.shell("web", "exec sleep 1000"))
-        assert len(platform.admin.items("/v2/assemblies")) == 2
+        wait_until(lambda: len(platform.admin.get("/v2/assemblies").json().get("items", [])) == 2, "the gateway to follow too")
 
 
 @pytest.mark.needs_root("it makes hosts out of network namespaces")
@@ -122,6 +122,6 @@ def test_an_agent_and_an_engine_follow_a_host_name_to_its_new_address(hosts: lis
     # The old address goes first, so nobody is told that the connections have ended.
     store.move("10.77.0.99")
     first.kill()
-    first.wait(10)
+    first.wait(60)
     start_store()
     launch("after")

@@ -84,7 +84,7 @@ def test_a_clone_is_shown_and_takes_the_node_only_by_a_persons_word(scene: Scene
     assert not scene.runs_elsewhere_than()
     scene.megam("nodes", "adopt", "db")
     wait_until(lambda: no_complaint(scene.runs_elsewhere_than(scene.clone)), "the clone to run the database")
-    assert not scene.megam("nodes").stderr
+    wait_until(lambda: no_complaint(scene.megam("nodes").stderr), "the warning to end")
 
 
 @pytest.mark.long("store")

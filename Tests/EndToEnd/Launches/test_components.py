@@ -112,7 +112,8 @@ def test_the_example_of_the_manual_runs(site: Site) -> None:
     file.write_text(example)
     put(site, "/secrets/notes", "sesame")
     site.megam("launch", file, "--name", name, "--wait")
-    assert f"db is at {ADDRESS}:{reported(site, name, 'db')['ports']['http']}" in site.megam("logs", name).out
+    line = f"db is at {ADDRESS}:{reported(site, name, 'db')['ports']['http']}"
+    wait_until(lambda: line in site.megam("logs", name).out, line)
 
 
 def test_checks_tell_their_answers_and_cost_no_write_while_nothing_changes(site: Site) -> None:

@@ -77,7 +77,10 @@ def test_a_day_with_an_application(site: Site) -> None:
     (run,) = wait_runs(site, name, "failed")
     assert run["code"] == 3 and run["isManual"]
     wait_until(lambda: f"due {run['due']}" in site.megam("logs", f"{name}.report").out, "the log of the ended run")
-    assert [each["cause"]["kind"] for each in site.megam("why", name, "--json", expect=None).json["findings"]] == ["run-failed"]
+    wait_until(
+        lambda: [each["cause"]["kind"] for each in site.megam("why", name, "--json", expect=None).json["findings"]] == ["run-failed"],
+        "why to name only the failed run",
+    )
 
     with Platform(site) as platform:
         admin, path = platform.admin, f"/v2/assemblies/{name}"

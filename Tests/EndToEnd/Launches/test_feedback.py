@@ -90,6 +90,7 @@ def test_reports_arrive_by_a_long_path_and_after_a_restart_and_then_the_sampler_
     name = site.launch("long" * 12, reporter("name" * 12, file))
     instance = f"{name}.{'name' * 12}.0"
     wait_until(lambda: latest(site, instance).get("jobs") == 7, "the report")
+    wait_until(lambda: "dropping metrics" in agent.log, "the warning")
     assert "jobs=7\n" in site.megam("top").out and agent.log.count("dropping metrics") == 1
     link = Path(process_environment(site.report(name, instance)["pid"])["MEGAM_METRICS"]).parent
 

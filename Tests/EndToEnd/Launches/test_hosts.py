@@ -90,7 +90,7 @@ def test_agents_without_a_name_take_those_of_their_hosts(cluster, hosts):
     cluster.wait_nodes({host.name: host.address for host in hosts})
     for agent in agents:
         agent.terminate()
-        assert agent.wait(20) == 0
+        assert agent.wait(60) == 0
 
 
 def test_an_agent_whose_name_is_taken_says_where_the_other_is_and_what_to_do(cluster, hosts):

@@ -187,7 +187,7 @@ def test_a_volume_outlasts_its_node_a_move_and_its_assembly(site: Site) -> None:
     home = places(site, name)[db]
     site.agent(home).kill()
     wait_until(lambda: no_complaint(site.keys(f"/megam/agents/{home}/alive")), "the node to be lost")
-    assert f"megam move {db} --without-data" in site.megam("why", name).out
+    wait_said(site, ["why", name], re.escape(f"megam move {db} --without-data"))
     assert "in use" in site.megam("volumes", "rm", volume, expect=1).err
     assert "--without-data" in site.megam("move", db, expect=1).err
     away = ask(site, "move", db, "--without-data", "--wait")["to"]

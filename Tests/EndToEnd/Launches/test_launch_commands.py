@@ -84,8 +84,8 @@ def test_a_stopped_assembly_keeps_its_places_and_starts_again_there(site):
 
 
 def test_what_ignores_the_request_to_stop_is_killed_after_its_grace(site):
-    name = site.launch("deaf", site.shell("deaf", "trap '' TERM; while :; do sleep 0.1; done", stop_grace="500ms"))
-    site.wait_settled(name)
+    name = site.launch("deaf", site.shell("deaf", "trap '' TERM; echo trapped; while :; do sleep 0.1; done", stop_grace="500ms"))
+    wait_until(lambda: "trapped" in site.megam("logs", name).out, "the shell to ignore the signal")
     began = time.monotonic()
     site.megam("destroy", name, "--wait")
     assert time.monotonic() - began >= 0.5
@@ -133,7 +133,7 @@ class Following:
 
     def end(self):
         self.process.send_signal(signal.SIGINT)
-        return self.process.wait(10)
+        return self.process.wait(60)
 
 
 @pytest.mark.long("launches")

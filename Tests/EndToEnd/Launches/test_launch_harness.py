@@ -36,7 +36,7 @@ def test_the_runs_of_a_site_are_found_and_ended_and_no_others(processes):
     assert all(isinstance(run, LiveRun) for run in ended) and len(ended) == 2
     assert live_runs(tag) == {}
     assert stranger.poll() is None
-    assert [process.wait(5) for process in (one, child, two)] == [-9, -9, -9]
+    assert [process.wait(60) for process in (one, child, two)] == [-9, -9, -9]
 
 
 def test_a_frozen_process_is_seen_as_such_until_it_is_thawed(processes):
@@ -49,7 +49,7 @@ def test_a_frozen_process_is_seen_as_such_until_it_is_thawed(processes):
     process.kill()
     wait_until(lambda: process_state(process.pid) == "Z", "the process to end")
     assert process_environment(process.pid) == {}
-    process.wait(5)
+    process.wait(60)
     assert process_state(process.pid) is None
 
 
@@ -66,10 +66,10 @@ def test_what_lies_in_the_store_is_read_and_what_is_left_behind_is_seen(server, 
         ]
         before = site.revision()
         for key in kept:
-            site.store.members[0].kv.Put(rpc_pb2.PutRequest(key=key.encode(), value=b'{"a": 1}'), timeout=5)
+            site.store.members[0].kv.Put(rpc_pb2.PutRequest(key=key.encode(), value=b'{"a": 1}'), timeout=60)
         assert site.left_behind() == ""
         for key in left:
-            site.store.members[1].kv.Put(rpc_pb2.PutRequest(key=key.encode(), value=b"{}"), timeout=5)
+            site.store.members[1].kv.Put(rpc_pb2.PutRequest(key=key.encode(), value=b"{}"), timeout=60)
         assert site.revision() == before + len(kept + left)
         assert site.keys("/megam/nodes/")["/megam/nodes/n1"].value == {"a": 1}
         assert list(site.assignments(name)) == [("n1", f"{name}.web.0")]

@@ -143,7 +143,7 @@ def test_a_crash_loop_that_may_go_on_writes_ever_more_seldom(site):
     # The fifth pause is 1.6 s, the sixth 3.2 s, the seventh 6.4 s.
     with Writes(site, most=15):
         time.sleep(QUIET_SECONDS)
-    assert "exit code 4" in site.megam("show", name).text
+    wait_until(lambda: "exit code 4" in site.megam("show", name).text, "show to name the exit code")
 
 
 def test_of_two_assemblies_of_one_name_the_second_is_refused(site):

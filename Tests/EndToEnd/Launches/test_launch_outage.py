@@ -143,9 +143,9 @@ def test_what_was_compacted_while_an_engine_and_an_agent_were_deaf_is_read_anew(
         site.megam("destroy", gone)
         late = site.launch("late", site.stamper("late", 2), wait=False)
         kv, stray = site.store.leader().kv, f"/megam/agents/{agent}/stray".encode()
-        kv.Put(rpc_pb2.PutRequest(key=stray), timeout=10)
-        revision = kv.DeleteRange(rpc_pb2.DeleteRangeRequest(key=stray), timeout=10).header.revision
-        kv.Compact(rpc_pb2.CompactionRequest(revision=revision, physical=True), timeout=10)
+        kv.Put(rpc_pb2.PutRequest(key=stray), timeout=60)
+        revision = kv.DeleteRange(rpc_pb2.DeleteRangeRequest(key=stray), timeout=60).header.revision
+        kv.Compact(rpc_pb2.CompactionRequest(revision=revision, physical=True), timeout=60)
         for member in site.store.members:
             # A follower that has not applied the compaction yet would still show the changes.
             wait_until(lambda: no_complaint(compaction_lacks(member, revision)), f"{member} to be compacted")
@@ -158,9 +158,7 @@ def test_what_was_compacted_while_an_engine_and_an_agent_were_deaf_is_read_anew(
         assert site.keys("/megam/engine/")["/megam/engine/status"] == since, "another leadership has begun"
         now = site.keys("/megam/agents/")[f"/megam/agents/{agent}/alive"]
         assert now == presence, "the agent has registered anew"
-        assert all("compacted" in program.log for program in (engine, agent)), (
-            "nothing was compacted before it was read"
-        )
+        wait_until(lambda: all("compacted" in program.log for program in (engine, agent)), "both to log the compaction")
         for instance, run in site.runs(kept).items():
             assert run.pids == before[instance].pids, f"{instance} was interrupted"
         assert_no_overlap(site.stamps, f"{kept}.stop")

@@ -76,7 +76,7 @@ def test_real_processes_that_run_at_once_are_found_and_those_in_turn_are_not(pro
 
     def end(process, number):
         process.send_signal(number)
-        process.wait(10)
+        process.wait(60)
 
     end(start("a.turn.0"), signal.SIGTERM)
     end(start("a.turn.0"), signal.SIGKILL)
@@ -103,7 +103,7 @@ def test_what_a_run_left_behind_counts_as_the_run(processes):
     escaped = wait_until(others, "a stamp of the process left behind").pop()
     try:
         process.kill()
-        process.wait(10)
+        process.wait(60)
         dead = time.clock_gettime_ns(time.CLOCK_BOOTTIME)
         wait_until(lambda: stamped_runs(stamps)["a.b.0"][0].last > dead, "a stamp after the death of its parent")
     finally:

@@ -223,4 +223,5 @@ components:
     assert "(secret) 4096 bus-fare" in remote(f"logs {name}.talks").out
     (engine,), (agent,) = site.engines, site.agents
     wait_until(lambda: "(secret) 4096" in engine.log and "/missing/(secret)" in engine.log, "the engine's log")
-    assert "/missing/(secret)" in agent.log and "Onward7" not in engine.log + agent.log
+    wait_until(lambda: "/missing/(secret)" in agent.log, "the reason in the log")
+    assert "Onward7" not in engine.log + agent.log

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 from harness import Processes, Server
 from launch_harness import Answer, Programs, Site, component, running_site, tidy
-from waiting import wait_until
+from waiting import no_complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("it tests the engine and the agent")
 
@@ -69,6 +69,6 @@ def test_a_crash_loop_with_lucky_starts_never_replaces_the_old_run(site: Site) -
 def test_a_check_sends_its_host_and_headers_as_they_are_written(site: Site) -> None:
     health = {"http": "/", "host": "127.0.0.5", "headers": {"user-agent": "mine", "X-Note": 'a "b"; %0d é: c'}}
     name = site.launch("headers", component("web", os.path.realpath(sys.executable), "-X", "utf8", "-SEc", SERVER, ports=["http"], health=health))
-    wait_until(lambda: "X-Note" in site.megam("logs", name).out, "the request in the log")
-    log = site.megam("logs", name).out
-    assert all(line in log for line in ("Host: 127.0.0.5", "user-agent: mine", 'X-Note: a "b"; %0d é: c')) and "gulp-health" not in log
+    lines = ("Host: 127.0.0.5", "user-agent: mine", 'X-Note: a "b"; %0d é: c')
+    wait_until(lambda: no_complaint([line for line in lines if line not in site.megam("logs", name).out]), "the request in the log")
+    assert "gulp-health" not in site.megam("logs", name).out

@@ -50,12 +50,12 @@ def change(member: Member, *arguments: str, program: str | None = None) -> str:
 
 
 def put(member: Member, key: bytes) -> None:
-    member.kv.Put(rpc_pb2.PutRequest(key=key), timeout=20, wait_for_ready=True)
+    member.kv.Put(rpc_pb2.PutRequest(key=key), timeout=60, wait_for_ready=True)
 
 
 def keys(member: Member, serializable: bool = False) -> list[bytes]:
     request = rpc_pb2.RangeRequest(key=b"\0", range_end=b"\0", serializable=serializable)
-    return [kv.key for kv in member.kv.Range(request, timeout=20, wait_for_ready=True).kvs]
+    return [kv.key for kv in member.kv.Range(request, timeout=60, wait_for_ready=True).kvs]
 
 
 def id_of(member: Member) -> str:

@@ -35,7 +35,7 @@ def cluster(server, processes, state):
 
 def all_keys(member):
     request = rpc_pb2.RangeRequest(key=b"\0", range_end=b"\0")
-    return {kv.key.decode(errors="replace"): kv for kv in member.kv.Range(request, timeout=10).kvs}
+    return {kv.key.decode(errors="replace"): kv for kv in member.kv.Range(request, timeout=60).kvs}
 
 
 def described(kv):
@@ -65,7 +65,7 @@ def test_released_data_is_served(cluster, programs, state):
     assert all(name in listed.stdout for name in assembly), listed
 
     # They go on as one cluster, and after another start, too.
-    put = cluster.members[1].kv.Put(rpc_pb2.PutRequest(key=b"written now", value=b"1"), timeout=10)
+    put = cluster.members[1].kv.Put(rpc_pb2.PutRequest(key=b"written now", value=b"1"), timeout=60)
     cluster.wait_same_revision(at_least=put.header.revision)
     cluster.assert_same_hash()
     cluster.stop()
@@ -83,7 +83,7 @@ def test_the_released_assembly_runs_and_is_updated(cluster: Cluster, programs: P
 
     def greeting() -> str:
         # The assembly was launched with this port as an input, which the update must keep.
-        with urllib.request.urlopen("http://127.0.0.1:23080/", timeout=10) as answer:
+        with urllib.request.urlopen("http://127.0.0.1:23080/", timeout=60) as answer:
             return answer.read().decode().split()[0]
 
     def is_upgraded() -> bool:

@@ -240,6 +240,7 @@ def test_the_probe_works_where_status_and_member_list_need_a_login(make_scene: C
     password.write_text("ann\n")
     flags = ["--user=ann", f"--password-file={password}"] if has_login else [f"--endpoints={second.endpoint},{third.endpoint}"]
     proxy, nobody = scene.proxy(*flags)
+    wait_until(lambda: has_login or "listed only after a login" in proxy.log, "the warning")
     assert ("listed only after a login" in proxy.log) != has_login
     assert proxy.http("/health")[0] == 200
     ann = logged_in(nobody, "ann")
@@ -255,7 +256,8 @@ def test_a_wrong_password_is_logged_without_the_password(make_scene: Callable[..
     scene = make_scene("gulpd")
     scene.enable()
     proxy, nobody = scene.proxy("--user=ann:swordfish")
-    assert "check its user and password" in proxy.log and "swordfish" not in proxy.log
+    wait_until(lambda: "check its user and password" in proxy.log, "the reason in the log")
+    assert "swordfish" not in proxy.log
     assert logged_in(nobody, "ann").call("Put", key=b"a")
 
 

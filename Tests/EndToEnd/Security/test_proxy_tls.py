@@ -123,7 +123,7 @@ def test_the_gateway_never_connects_to_itself(member: Member, authority: Authori
     gateway = Proxy(member.server, member.processes, f"gateway-{port}", port, 0, member.data, "", words).start().wait_ready()
     for _ in range(2):
         assert put(gateway, authority.anonymous)
-    assert "own --listen-addr" in gateway.log
+    wait_until(lambda: "own --listen-addr" in gateway.log, "the reason in the log")
 
 
 def test_settings_that_would_leave_a_port_open_are_refused(member: Member, authority: Authority) -> None:

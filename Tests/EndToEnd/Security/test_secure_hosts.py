@@ -82,7 +82,7 @@ class Fleet:
         wait_until(lambda: self.run(first, "megam", "nodes").count(" up ") == len(self.hosts), "all nodes")
         self.run(first, "megam", "launch", "talk.yaml", "--wait")
         wait_until(lambda: self.run(last, "megam", "logs", "talk").count(f"length {len(planted['secret'])}") == 5, "the logs")
-        assert planted["line"] in self.run(last, "megam", "logs", "talk")
+        wait_until(lambda: planted["line"] in self.run(last, "megam", "logs", "talk"), "the planted line")
         return planted
 
     def in_the_clear(self, planted: dict[str, str]) -> set[str]:

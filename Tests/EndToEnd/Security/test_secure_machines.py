@@ -59,8 +59,8 @@ def test_a_worker_has_the_labels_of_its_url_and_never_the_stores_data(cluster: S
     node = wait_until(lambda: cluster.control("get", "--prefix", "/megam/nodes/labelled", "--print-value-only"), "the node")
     assert '"disk"' in node and "trusted" not in node and "keyring" not in worker.membership
 
-    offers = wait_until(lambda: cluster.control("get", "--prefix", "/gulp/standbys/"), "an offer")
-    assert standby.peer_url in offers and worker.peer_url not in offers
+    wait_until(lambda: standby.peer_url in cluster.control("get", "--prefix", "/gulp/standbys/"), "the standby's offer")
+    assert worker.peer_url not in cluster.control("get", "--prefix", "/gulp/standbys/")
     assert cluster.attempt("member", "promote", worker.name).returncode != 0
     added = cluster.control("member", "add", worker.name, "--learner", f"--peer-urls={worker.peer_url}")
     worker.wait_log("a worker never holds the store's data")

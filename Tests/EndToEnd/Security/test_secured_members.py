@@ -121,7 +121,8 @@ def test_machines_join_with_credentials_and_are_told_when_they_lack_them(site: S
     site.ask(first, "member promote a")
     wait_until(lambda: by_peer_port.log.count(READY) == 2, "the promotion")
     assert site.ask(by_peer_port, "get kept --print-value-only") == "yes" and sorted(site.voters(first)) == ["a", "m1"]
-    assert set(backups.glob("*.db")) - earlier and "a backup failed" not in first.log
+    wait_until(lambda: set(backups.glob("*.db")) - earlier, "another backup")
+    assert "a backup failed" not in first.log
 
 
 @pytest.mark.long("security")

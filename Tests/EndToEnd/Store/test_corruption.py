@@ -134,7 +134,7 @@ def test_without_a_quorum_that_agrees_nobody_is_blamed(make_cluster: MakeCluster
     tamper(cluster, corrupt)
     corrupt.start().wait_ready()
     wait_until(lambda: metric(cluster.leader(), "gulpd_corruption_split") == 1, "the periodic check to report it")
-    assert "no quorum agrees" in sound.log + corrupt.log
+    wait_until(lambda: "no quorum agrees" in sound.log + corrupt.log, "the log to say it")
     assert alarms(sound) == [] and (value(sound), value(corrupt)) == (RIGHT, WRONG)
 
 

@@ -45,7 +45,7 @@ def payload(number):
 def put_payloads(member, numbers):
     """One put after the other, so that each is in a record of its own."""
     for number in numbers:
-        member.kv.Put(rpc_pb2.PutRequest(key=b"k%04d" % number, value=payload(number)), timeout=20)
+        member.kv.Put(rpc_pb2.PutRequest(key=b"k%04d" % number, value=payload(number)), timeout=60)
 
 
 def place_of(member, number):

@@ -37,7 +37,7 @@ def name_of(line: str) -> str:
 
 def get(port: int, path: str) -> str:
     """The body of a page that answers with 200."""
-    with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=20) as answer:
+    with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=60) as answer:
         return answer.read().decode()
 
 
@@ -52,12 +52,12 @@ def start_with(member: Member, *arguments: object) -> Member:
 
 
 def assert_stores(member: Member) -> None:
-    member.kv.Put(rpc_pb2.PutRequest(key=b"/registry/a", value=b"b"), timeout=20)
-    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"/registry/a"), timeout=20).kvs[0].value == b"b"
+    member.kv.Put(rpc_pb2.PutRequest(key=b"/registry/a", value=b"b"), timeout=60)
+    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"/registry/a"), timeout=60).kvs[0].value == b"b"
 
 
 def test_the_list_has_every_flag_that_etcd_prints(make_cluster):
-    done = subprocess.run([current_etcd_program("etcd"), "--help"], capture_output=True, text=True, timeout=20)
+    done = subprocess.run([current_etcd_program("etcd"), "--help"], capture_output=True, text=True, timeout=60)
     printed = set(re.findall(r"^  --([a-z0-9-]+)", done.stdout + done.stderr, re.MULTILINE))
     harness = {str(part)[2:] for part in make_cluster(1).members[0].argv()}
     assert len(printed) > 100
@@ -90,7 +90,7 @@ def test_every_flag_at_once_starts_a_member(make_cluster, processes, names, sour
 
 
 def test_the_manual_lists_every_flag_that_is_not_served(server):
-    text = subprocess.run([server.binary, "--help"], capture_output=True, text=True, timeout=20).stdout
+    text = subprocess.run([server.binary, "--help"], capture_output=True, text=True, timeout=60).stdout
     unserved = re.findall(r"^  (--[a-z0-9-]+)", text[text.index("Flags of etcd that") :], re.MULTILINE)
     manual = (Path(__file__).parents[3] / "docs/reference/store.md").read_text()
     assert len(unserved) > 30

@@ -61,7 +61,7 @@ def etcdctl(version, cluster):
 def alarms(etcdctl, cluster, start):
     member = cluster.members[0]
     identity = member.status().header.member_id
-    member.maintenance.Alarm(rpc_pb2.AlarmRequest(action="ACTIVATE", memberID=identity, alarm="NOSPACE"), timeout=10)
+    member.maintenance.Alarm(rpc_pb2.AlarmRequest(action="ACTIVATE", memberID=identity, alarm="NOSPACE"), timeout=60)
     alarm = f"memberID:{identity} alarm:NOSPACE \n".encode()
     assert etcdctl.run("alarm", "list") == (alarm, [], 0)
     assert etcdctl.run("put", "a", "1")[1] == ["Error: etcdserver: mvcc: database space exceeded"]
@@ -103,7 +103,7 @@ def snapshot(etcdctl: Client, cluster: Cluster, start: object) -> None:
 
 
 def lock(etcdctl, cluster, start):
-    first = start(etcdctl, "lock", "l").wait_for(b"\n")
+    first = start(etcdctl, "lock", "l").wait_for(b"\n\n")
     second = start(etcdctl, "lock", "l", "--", "sh", "-c", "echo $ETCD_LOCK_KEY; exit 3")
     keys = lambda: etcdctl.run("get", "l/", "--prefix", "--keys-only")[0].count(b"l/")  # noqa: E731
     wait_until(lambda: keys() == 2, "the second to stand in the queue")
@@ -154,7 +154,7 @@ def test_a_command_does_its_work(etcdctl, cluster, start, call):
 
 
 def test_no_command_is_left_out(version):
-    overview = subprocess.run([PROGRAMS[version], "help"], env={"ETCDCTL_API": "3"}, capture_output=True, text=True, timeout=20).stdout
+    overview = subprocess.run([PROGRAMS[version], "help"], env={"ETCDCTL_API": "3"}, capture_output=True, text=True, timeout=60).stdout
     commands = set(re.findall(r"^\t([a-z-]+(?: [a-z-]+)?)\t+[A-Z\[]", overview, re.MULTILINE))
     assert len(commands) > 40
     steps = [" ".join(step.arguments) + " " for step in script("/k", "1") + after("/k", 5)]

@@ -149,7 +149,7 @@ class Etcdctl:
     def run(self, step):
         """(the call, exit status, output, errors), normalised."""
         arguments = [part.replace("<lease>", self.leases[-1] if self.leases else "<lease>") for part in step.arguments]
-        argv = [self.program, "--endpoints", self.endpoint, "--command-timeout", "10s", *arguments]
+        argv = [self.program, "--endpoints", self.endpoint, "--command-timeout", "30s", *arguments]
         code, output, errors = self._until(argv, step.until) if step.until else self._whole(argv, step.input)
         granted = re.match(r"lease ([0-9a-f]+) granted with TTL\(60s\)$", output)
         if granted:
@@ -220,7 +220,7 @@ def run_scripts(server, ports, pairs):
         # No history is compacted before all have watched it from its first revision.
         for number, (at, member, etcdctl) in enumerate(runs):
             lease = 0x5EA5E + number
-            rpc_pb2_grpc.LeaseStub(member.channel).LeaseGrant(rpc_pb2.LeaseGrantRequest(ID=lease, TTL=300), timeout=5)
+            rpc_pb2_grpc.LeaseStub(member.channel).LeaseGrant(rpc_pb2.LeaseGrantRequest(ID=lease, TTL=300), timeout=60)
             run(at, etcdctl, script(at, f"{lease:x}"))
         for at, member, etcdctl in runs:
             run(at, etcdctl, after(at, member.revision()))

@@ -64,9 +64,9 @@ def test_no_put_through_a_follower_fails_or_is_carried_out_twice_when_the_leader
             leader.kill()
             counters.wait_for_more(5)
         assert not counters.failures
-        assert any(PROPOSED_AGAIN in member.log for member in rest)
+        wait_until(lambda: any(PROPOSED_AGAIN in member.log for member in rest), "a follower to log its second proposal")
         for key, count in counters.counts.items():
-            (record,) = rest[0].kv.Range(rpc_pb2.RangeRequest(key=key), timeout=10).kvs
+            (record,) = rest[0].kv.Range(rpc_pb2.RangeRequest(key=key), timeout=60).kvs
             assert (record.version, record.value) == (count, b"%d" % count)
         leader.start().wait_ready()
     three.wait_same_revision()

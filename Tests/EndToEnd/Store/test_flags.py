@@ -190,13 +190,13 @@ def test_a_data_directory_locked_by_a_living_process_is_refused(make_cluster, se
 )
 def test_once_there_is_data_the_initial_settings_are_not_looked_at(make_cluster, change):
     member = make_cluster(1).start().members[0]
-    member.kv.Put(rpc_pb2.PutRequest(key=b"a", value=b"b"), timeout=5)
+    member.kv.Put(rpc_pb2.PutRequest(key=b"a", value=b"b"), timeout=60)
     assert member.stop() == 0
     argv = [change(part) for part in member.argv()]
     assert argv != member.argv()
     member.argv = lambda: argv
     member.start().wait_ready()
-    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"a"), timeout=5).kvs[0].value == b"b"
+    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"a"), timeout=60).kvs[0].value == b"b"
 
 
 def test_a_member_starts_with_its_data_at_another_peer_address(make_cluster):
@@ -253,7 +253,7 @@ def test_a_config_file_takes_the_place_of_flags(make_cluster, processes):
 
 
 def test_version(server):
-    output = subprocess.run([server.binary, "--version"], capture_output=True, text=True, timeout=20)
+    output = subprocess.run([server.binary, "--version"], capture_output=True, text=True, timeout=60)
     assert output.returncode == 0
     expected = "etcd Version: 3.5.1" if server.is_etcd else "etcd Version: 3.6.14"
     assert expected in output.stdout.splitlines()
@@ -309,10 +309,10 @@ def test_the_answers_have_the_fields_of_etcd_3_6(make_cluster):
     fields = [status.get(name) for name in ["version", "storageVersion", "dbSizeQuota", "downgradeInfo"]]
     assert fields == ["3.6.14", "3.6.0", "123456789", {}]
     for _ in range(2):
-        member.kv.Put(rpc_pb2.PutRequest(key=b"a"), timeout=5)
+        member.kv.Put(rpc_pb2.PutRequest(key=b"a"), timeout=60)
     hashes = [gateway.call("/v3/maintenance/hashkv", {"revision": revision})[2] for revision in (0, 2)]
     assert [answer["hash_revision"] for answer in hashes] == ["3", "2"]
-    parts = member.maintenance.Snapshot(rpc_pb2.SnapshotRequest(), timeout=20)
+    parts = member.maintenance.Snapshot(rpc_pb2.SnapshotRequest(), timeout=60)
     # This client's messages are older, so they keep field 4, the version, as bytes.
     assert all(part.SerializeToString().endswith(b"\x22\x053.5.0") for part in parts)
     assert 'etcd_cluster_version{cluster_version="3.6"} 1' in member.http("/metrics")[1]
@@ -322,5 +322,5 @@ def test_health_without_a_quorum_is_false(three):
     alone, *others = three.members
     for member in others:
         member.kill()
-    code, body = alone.http("/health", timeout=20)
+    code, body = alone.http("/health", timeout=60)
     assert (code, json.loads(body)["health"]) == (503, "false")

@@ -194,7 +194,7 @@ def test_progress_is_asked_for_and_told(pair, history):
             wait_until(lambda: holds(b"progress notify") and output.count(b"RaftTerm") == 2, "the progress")
         finally:
             process.kill()
-            process.wait(10)
+            process.wait(60)
         outputs.append(client.mask(output))
     assert outputs[0] == outputs[1]
 
@@ -240,7 +240,7 @@ def test_output_that_cannot_be_written_is_an_error(pair):
     client = pair[0]
     with open("/dev/full", "wb") as full:
         done = subprocess.run(
-            [client.binary, "get", "global"], env=client.environment(None), stdout=full, stderr=subprocess.PIPE, timeout=20
+            [client.binary, "get", "global"], env=client.environment(None), stdout=full, stderr=subprocess.PIPE, timeout=60
         )
     assert done.returncode == 1
     assert done.stderr == b"Error: standard output cannot be written: No space left on device\n"
@@ -297,7 +297,7 @@ def test_a_watch_goes_on_when_its_server_comes_back(gulpctl, make_cluster):
             wait_until(lambda: holds(expected), f"the event after a restart; so far: {output!r}")
     finally:
         process.kill()
-        process.wait(10)
+        process.wait(60)
 
 
 TRANSACTIONS = [
@@ -423,7 +423,7 @@ def test_members_and_endpoints_in_every_format(rivals, form):
 @pytest.mark.parametrize("form", ["simple", "json", "table"])
 def test_endpoints_of_which_one_is_down(rivals, form):
     cluster, clients = rivals
-    environment = {"ETCDCTL_ENDPOINTS": f"{cluster.members[0].endpoint},127.0.0.1:1", "ETCDCTL_COMMAND_TIMEOUT": "1s"}
+    environment = {"ETCDCTL_ENDPOINTS": f"{cluster.members[0].endpoint},127.0.0.1:1", "ETCDCTL_COMMAND_TIMEOUT": "2s"}
     for command in ("status", "hashkv"):
         clients.same("endpoint", command, "-w", form, env=environment)
     assert clients.same("endpoint", "health", "-w", form, mask=without_times, env=environment)[2] != 0

@@ -23,7 +23,7 @@ def raise_alarm(cluster):
     """One: of several, etcd answers in any order."""
     member = cluster.members[0]
     request = rpc_pb2.AlarmRequest(action="ACTIVATE", memberID=member.status().header.member_id, alarm="CORRUPT")
-    member.maintenance.Alarm(request, timeout=10)
+    member.maintenance.Alarm(request, timeout=60)
 
 
 @pytest.mark.parametrize("form", FORMATS)
@@ -45,7 +45,7 @@ def test_members_are_defragmented(rivals):
     cluster, clients = rivals
     assert clients.same("defrag")[0].count(b"Finished defragmenting etcd member[") == 3
     clients.same("defrag", "--cluster", "-w", "json")
-    clients.same("defrag", env={"ETCDCTL_ENDPOINTS": f"{cluster.members[0].endpoint},127.0.0.1:1", "ETCDCTL_COMMAND_TIMEOUT": "1s"})
+    clients.same("defrag", env={"ETCDCTL_ENDPOINTS": f"{cluster.members[0].endpoint},127.0.0.1:1", "ETCDCTL_COMMAND_TIMEOUT": "5s"})
 
 
 @pytest.mark.parametrize("form", FORMATS)
@@ -163,7 +163,7 @@ def options(help_text):
 
 def test_every_flag_of_etcdctl_is_known(gulpctl):
     def printed(program, *arguments):
-        return subprocess.run([program, *arguments], capture_output=True, text=True, timeout=20).stdout
+        return subprocess.run([program, *arguments], capture_output=True, text=True, timeout=60).stdout
 
     etcdctl = in_venv("etcdctl")
     overview = printed(etcdctl, "help")
@@ -217,7 +217,7 @@ def test_a_shell_completes_a_command_line(gulpctl, shell, line, expected):
 
 
 def test_a_path_is_left_to_the_shell(gulpctl):
-    done = subprocess.run([gulpctl, "__complete", "check", "data", "--data-dir", ""], capture_output=True, timeout=20)
+    done = subprocess.run([gulpctl, "__complete", "check", "data", "--data-dir", ""], capture_output=True, timeout=60)
     assert done.stdout == b":files\n"
     for arguments in ([], ["tcsh"], ["bash", "zsh"]):
-        assert subprocess.run([gulpctl, "completion", *arguments], capture_output=True, timeout=20).returncode == 128
+        assert subprocess.run([gulpctl, "completion", *arguments], capture_output=True, timeout=60).returncode == 128

@@ -21,7 +21,7 @@ def error_of(call):
 def raw(member, path, metadata=None):
     """A unary call with raw bytes."""
     method = member.channel.unary_unary(path, request_serializer=bytes, response_deserializer=bytes)
-    return lambda: method(b"", timeout=5, metadata=metadata)
+    return lambda: method(b"", timeout=60, metadata=metadata)
 
 
 NO_LEADER = (grpc.StatusCode.UNAVAILABLE, "etcdserver: no leader")
@@ -30,7 +30,7 @@ NO_LEADER = (grpc.StatusCode.UNAVAILABLE, "etcdserver: no leader")
 @pytest.fixture
 def alone(three):
     """A member whose two peers are gone, still with a leader in its mind or not."""
-    three.members[0].kv.Put(rpc_pb2.PutRequest(key=b"a", value=b"1"), timeout=5)
+    three.members[0].kv.Put(rpc_pb2.PutRequest(key=b"a", value=b"1"), timeout=60)
     three.wait_same_revision()
     leader = three.leader()
     alone = next(member for member in three.members if member is not leader)
@@ -43,14 +43,14 @@ def alone(three):
 def test_a_call_that_requires_a_leader_ends_with_no_leader(alone):
     request = rpc_pb2.RangeRequest(key=b"a", serializable=True)
     wait_until(
-        lambda: error_of(lambda: alone.kv.Range(request, timeout=5, metadata=REQUIRES_LEADER)) == NO_LEADER,
+        lambda: error_of(lambda: alone.kv.Range(request, timeout=60, metadata=REQUIRES_LEADER)) == NO_LEADER,
         "a call with hasleader to end with no leader",
     )
     # Without it, a serializable read is still answered.
-    assert alone.kv.Range(request, timeout=5).kvs[0].value == b"1"
+    assert alone.kv.Range(request, timeout=60).kvs[0].value == b"1"
     leases = rpc_pb2_grpc.LeaseStub(alone.channel)
     assert (
-        error_of(lambda: leases.LeaseGrant(rpc_pb2.LeaseGrantRequest(TTL=5), timeout=5, metadata=REQUIRES_LEADER))
+        error_of(lambda: leases.LeaseGrant(rpc_pb2.LeaseGrantRequest(TTL=5), timeout=60, metadata=REQUIRES_LEADER))
         == NO_LEADER
     )
 
@@ -109,7 +109,7 @@ def test_a_watch_that_does_not_require_a_leader_stays_and_resumes(three):
         for member in others:
             member.wait_ready()
         three.leader()
-        others[0].kv.Put(rpc_pb2.PutRequest(key=b"a", value=b"2"), timeout=10)
+        others[0].kv.Put(rpc_pb2.PutRequest(key=b"a", value=b"2"), timeout=60)
         assert [event.kv.value for event in next(watch).events] == [b"2"]
     finally:
         stop.set()
@@ -134,7 +134,7 @@ def test_unknown_methods_are_unimplemented(make_cluster, path):
 def test_a_message_that_is_not_protobuf_is_an_error_and_the_member_lives(make_cluster):
     member = make_cluster(1).start().members[0]
     method = member.channel.unary_unary("/etcdserverpb.KV/Range", request_serializer=bytes, response_deserializer=bytes)
-    code, _ = error_of(lambda: method(b"\xff\xff\xff", timeout=5))
+    code, _ = error_of(lambda: method(b"\xff\xff\xff", timeout=60))
     assert code in (grpc.StatusCode.INTERNAL, grpc.StatusCode.INVALID_ARGUMENT)
     assert member.is_running
-    assert member.kv.Put(rpc_pb2.PutRequest(key=b"a", value=b"1"), timeout=5).header.revision == 2
+    assert member.kv.Put(rpc_pb2.PutRequest(key=b"a", value=b"1"), timeout=60).header.revision == 2

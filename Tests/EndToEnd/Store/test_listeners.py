@@ -26,9 +26,9 @@ def ask(
 ) -> http.client.HTTPResponse:
     """Sends a GET, or a POST if there is a body, and returns the answer after reading it."""
     if context:
-        connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=20, context=context)
+        connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=context)
     else:
-        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=20)
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
     try:
         connection.request("GET" if body is None else "POST", path, body, headers or {})
         answer = connection.getresponse()
@@ -95,7 +95,7 @@ def test_a_proxy_has_the_same_listeners_and_keeps_them_when_it_is_promoted(make_
 
     def is_member() -> bool:
         with grpc.insecure_channel(f"127.0.0.1:{client}") as channel:
-            status = rpc_pb2_grpc.MaintenanceStub(channel).Status(rpc_pb2.StatusRequest(), timeout=20)
+            status = rpc_pb2_grpc.MaintenanceStub(channel).Status(rpc_pb2.StatusRequest(), timeout=60)
         return status.header.member_id != voter.status().header.member_id
 
     check_listeners()

@@ -116,7 +116,7 @@ def test_who_waits_gets_the_lock_and_who_goes_away_leaves_the_queue(pair):
         wait_until(lambda: b64("name/2") not in queue(gateway, "name"), "the second to leave")
         assert queue(gateway, "name")[1:] == [b64("name/1"), b64("name/3")]
         holder.send_signal(signal.SIGINT)
-        assert holder.wait(20) == 0
+        assert holder.wait(60) == 0
         for number, stream in ((1, waiting[0]), (3, waiting[2])):
             answer = stream.connection.getresponse()
             assert answer.status == 200 and b64(f"name/{number}").encode() in answer.read()

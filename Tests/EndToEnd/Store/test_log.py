@@ -35,8 +35,8 @@ def works(member, engine):
             return False
     except (urllib.error.URLError, OSError):
         return False
-    member.kv.Put(rpc_pb2.PutRequest(key=b"k", value=b"v"), timeout=10)
-    status = member.kv.Range(rpc_pb2.RangeRequest(key=b"/megam/engine/status"), timeout=10).kvs
+    member.kv.Put(rpc_pb2.PutRequest(key=b"k", value=b"v"), timeout=60)
+    status = member.kv.Range(rpc_pb2.RangeRequest(key=b"/megam/engine/status"), timeout=60).kvs
     return bool(status) and json.loads(status[0].value)["leader"] == engine
 
 

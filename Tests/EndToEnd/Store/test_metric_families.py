@@ -174,7 +174,7 @@ def test_a_lost_peer_is_counted_as_in_etcd(server: Server, reference: Server, pr
             wait_until(lambda: metric(leader, f"etcd_network_active_peers{labels}") == 1, "the connection")
             lost.kill()
             wait_until(lambda: re.search(rf"etcd_network_disconnected_peers_total{labels} [1-9]", leader.http("/metrics")[1]), "the count")
-            assert metric(leader, f"etcd_network_active_peers{labels}") == 0
+            wait_until(lambda: metric(leader, f"etcd_network_active_peers{labels}") == 0, "the peer to be inactive")
 
 
 def test_a_login_keeps_up_with_busy_neighbours(make_cluster: MakeCluster) -> None:

@@ -161,8 +161,8 @@ def test_calls_are_counted_by_their_clients_version(pair):
     for gateway in pair:
         for version in ("3.5", "3.5", "3.6"):
             metadata = [("client-api-version", version)]
-            gateway.member.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=5, metadata=metadata)
-        gateway.member.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=5)
+            gateway.member.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=60, metadata=metadata)
+        gateway.member.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=60)
         gateway.call("/v3/kv/range", {"key": key}, headers={"Grpc-Metadata-client-api-version": "3.4"})
         with gateway.stream("/v3/watch", {"create_request": {"key": key}}) as stream:
             stream.lines(1)

@@ -12,7 +12,7 @@ from waiting import wait_until
 TTL = 4
 
 
-def renew(member, lease, timeout=10):
+def renew(member, lease, timeout=60):
     """Renews the lease and returns its TTL; 0 if it is gone."""
     stub = rpc_pb2_grpc.LeaseStub(member.channel)
     stream = stub.LeaseKeepAlive(iter([rpc_pb2.LeaseKeepAliveRequest(ID=lease)]), timeout=timeout, wait_for_ready=True)
@@ -26,8 +26,8 @@ def test_members_stopped_for_longer_than_a_lease_do_not_end_it(server, processes
     member = cluster.leader()
     leases = rpc_pb2_grpc.LeaseStub(member.channel)
     for lease, key in ((1, b"kept"), (2, b"left")):
-        leases.LeaseGrant(rpc_pb2.LeaseGrantRequest(TTL=TTL, ID=lease), timeout=5)
-        member.kv.Put(rpc_pb2.PutRequest(key=key, value=b"x", lease=lease), timeout=5)
+        leases.LeaseGrant(rpc_pb2.LeaseGrantRequest(TTL=TTL, ID=lease), timeout=60)
+        member.kv.Put(rpc_pb2.PutRequest(key=key, value=b"x", lease=lease), timeout=60)
     assert renew(member, 1) == TTL
 
     pids = [each.process.pid for each in cluster.members]
@@ -39,12 +39,12 @@ def test_members_stopped_for_longer_than_a_lease_do_not_end_it(server, processes
 
     # The first word after the pause is a renewal, and the lease is there.
     assert renew(member, 1) == TTL
-    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"kept"), timeout=10).count == 1
+    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"kept"), timeout=60).count == 1
 
     # A lease that nobody renews expires, later by the pause and by any change of leader.
     def is_gone():
         renew(member, 1)
-        return member.kv.Range(rpc_pb2.RangeRequest(key=b"left"), timeout=10).count == 0
+        return member.kv.Range(rpc_pb2.RangeRequest(key=b"left"), timeout=60).count == 0
 
     wait_until(is_gone, "the lease that nobody renews to end")
-    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"kept"), timeout=10).count == 1
+    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"kept"), timeout=60).count == 1

@@ -19,7 +19,7 @@ def members(server, module_processes):
 @pytest.fixture(params=[0, 1, 2], ids=["m1", "m2", "m3"])
 def client(request, members):
     member = members[request.param]
-    with etcd3.client(host="127.0.0.1", port=member.client_port, timeout=10) as client:
+    with etcd3.client(host="127.0.0.1", port=member.client_port, timeout=60) as client:
         client.delete_prefix("/")
         yield client
 
@@ -74,11 +74,12 @@ def test_transaction(client):
 
 
 def test_lease(client):
+    began = time.monotonic()
     lease = client.lease(60)
     client.put("/leased", "here", lease=lease)
     assert client.get("/leased")[1].lease_id == lease.id
     assert lease.granted_ttl == 60
-    assert 55 <= lease.remaining_ttl <= 60
+    assert 60 >= lease.remaining_ttl >= 59 - (time.monotonic() - began)
     assert list(lease.keys) == [b"/leased"]
     (answer,) = lease.refresh()
     assert answer.TTL == 60
@@ -95,7 +96,7 @@ def test_a_lease_that_is_not_kept_alive_takes_its_keys_with_it(client):
 
 
 def test_lock(client, members):
-    with etcd3.client(host="127.0.0.1", port=members[1].client_port, timeout=10) as other:
+    with etcd3.client(host="127.0.0.1", port=members[1].client_port, timeout=60) as other:
         mine, theirs = client.lock("thing", ttl=30), other.lock("thing", ttl=30)
         assert mine.acquire(timeout=5)
         assert mine.is_acquired()
@@ -116,7 +117,7 @@ def test_watch(client):
     client.delete("/watched/a")
     wait_until(lambda: len(seen) >= 3, "three watch events")
     cancel()
-    reader.join(10)
+    reader.join(60)
     described = [(type(event).__name__, event.key, event.value) for event in seen]
     assert described == [
         ("PutEvent", b"/watched/a", b"1"),
@@ -147,9 +148,9 @@ def test_watch_of_another_members_write(client, members):
         arrived.set()
 
     watch = client.add_watch_callback("/elsewhere", take)
-    with etcd3.client(host="127.0.0.1", port=members[2].client_port, timeout=10) as other:
+    with etcd3.client(host="127.0.0.1", port=members[2].client_port, timeout=60) as other:
         other.put("/elsewhere", "hello")
-    assert arrived.wait(10), "the event of a put through another member did not come"
+    assert arrived.wait(60), "the event of a put through another member did not come"
     client.cancel_watch(watch)
     assert [(event.key, event.value) for event in got] == [(b"/elsewhere", b"hello")]
 

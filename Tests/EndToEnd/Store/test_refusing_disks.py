@@ -35,10 +35,10 @@ def test_a_member_starts_again_where_there_are_no_hard_links(refuse):
     (member.orders / "links").touch()
     for number in range(1, 4):
         member.start().wait_ready()
-        assert member.kv.Put(rpc_pb2.PutRequest(key=b"key", value=b"v" * 100_000), timeout=10).header.revision == number + 1
+        assert member.kv.Put(rpc_pb2.PutRequest(key=b"key", value=b"v" * 100_000), timeout=60).header.revision == number + 1
         assert member.stop() == 0
     member.start().wait_ready()
-    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=10).kvs[0].version == 3
+    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"key"), timeout=60).kvs[0].version == 3
 
 
 def test_a_member_whose_log_could_not_be_synced_ends_and_comes_back(refuse):

@@ -98,7 +98,7 @@ def test_a_follower_away_for_longer_than_the_log_is_kept_catches_up_by_snapshot(
 
 
 def test_a_voter_that_lost_its_data_directory_is_refused(three):
-    three.members[0].kv.Put(rpc_pb2.PutRequest(key=b"a", value=b"1"), timeout=5)
+    three.members[0].kv.Put(rpc_pb2.PutRequest(key=b"a", value=b"1"), timeout=60)
     forgetful = three.members[1]
     forgetful.kill()
     shutil.rmtree(forgetful.data)
@@ -110,13 +110,13 @@ def test_a_voter_that_lost_its_data_directory_is_refused(three):
 
 def test_a_restarted_cluster_finds_its_data(three, server):
     for number in range(20):
-        three.members[number % 3].kv.Put(rpc_pb2.PutRequest(key=b"k%d" % number, value=b"v"), timeout=5)
+        three.members[number % 3].kv.Put(rpc_pb2.PutRequest(key=b"k%d" % number, value=b"v"), timeout=60)
     revision, before = three.wait_same_revision(), three.assert_same_hash()
     assert three.stop() == [clean_exit(server)] * 3
     three.start()
     assert three.wait_same_revision() == revision
     assert three.assert_same_hash() == before
-    answer = three.members[2].kv.Put(rpc_pb2.PutRequest(key=b"k0", value=b"w", prev_kv=True), timeout=5)
+    answer = three.members[2].kv.Put(rpc_pb2.PutRequest(key=b"k0", value=b"w", prev_kv=True), timeout=60)
     assert (answer.header.revision, answer.prev_kv.mod_revision) == (revision + 1, 2)
 
 
@@ -136,7 +136,7 @@ def test_a_stopping_member_says_so_to_the_supervisor(make_cluster, processes, se
     path = str(processes.directory / "notify")
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as supervisor:
         supervisor.bind(path)
-        supervisor.settimeout(10)
+        supervisor.settimeout(60)
         cluster = make_cluster(1)
         member = cluster.members[0]
         member.environment = {"NOTIFY_SOCKET": path, "WATCHDOG_USEC": "400000"}

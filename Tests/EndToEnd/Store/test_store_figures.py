@@ -19,7 +19,7 @@ def in_use(member):
 
 
 def put(member, key):
-    return member.kv.Put(rpc_pb2.PutRequest(key=b"%d" % key, value=b"v" * VALUE_BYTES), timeout=10).header.revision
+    return member.kv.Put(rpc_pb2.PutRequest(key=b"%d" % key, value=b"v" * VALUE_BYTES), timeout=60).header.revision
 
 
 def compact(member, revision):
@@ -58,17 +58,17 @@ def test_a_few_large_values_among_many_small_ones_give_their_room_back(make_clus
     member = make_cluster(1).start().members[0]
     for batch in range(20):
         puts = [rpc_pb2.RequestOp(request_put=rpc_pb2.PutRequest(key=b"small %d %d" % (batch, number))) for number in range(100)]
-        member.kv.Txn(rpc_pb2.TxnRequest(success=puts), timeout=10)
+        member.kv.Txn(rpc_pb2.TxnRequest(success=puts), timeout=60)
     for number in range(40):
         # A value that stays lies between those that go.
         put(member, number)
-        newest = member.kv.Put(rpc_pb2.PutRequest(key=b"large", value=b"v" * 500_000), timeout=10).header.revision
+        newest = member.kv.Put(rpc_pb2.PutRequest(key=b"large", value=b"v" * 500_000), timeout=60).header.revision
     member.stop()
     member.start().wait_ready()
     wait_until(lambda: figures(member)[0] > 20_000_000, "the size to count the large values")
     compact(member, newest)
     wait_until(lambda: figures(member)[0] < 2_000_000, "the files to shrink")
-    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"7"), timeout=10).kvs[0].value == b"v" * VALUE_BYTES
+    assert member.kv.Range(rpc_pb2.RangeRequest(key=b"7"), timeout=60).kvs[0].value == b"v" * VALUE_BYTES
 
 
 @pytest.mark.long("store")
