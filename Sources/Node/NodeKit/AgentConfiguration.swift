@@ -59,6 +59,8 @@ public struct AgentConfiguration: Sendable {
     /// It counts only if ``isDoor``.
     package var door = DoorConfiguration()
     package var storeUpload: StoreUpload?
+    /// The hosts of `--host-whitelist`, in lower case. `*` stands for all.
+    package var listedHosts: Set<String> = ["*"]
 
     package var isDoor: Bool { labels[NodeRecord.doorLabel] == "true" }
 
@@ -84,6 +86,14 @@ public struct AgentConfiguration: Sendable {
         self.leaseTTL = leaseTTL
         self.version = version
         self.logLimitBytes = logLimitBytes
+    }
+
+    /// Whether the agent's port serves plain HTTP under this `Host` header. A web page can read the answers only under a
+    /// name of its own that it has pointed at this machine (DNS rebinding), so addresses and the node's names need no listing.
+    package func serves(hostHeader: String) -> Bool {
+        let host = HostAndPort.Parts(hostHeader).host.lowercased()
+        if listedHosts.contains("*") || listedHosts.contains(host) || IPNetwork.isAddress(host) { return true }
+        return host == "localhost" || host == advertiseHost.lowercased() || host == advertiseServiceHost?.lowercased()
     }
 
     /// Throws if an agent could not work with this configuration.

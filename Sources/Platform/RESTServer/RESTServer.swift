@@ -20,6 +20,8 @@ public struct RESTServer: Sendable {
         public var publicURL: String?
         /// Other sites whose pages may call the API.
         public var allowedOrigins: [String] = []
+        /// The only hosts under which it may be called, in lower case; empty or `*` for all. This stops DNS rebinding.
+        public var allowedHosts: [String] = []
         /// The balancers whose `X-Forwarded-For` is believed.
         public var trustedProxies: [IPNetwork] = []
         /// The PEM files for HTTPS.
@@ -36,6 +38,17 @@ public struct RESTServer: Sendable {
 
         /// `http` or `https`.
         public var scheme: String { identity == nil && clusterPort == nil ? "http" : "https" }
+
+        /// Returns the host of a `Host` header or of a flag, in the form of ``allowedHosts``; nil if the text is none.
+        public static func host(_ text: String) -> String? {
+            let host = IPNetwork.isAddress(text) ? text : HostAndPort.Parts(text).host
+            return host.isEmpty || text.contains("/") ? nil : host.lowercased()
+        }
+
+        func serves(hostHeader: String) -> Bool {
+            if allowedHosts.isEmpty || allowedHosts.contains("*") { return true }
+            return allowedHosts.contains(Self.host(hostHeader) ?? "")
+        }
     }
 
     /// The reason why the server cannot run, for the person who started it.

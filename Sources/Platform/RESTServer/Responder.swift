@@ -73,6 +73,10 @@ final class Responder: Sendable {
         if let port = configuration.clusterPort, !port.admits(await channel.tlsIdentity?.holder, head.path) {
             return (ClusterPort.refusal, nil)
         }
+        guard configuration.serves(hostHeader: head.headers["host"] ?? "") else {
+            let reason = "the Host header is refused to prevent DNS rebinding; add the host to --host-whitelist"
+            return (Reply(Problem.forbidden(reason)), nil)
+        }
         if let reply = browsers.intercept(head) { return (reply, nil) }
         return await table.answer(head, readBody: body.read, identify: body.identify) { [logger] error in
             logger.error("failed to answer \(head.method) \(head.path)", metadata: ["error": "\(error)"])

@@ -49,6 +49,7 @@ enum AgentProgram {
             leaseTTL: .seconds(settings.leaseSeconds), version: VersionText.own)
         agent.access = try configuration.clientAccess()
         agent.trust = configuration.trust
+        agent.listedHosts = configuration.browsers.hosts
         let told = componentEndpoints(configuration, agent)
         agent.componentEndpoints = try told.map { endpoint in
             try endpoint.socketPath.map { EtcdEndpoint(socketPath: try absolute($0), usesTLS: endpoint.usesTLS) }

@@ -8,6 +8,7 @@ import HostPort
 import LocalCredentials
 import Logging
 import REST
+import RESTServer
 import Release
 import StoreFlags
 import TextForms
@@ -28,6 +29,9 @@ struct Flags: ParsableCommand {
 
     @Option(help: .init("The address by which others reach it. (default: that of --listen)", valueName: "host:port"))
     var advertise: String?
+
+    @Option(help: .init("The only hosts under which it may be called. (default: all)", valueName: "host,…"))
+    var hostWhitelist: String?
 
     @Option(
         help: .init(
@@ -67,6 +71,7 @@ struct Flags: ParsableCommand {
 /// The checked values of the flags.
 struct Settings {
     let listen: HostAndPort
+    let allowedHosts: [String]
     let store: StoreSearch
     let retention: Retention
     let searchTime: Duration
@@ -79,6 +84,10 @@ struct Settings {
     init(_ flags: Flags) throws {
         listen = try readFlag("listen", flags.listen, "HOST:PORT", HostAndPort.init)
         advertised = try readFlag("advertise", flags.advertise ?? flags.listen, "HOST:PORT", HostAndPort.init)
+        let hosts = flags.hostWhitelist?.components(separatedBy: ",") ?? []
+        allowedHosts = try hosts.map { $0.trimmingCharacters(in: .whitespaces) }.map {
+            try readFlag("host-whitelist", $0, "host names or IP addresses", RESTServer.Configuration.host)
+        }
         let endpoints = try flags.endpoints?.components(separatedBy: ",").map {
             try readFlag("endpoints", $0.trimmingCharacters(in: .whitespaces), "HOST:PORT") { try? EtcdEndpoint($0) }
         }

@@ -1,7 +1,6 @@
 import Analytics
 import Certificates
 import EtcdClient
-import HostPort
 import RESTServer
 import Trust
 
@@ -13,8 +12,9 @@ private struct WrongIdentity: Error, CustomStringConvertible {
 
 extension RESTServer.Configuration {
     /// The port for searches. In a secure cluster it speaks TLS with the certificate that `store` shows.
-    init(listen: HostAndPort, credentialsOf store: EtcdClient) throws {
-        self.init(listen: listen)
+    init(_ settings: Settings, credentialsOf store: EtcdClient) throws {
+        self.init(listen: settings.listen)
+        allowedHosts = settings.allowedHosts
         guard let tls = store.ownPortSettings else { return }
         guard case .program(.analytics, _) = store.ownIdentity else { throw WrongIdentity() }
         clusterPort = ClusterPort(tls: tls, admits: AnalyticsAccess.admits)

@@ -33,7 +33,7 @@ func serve(_ flags: Flags, _ settings: Settings, _ choice: StoreChoice, _ logger
         page.add(analytics.newest.health)
     }
     let table = try analytics.routes(searchTime: settings.searchTime, with: [metrics])
-    let configuration = try RESTServer.Configuration(listen: settings.listen, credentialsOf: store)
+    let configuration = try RESTServer.Configuration(settings, credentialsOf: store)
     let server = RESTServer(table, configuration: configuration, metrics: requests, logger: logger)
     let (ports, listening) = AsyncStream.makeStream(of: Int.self)
     try await withThrowingDiscardingTaskGroup { group in

@@ -35,7 +35,7 @@ struct Flags: ParsableArguments {
             "Serves HTTPS with a certificate for these hosts from a secure cluster's authority.", valueName: "host,…"))
     var clusterCertificate: [String] = []
 
-    @Flag(help: "Serves only through the doors of a secure cluster's voters, at the cluster's own address.")
+    @Flag(help: "Serves only through the ingress of a secure cluster's voters, at the cluster's own address.")
     var behindDoors = false
 
     @Flag(help: "Serves plain HTTP beyond loopback, where others can read the passwords.")
@@ -43,6 +43,9 @@ struct Flags: ParsableArguments {
 
     @Option(help: .init("Other sites whose pages may call the API.", valueName: "url,…"))
     var allowOrigin: [String] = []
+
+    @Option(help: .init("The only hosts under which it may be called. (default: all)", valueName: "host,…"))
+    var hostWhitelist: [String] = []
 
     @Option(help: .init("Balancers whose X-Forwarded-For is believed: 10.0.0.7, 10.0.0.0/24.", valueName: "address,…"))
     var trustedProxy: [String] = []
@@ -53,7 +56,7 @@ struct Flags: ParsableArguments {
     @Option(help: .init("Deletes older entries of the audit, such as 90d. (default: keeps all)", valueName: "age"))
     var auditRetention: String?
 
-    @Option(help: .init("Serves the page's files from here instead of the built-in ones.", valueName: "directory"))
+    @Option(help: .init("Serves the web UI's files from here instead of the built-in ones.", valueName: "directory"))
     var pageDir: String?
 
     @Option(help: .init("debug (every request), info, warn or error. (default: info)", valueName: "level"))

@@ -9,7 +9,7 @@ import StandardLog
 struct MegamGateway: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "megam-gateway",
-        abstract: "Serves the page and the REST API of the platform.",
+        abstract: "Serves the web UI and the REST API of the platform.",
         discussion: """
             A flag that is not given is read from the environment: --public-url from MEGAM_GATEWAY_PUBLIC_URL, and so \
             on. The log goes to standard error, one JSON object a line.

@@ -39,6 +39,8 @@ struct Settings: Sendable {
         let url = "a URL without a path, as https://megam.example.org"
         server.publicURL = try Given("public-url", flags.publicURL).value(url, Self.origin)
         server.allowedOrigins = try Given("allow-origin", flags.allowOrigin).list(url, Self.origin)
+        server.allowedHosts = try Given("host-whitelist", flags.hostWhitelist)
+            .list("host names or IP addresses", RESTServer.Configuration.host)
         server.trustedProxies = try Given("trusted-proxy", flags.trustedProxy).list("IP or IP/BITS", IPNetwork.init)
         let timeout = try Given("idle-timeout", flags.idleTimeout).value("a duration from 1s to 24h") { text in
             (try? GoDuration.parse(text)).flatMap { (Duration.seconds(1) ... .seconds(86_400)).contains($0) ? $0 : nil }

@@ -23,7 +23,10 @@ final class AgentServer: Sendable {
         let methods = [RPCMethod(path: AgentMethod.logs, serverStreaming: true)] + parts.flatMap(\.methods)
         let security = try context.portSecurity(acceptsPlainBefore: .closed)
         let conditions = AccessConditions(context)
-        server = try await RPCServer(group: MultiThreadedEventLoopGroup.singleton, methods: methods) { _ in
+        var options = RPCServerOptions()
+        options.admitsHTTP = { AgentServer.admits($0, configuration) }
+        let group = MultiThreadedEventLoopGroup.singleton
+        server = try await RPCServer(group: group, methods: methods, options: options) { _ in
             let router = Router(LogService(calls), parts)
             guard let trust = configuration.trust else { return router }
             return AgentGate(before: router, methods: methods, context, trust: trust, conditions: conditions)
@@ -38,6 +41,17 @@ final class AgentServer: Sendable {
                 "the agent cannot listen on \(place): \(error); "
                     + "choose an address that this machine has and that no other program uses")
         }
+    }
+
+    /// Refuses a request for a foreign host name. Such a name does not match the certificate, so TLS needs no check.
+    private static func admits(_ exchange: HTTPExchange, _ configuration: AgentConfiguration) -> Bool {
+        guard !exchange.isSecure, let host = exchange.header("host"), !configuration.serves(hostHeader: host) else {
+            return true
+        }
+        let text = "the Host header is refused to prevent DNS rebinding; add the host to --host-whitelist\n"
+        exchange.respond(
+            status: 421, headers: [("content-type", "text/plain; charset=utf-8")], body: ByteBuffer(string: text))
+        return false
     }
 
     /// Ends the calls under way.
