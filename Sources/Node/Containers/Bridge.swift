@@ -32,7 +32,7 @@ final class Bridge: Sendable {
         }
     }
 
-    /// Publishes the ports, and returns a notice for each service that the container cannot reach.
+    /// Publishes the ports, and returns a notice for each service that the component names and cannot reach.
     func connect(_ run: inout PreparedRun, _ settings: inout ContainerSettings) -> [String] {
         settings.hostConfig.networkMode = "bridge"
         let address = publishedAddress.withLock { $0 }
@@ -47,7 +47,12 @@ final class Bridge: Sendable {
             settings.publish(port.number, at: address, port: outside, isUDP: port.isUDP)
         }
         var notices: [String] = []
+        var texts: [String] = [run.component.command]
+        texts += run.component.arguments
+        texts += run.component.environment.values
         func explain(_ variable: String, _ service: String, _ flags: String) {
+            // Most applications use none of these services, and their logs are their own.
+            guard texts.contains(where: { $0.contains(variable) }) else { return }
             notices.append(
                 "\(variable) is empty: the node reaches \(service) only on loopback, which a container with "
                     + "`network: bridge` cannot; use `network: host`, or give \(flags) an address of the network")

@@ -85,7 +85,8 @@ def test_a_check_needs_a_listener_inside_the_container(node: Node) -> None:
 def test_a_store_on_loopback_is_explained(node: Node) -> None:
     node.launch('echo "store=[$MEGAM_ENDPOINTS]"; sleep 1000', listen="127.0.0.1")
     wait_until(lambda: "store=[]" in node.megam("logs", node.name), "the empty variable")
-    assert "reaches the store only on loopback" in node.megam("logs", node.name)
+    log = node.megam("logs", node.name)
+    assert "reaches the store only on loopback" in log and "MEGAM_QUEUES" not in log
 
 
 @pytest.mark.long("applications")
