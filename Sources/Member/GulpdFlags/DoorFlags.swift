@@ -13,13 +13,13 @@ public struct DoorFlags: Hashable, Sendable {
     static let flags: [Flag] = [
         Flag(
             "agent-door-http", .text, "",
-            "IP:PORT where a node with the label door=true serves HTTP. TCP routes listen at that IP. Default: 0.0.0.0:80, "
+            "IP:PORT where an ingress node (label door=true) serves HTTP. TCP routes listen at that IP. Default: 0.0.0.0:80, "
                 + "or 127.0.0.1:80 for a node on loopback."),
-        Flag("agent-door-https", .text, "", "IP:PORT where a door serves HTTPS. Default: likewise, with port 443."),
+        Flag("agent-door-https", .text, "", "IP:PORT where an ingress node serves HTTPS. Default: likewise, port 443."),
         Flag(
             "agent-door-tcp-ports", .text, "1024-2378,2392-8999,9011-28099",
-            "The ports and ranges that TCP routes may take at a door, with commas, or none."),
-        Flag("agent-door-haproxy", .text, "", "The path of a door's HAProxy. Default: the system's."),
+            "The ports and ranges that TCP routes may take at an ingress node, with commas, or none."),
+        Flag("agent-door-haproxy", .text, "", "The path of an ingress node's HAProxy. Default: the system's."),
     ]
 
     init() {}

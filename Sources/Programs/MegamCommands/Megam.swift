@@ -6,7 +6,7 @@ import StoreFlags
 struct Megam: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "megam",
-        abstract: "Launches assemblies of components on the nodes of a gulp cluster, and manages them.",
+        abstract: "Deploys applications on a gulp cluster, and manages them.",
         discussion: """
             A day with it:
               megam launch hello.yaml --wait
@@ -18,24 +18,7 @@ struct Megam: ParsableCommand {
             \(CommandStatus.help)
             """,
         version: "megam \(MegamCommands.version)",
-        subcommands: [
-            LaunchCommand.self, ListCommand.self, ShowCommand.self, StopCommand.self, StartCommand.self,
-            DestroyCommand.self, EventsCommand.self, LogsCommand.self, SearchCommand.self, NodesCommand.self,
-            VolumesCommand.self, BackupsCommand.self, SecretsCommand.self, RegistriesCommand.self, CloudsCommand.self,
-            PoolsCommand.self,
-            MachinesCommand.self,
-            ClustersCommand.self, RoutesCommand.self, DomainCommand.self, CertificatesCommand.self,
-            PlanCommand.self, UpdateCommand.self, HistoryCommand.self, RollbackCommand.self, ScaleCommand.self,
-            RestartCommand.self, SchedulesCommand.self,
-            DrainCommand.self, MoveCommand.self, RequestsCommand.self, WhyCommand.self, CheckCommand.self,
-            ConvertCommand.self, ExecCommand.self, RunCommand.self,
-            TopCommand.self, PolicyCommand.self, WorkflowCommand.self, QueuesCommand.self,
-            LoginCommand.self, LogoutCommand.self, WhoamiCommand.self,
-            PeopleCommand.self, OrganisationsCommand.self, KeysCommand.self, SSHKeysCommand.self,
-            CatalogueCommand.self, AuditCommand.self,
-            StatusCommand.self, IncidentsCommand.self, NotifyCommand.self, WhatIfCommand.self,
-            UpgradeCommand.self, OffsiteCommand.self, ErrandCommands.self, NetworkCommand.self,
-        ])
+        groupedSubcommands: CommandTopic.all.map { $0.group })
 
     @OptionGroup var global: GlobalOptions
 
@@ -82,7 +65,7 @@ struct GlobalOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             "Members of the store, host:port or URLs with commas between (default: $MEGAM_ENDPOINTS, else the gateway of megam login, else 127.0.0.1:2379).",
-            valueName: "host:port,…"))
+            discussion: ShortHelp.storeFlagsHint, valueName: "host:port,…"))
     var endpoints: String?
 
     @Option(
@@ -98,7 +81,7 @@ struct GlobalOptions: ParsableArguments {
     @Option(help: "How long to wait for the store or the gateway (default: 10s).", transform: duration)
     var timeout: Duration = .seconds(10)
 
-    @OptionGroup(title: "TLS and logins of the store")
+    @OptionGroup(title: "TLS and logins of the store", visibility: ShortHelp.storeFlagVisibility)
     var store: StoreFlags<StoreFlagSpelling>
 
     /// The flags whose value may be the next argument.

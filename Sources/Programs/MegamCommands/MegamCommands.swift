@@ -69,16 +69,21 @@ public enum MegamCommands {
             // The reader has closed the output, which is not an error.
             return .done
         } catch {
-            guard let failure = CommandFailure(known: error) else { return answer(parserError: error, console) }
+            guard let failure = CommandFailure(known: error) else {
+                return answer(parserError: error, to: arguments, console)
+            }
             for line in failure.details + [failure.text] { console.complain(line) }
             return failure.status
         }
     }
 
     /// Prints the help or the complaint that the argument parser has thrown.
-    private static func answer(parserError error: any Error, _ console: any Console) -> CommandStatus {
+    private static func answer(parserError error: any Error, to arguments: [String], _ console: any Console)
+        -> CommandStatus
+    {
         guard Megam.exitCode(for: error) != .success else {
-            do { try console.write(Megam.fullMessage(for: error) + "\n") } catch let failure as CommandFailure {
+            let text = ShortHelp.text(for: error, arguments: arguments)
+            do { try console.write(text + "\n") } catch let failure as CommandFailure {
                 console.complain(failure.text)
                 return failure.status
             } catch {}

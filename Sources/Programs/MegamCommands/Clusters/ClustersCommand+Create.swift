@@ -37,7 +37,7 @@ extension ClustersCommand {
         @Option(help: "The most workers to add for launches that do not fit (default: 10).") var maximum: Int?
         @Option(help: "How long a machine may take to boot and join (default: 15m).", transform: duration)
         var joinTimeout: Duration?
-        @Option(help: "Your domain. The page and the routes without a host get names below it.") var domain: String?
+        @Option(help: "Your domain. The web UI and routes without a host get names below it.") var domain: String?
         @Flag(help: "Agree to the terms of the ACME service, which then gives public certificates.") var agree = false
         @Option(help: "That service, as for megam certificates acme set (default: letsencrypt).") var acme: String?
         @Option(help: "The PEM file of the authority of a private ACME service.") var acmeTrust: String?

@@ -7,11 +7,11 @@ extension NetworkSettings.Mode: ExpressibleByArgument {}
 
 struct NetworkCommand: ParsableCommand {
     static let configuration = command(
-        "network", "Show or switch the private network between nodes, and the walls between organisations.",
+        "network", "Show or switch the private network (WireGuard), and network isolation between organisations.",
         [Show.self, Private.self, Walls.self])
 
     struct Show: StoreCommand {
-        static let configuration = command("show", "Show both, with their problems and what the walls cut.")
+        static let configuration = command("show", "Show both, with their problems and what isolation blocks.")
 
         @OptionGroup var global: GlobalOptions
 
@@ -67,7 +67,7 @@ struct NetworkCommand: ParsableCommand {
 
     struct Walls: StoreCommand {
         static let configuration = command(
-            "walls", "Let components reach another organisation only through its routes. Begin with a preview.")
+            "walls", "Network isolation: organisations reach each other only through routes. Begin with a preview.")
 
         @OptionGroup var wish: Switch
         @OptionGroup var global: GlobalOptions

@@ -7,7 +7,7 @@ struct NodesAddCommand: ClustersSubcommand {
 
     @Argument(help: "The servers with commas between, each as [USER@]HOST[:PORT] or a host of your ~/.ssh/config.")
     var servers: String
-    @Flag(help: "Make them voters, with a door, an engine and a gateway. Voters are fully trusted.") var voter = false
+    @Flag(help: "Make them voters, with ingress, an engine and a gateway. Voters are fully trusted.") var voter = false
     @Option(help: "The cluster (default: this computer's only cluster of servers).") var cluster: String?
     @Option(help: "The folder or URL of the Debian packages (default: that of the creation).") var packages: String?
     @OptionGroup var options: ClustersCommand.Options

@@ -48,7 +48,7 @@ struct CertificatesCommand: ParsableCommand {
         @Option(help: "Its name (default: from its first host name).") var name: String?
         @Option(
             help:
-                "The organisation whose routes use it, or @admins for the page (default: \"default\", or else your only one)."
+                "The organisation whose routes use it, or @admins for the web UI (default: \"default\", or else your only one)."
         )
         var organisation: String?
         @OptionGroup var global: GlobalOptions

@@ -4,7 +4,7 @@ import RouteOperations
 
 struct DomainCommand: ParsableCommand {
     static let configuration = command(
-        "domain", "Show or change the domain of the page and of routes without a host.", [Show.self, Choose.self])
+        "domain", "Show or change the domain of the web UI and of routes without a host.", [Show.self, Choose.self])
 
     struct Show: StoreCommand {
         static let configuration = command("show", "Show the domain, the cluster's addresses and what to put into DNS.")
@@ -25,7 +25,7 @@ struct DomainCommand: ParsableCommand {
         @Option(help: "The service that gives names without a domain (at first: \(DomainSettings.standardService)).")
         var wildcardService: String?
         @Option(
-            help: "The addresses and ranges of the balancers in front of the doors, with commas between them; or none.")
+            help: "The addresses and ranges of the balancers in front of the ingress nodes, with commas; or none.")
         var trustedProxies: String?
         @Flag(inversion: .prefixedNo, help: "Whether the trusted proxies speak the PROXY protocol.")
         var proxyProtocol: Bool?

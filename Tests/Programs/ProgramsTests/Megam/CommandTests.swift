@@ -23,7 +23,7 @@ import Testing
 }
 
 @Test func helpNamesTheCommandsAndTheExitCodes() async {
-    for line in [["--help"], ["launch", "--help"], ["help", "logs"], []] {
+    for line in [["--help-hidden"], ["launch", "--help"], ["help", "logs"]] {
         let console = TestConsole()
         #expect(await MegamCommands.run(line, [:], console: console) == .done, "\(line)")
         #expect(console.output.contains("4  not reached within --wait-timeout"), "\(line)")
@@ -73,7 +73,7 @@ import Testing
         (["lst"], "there is no command \"megam lst\"; did you mean list?"),
         (["-o", "json", "lst"], "did you mean list?"), (["help", "lst"], "did you mean list?"),
         (["nodes", "forgt", "x"], "there is no command \"megam nodes forgt\"; did you mean forget?"),
-        (["help", "frobnicate"], "there are launch, list,"),
+        (["help", "frobnicate"], "there are launch, catalogue,"),
     ] {
         let console = TestConsole()
         #expect(await MegamCommands.run(line, [:], console: console) == .usage, "\(line)")
