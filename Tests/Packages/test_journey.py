@@ -1,4 +1,4 @@
-"""The README's journey, by its own commands: from `clusters create` to an application at an HTTPS address, and back to nothing.
+"""The manual's walkthrough, by its own commands: from `clusters create` to an application at an HTTPS address, and back to nothing.
 
 The machines boot a bare Debian 13, and each offers one core and 1 GiB. The test never logs in to one; it only cuts one's power.
 """
@@ -14,23 +14,23 @@ import pytest
 from conftest import ROOT, Packages
 from container_harness import LOGIN
 from debian_mirror import USUAL_IMAGE, installed, prepare_mirror
-from hosts import wait_until
 from internet import ADDRESS, Internet
 from laptop import PATIENCE, Laptop
 from local_cloud import LocalCloud
 from receivers import MailServer, WebReceiver
 from visitors import Visitor
+from waiting import wait_until
 
 SITE, PAGE = "guestbook.example.test", "megam.example.test"
 DATABASE = "guestbook.db.0"
 
 
 class Reader:
-    """Types the README's commands in their order. The fixtures have done its `make deb` and `export`."""
+    """Types the walkthrough's commands in their order. The fixtures have done its `make deb` and `export`."""
 
     def __init__(self, laptop: Laptop, folder: Path, substitutes: dict[str, str]) -> None:
         self.laptop, self.folder = laptop, folder
-        text = "".join(re.findall(r"(?ms)^## (?:A cluster in your cloud|Your application)$.*?(?=^## )", (ROOT / "README.md").read_text()))
+        text = (ROOT / "docs/start/walkthrough.md").read_text()
         for written, typed in substitutes.items():
             text = text.replace(written, typed)
         self.commands: list[str] = re.findall(r"(?m)^    (?!make deb|export )(.+?)(?: +#.*)?$", text)
@@ -112,7 +112,7 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
     secret = laptop.json("notify", "add", "webhook", f"{hooks.url}/hook")["secret"]
 
     def await_story(*story: str) -> None:
-        wait_until(lambda: min(len(hooks.story("/hook", secret)), len(mail.mails) - 1) >= len(story), f"nobody is told {story}", PATIENCE)
+        wait_until(lambda: min(len(hooks.story("/hook", secret)), len(mail.mails) - 1) >= len(story), f"the notifications {story}", seconds=PATIENCE)
         assert hooks.story("/hook", secret) == list(story) and len(mail.mails) == len(story) + 1
 
     reader.type("cd ")
@@ -129,7 +129,7 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
     assert visitor.ask(SITE, body="Ada was here") == "200 Thank you.\n"
     before, after = "200 Guestbook\nAda was here\n", "200 Our guests\nAda was here\n"
     visitor.expect(SITE, before, PATIENCE)
-    wait_until(lambda: visitor.ask(SITE, path="/about") == "200 Sign our guestbook. Entries: 1\n", "the folder and the worker's file are not served")
+    wait_until(lambda: visitor.ask(SITE, path="/about") == "200 Sign our guestbook. Entries: 1\n", "the folder and the worker's file to be served")
 
     reader.edit("guestbook.py", '"Guestbook"', '"Our guests"')
     key = laptop.megam("keys", "add", "ci", "--assembly", "guestbook", "--verb", "update").stdout.strip()
@@ -137,10 +137,10 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
         reader.edit("guestbook.py", "8000", "8001")
         assert "does not listen" in laptop.megam("update", str(reader.folder / "compose.yaml"), "--wait", code=3).stderr
         # A good release within seconds would end the trouble before it is an incident.
-        wait_until(lambda: "rolled-back" in laptop.megam("incidents", "--json").stdout, "the failed release opens no incident", PATIENCE)
+        wait_until(lambda: "rolled-back" in laptop.megam("incidents", "--json").stdout, "the failed release to open an incident", seconds=PATIENCE)
         reader.edit("guestbook.py", "8001", "8000")
         reader.type("megam update", key=key)
-        wait_until(lambda: answers[-10:] == [after] * 10, "the old release still answers")
+        wait_until(lambda: answers[-10:] == [after] * 10, "the old release to stop answering")
     print(f"{len(answers)} requests during the update")
     assert set(answers) == {before, after}
 
@@ -160,7 +160,7 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
     await_story(*releases, "opened node-lost")
     print(f"the lost machine is told after {time.monotonic() - killed:.0f} s")
     assert f"https://{PAGE}/#/incidents/" in mail.mails[-1].get_content()
-    wait_until(lambda: re.search(rf"(?m)^{lost} +down\b", laptop.megam("nodes", code=None).stdout), f"{lost} is not lost", PATIENCE)
+    wait_until(lambda: re.search(rf"(?m)^{lost} +down\b", laptop.megam("nodes", code=None).stdout), f"{lost} to be lost", seconds=PATIENCE)
     reader.type("backups restore")
     assert database_node(laptop) != lost
     visitor.expect(SITE, after, PATIENCE)

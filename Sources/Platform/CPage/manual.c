@@ -126,6 +126,15 @@ static const page_file files[] = {
     {"docs/install.md", (const unsigned char[]){
 #embed "../../../docs/start/install.md"
     , 0}},
+    {"docs/libraries.md", (const unsigned char[]){
+#embed "../../../docs/reference/libraries.md"
+    , 0}},
+    {"docs/limits.md", (const unsigned char[]){
+#embed "../../../docs/reference/limits.md"
+    , 0}},
+    {"docs/local.md", (const unsigned char[]){
+#embed "../../../docs/start/local.md"
+    , 0}},
     {"docs/logins.md", (const unsigned char[]){
 #embed "../../../docs/operate/logins.md"
     , 0}},
@@ -245,6 +254,9 @@ static const page_file files[] = {
     , 0}},
     {"docs/volumes.md", (const unsigned char[]){
 #embed "../../../docs/reference/volumes.md"
+    , 0}},
+    {"docs/walkthrough.md", (const unsigned char[]){
+#embed "../../../docs/start/walkthrough.md"
     , 0}},
 };
 

@@ -1,4 +1,4 @@
-"""The files of the guides are valid, and their commands and flags exist."""
+"""The files of the README and the guides are valid, and their commands and flags exist."""
 
 import json
 import re
@@ -13,11 +13,18 @@ from launch_harness import Programs
 
 pytestmark = pytest.mark.gulpd_only("the manual describes gulp")
 
-PAGES = [ROOT / "docs/start/install.md", *sorted((ROOT / "docs/guides").glob("*.md"))]
+README = ROOT / "README.md"
+PAGES = [README, ROOT / "docs/start/install.md", ROOT / "docs/start/walkthrough.md", *sorted((ROOT / "docs/guides").glob("*.md"))]
 
 
 def blocks(page: Path, language: str) -> list[str]:
     return re.findall(rf"```{language}\n(.*?)```", page.read_text(), re.DOTALL)
+
+
+def shell_lines(page: Path) -> str:
+    """Returns a page's commands, from fenced and from indented blocks."""
+    prose = re.sub(r"(?s)```.*?```", "", page.read_text())
+    return "\n".join(blocks(page, "sh") + re.findall(r"(?m)^    (.*)", prose))
 
 
 def unknown_words(line: str, command: dict[str, Any]) -> list[str]:
@@ -36,8 +43,18 @@ def unknown_words(line: str, command: dict[str, Any]) -> list[str]:
 def test_every_command_exists(programs: Programs) -> None:
     megam = json.loads(subprocess.check_output([programs.megam, "--experimental-dump-help"], timeout=60))["command"]
     assert unknown_words("deploy .", megam) == ["deploy"] and unknown_words("routes --all", megam) == ["--all"]
-    lines = [line for page in PAGES for block in blocks(page, "sh") for line in re.findall(r"(?m)(?:^|\| )megam (.*)", block)]
+    lines = [line for page in PAGES for line in re.findall(r"(?m)(?:^|\| )megam (.*)", shell_lines(page))]
     assert lines and {line: words for line in lines if (words := unknown_words(line, megam))} == {}
+
+
+def test_the_makefile_has_the_targets_and_variables_of_the_readme() -> None:
+    makefile = (ROOT / "Makefile").read_text()
+    targets = {name for names in re.findall(r"(?m)^([a-z][a-z0-9 -]*):", makefile) for name in names.split()}
+    calls = re.findall(r"(?m)(?:^ *|`)make ([a-z-]+)((?: [A-Z]+=\w+)*)", README.read_text())
+    assert {"run", "test"} <= {target for target, _ in calls} <= targets
+    # make passes its variables on to the script behind `make run`.
+    read = re.findall(r"\$[({]?([A-Z]+)\b", makefile + (ROOT / "cluster/run.sh").read_text())
+    assert {name for _, settings in calls for name in re.findall(r"([A-Z]+)=", settings)} <= set(read)
 
 
 @pytest.mark.parametrize("page", [page for page in PAGES if blocks(page, "yaml")], ids=lambda page: page.stem)
