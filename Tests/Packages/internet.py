@@ -7,12 +7,12 @@ import json
 import shutil
 import subprocess
 import sys
-import tarfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 import debian_images
+import guestbook_images
 from acme_service import Pebble
 from certificates import Authority
 from container_harness import Registry
@@ -20,17 +20,6 @@ from harness import Processes
 
 ADDRESS = "192.0.2.10"
 HUB = "registry-1.docker.io"
-# As in the official image, root takes the volume over, and the server's own socket needs no password.
-POSTGRES_ENTRY = """#!/bin/sh -e
-if [ "$(id -u)" = 0 ]; then
-    mkdir -p /var/run/postgresql
-    chown -R 4711 "$PGDATA" /var/run/postgresql
-    chmod 700 "$PGDATA"
-    exec /usr/bin/setpriv --reuid 4711 --regid 4712 --clear-groups "$0"
-fi
-""" + debian_images.POSTGRES_START.replace("--auth ", "--auth-local trust --auth-host ").replace("=/tmp", "=/var/run/postgresql")
-# A build's step needs its network for this, as for the real pip.
-PIP = f'#!/bin/sh -e\nwget -O - "http://{ADDRESS}/$2.tar" | tar -x -C /\n'
 NOT_SLIM = ("usr/share/doc", "usr/share/man", "usr/share/info", "usr/share/locale")
 
 
@@ -70,9 +59,7 @@ class Internet:
         site.mkdir()
         for image, mirror in mirrors.items():
             (site / image).symlink_to(mirror)
-        with tarfile.open(site / "psycopg2-binary.tar", "w", dereference=True) as archive:
-            for path in debian_images.with_libraries(debian_images.psycopg2_files()):
-                archive.add(path)
+        guestbook_images.write_packages(site)
         self.processes.start([sys.executable, "-m", "http.server", "--bind", ADDRESS, "--directory", site, "80"], "mirror")
 
     def lead_to_mirror(self, image: str) -> None:
@@ -100,11 +87,7 @@ class Internet:
     def serve_images(self) -> None:
         """The machines get the images only with the registry's LOGIN."""
         registry = self.registry = Registry(self.processes)
-        registry.push_layer("library/python", "3-slim", debian_images.layer(debian_images.python_files(), {"bin/pip": PIP}), Env=[debian_images.PATH])
-        files = [*debian_images.postgres_files(), *(f"{debian_images.POSTGRES}/bin/{name}" for name in ("pg_basebackup", "pg_dump")), "/usr/bin/setpriv"]
-        layer = debian_images.layer(files, {"bin/entry": POSTGRES_ENTRY}, debian_images.POSTGRES_DATA)
-        variables = [debian_images.PATH, f"PGDATA={debian_images.POSTGRES_DATA}", "TZ=UTC"]
-        registry.push_layer("library/postgres", "15", layer, Cmd=["/bin/entry"], Env=variables, ExposedPorts={"5432/tcp": {}}, StopSignal="SIGINT")
+        guestbook_images.push(registry, ADDRESS)
 
         identity = Authority(self.folder / "hub").issue("hub", (f"DNS:{HUB}",))
         listener = {"addr": f"{ADDRESS}:443", "tls": {"certificate": str(identity.cert), "key": str(identity.key)}}

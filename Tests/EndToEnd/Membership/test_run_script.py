@@ -1,6 +1,7 @@
 """Tests `make run` after its build: it starts three members with agents, two engines, analytics, a gateway and the samples; Ctrl-C stops
 all of it cleanly, and a second run finds the data again and starts the samples."""
 
+import http.client
 import json
 import os
 import re
@@ -9,13 +10,15 @@ import socket
 import subprocess
 import urllib.error
 import urllib.request
+from contextlib import closing
 from pathlib import Path
 
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import READY, ROOT, Server, clean_environment, free_ports, two_ports_in_a_row, wait_until
+from harness import READY, ROOT, Server, clean_environment, free_ports, two_ports_in_a_row
 from platform_harness import Client, program
+from waiting import wait_until
 
 LINK = re.compile(r"(http://127\.0\.0\.1:\d+)/#/login\?token=(\S+)")
 
@@ -41,6 +44,8 @@ class Run:
                     GULP_GATEWAY=str(program("megam-gateway")), GULP_ANALYTICS=str(program("megam-analytics")),
                     GULP_GATEWAY_PORT=str(gateway), GULP_ANALYTICS_PORT=str(analytics),
                     GULP_DOOR_PORT=str(self.door), GULP_DOOR_TLS_PORT=str(tls),
+                    # An engine would change this machine's network. test_make_run.py has one, in a network of its own.
+                    GULP_CONTAINERS="0",
                 ) | variables,
             )  # fmt: skip
 
@@ -54,7 +59,7 @@ class Run:
             return all(text in self.text for text in texts)
 
         try:
-            wait_until(there, 120, f"all of {texts} to be shown")
+            wait_until(there, f"all of {texts} to be shown")
         except AssertionError as failure:
             failure.add_note(self.text)
             raise
@@ -109,17 +114,18 @@ def test_the_samples_run_until_ctrl_c_and_again_with_the_next_run(server, tmp_pa
                 else:
                     answer = kv.Range(rpc_pb2.RangeRequest(key=b"greeting"), timeout=10, wait_for_ready=True)
                     assert [pair.value for pair in answer.kvs] == [b"hello"]
-                wait_until(lambda shop=shop: ": 1 orders" in (page(shop) or ""), 60, "the order of the first run")
+                wait_until(lambda shop=shop: ": 1 orders" in (page(shop) or ""), "the order of the first run")
                 run.wait_for(f"http://shop.localhost:{run.door}/")
-                wait_until(lambda door=run.door: ": 1 orders" in (page(door, "shop.localhost") or ""), 60, "the shop at the door")
+                wait_until(lambda door=run.door: ": 1 orders" in (page(door, "shop.localhost") or ""), "the shop at the door")
                 run.wait_for("/v2/health says that all is well", "#/login?token=")
                 url, token = LINK.search(run.text).groups()
                 admin = Client(url, Client(url).ok("POST", "/v2/session", json={"token": token})["token"])
                 assert [entry["name"] for entry in admin.items("/v2/catalogue")] == ["hello", "shop", "site"]
                 assert LINK.fullmatch(run.text.split()[-1]), run.text
                 assert run.interrupt() == 0
-                assert not re.search(r'warn|error|cannot|fail|refus|unverified|\{"', LINK.sub("", run.text)), run.text
-                logs = list(tmp_path.glob("run/*.log"))
+                others, warnings = re.subn("run: warning: the cluster is open, so every user.*", "", LINK.sub("", run.text))
+                assert warnings == 1 and not re.search(r'warn|error|cannot|fail|refus|unverified|\{"', others), run.text
+                logs = list((tmp_path / "run").glob("*.log"))
                 assert len(logs) == 7 and all(json.loads(line)["msg"] for log in logs for line in log.read_text().splitlines())
                 assert "stopped, data kept in" in run.text
                 assert "killing it" not in run.text
@@ -149,6 +155,54 @@ def test_trouble_shows_in_words(server: Server, tmp_path: Path) -> None:
         run.end()
 
 
+def status(port: int, request: str, body: str = "", **headers: str) -> int:
+    """Returns the status of the answer to "METHOD PATH". An underscore in a header's name stands for a hyphen."""
+    method, path = request.split()
+    with closing(http.client.HTTPConnection("127.0.0.1", port, timeout=120)) as connection:
+        connection.request(method, path, body or None, {name.replace("_", "-"): value for name, value in headers.items()})
+        return connection.getresponse().status
+
+
+def assert_store_refuses_pages(port: int) -> None:
+    """None of these requests needs a preflight."""
+    origin, put = "https://page.test", '{"key": "YQ==", "value": "Yg=="}'
+    assert status(port, "POST /v3/kv/put", put, Origin=origin, Content_Type="text/plain;charset=UTF-8") == 403
+    assert status(port, "POST /v2/keys/a?value=b", Origin=origin) == 403
+    websocket = {"Connection": "Upgrade", "Upgrade": "websocket", "Sec_WebSocket_Version": "13", "Sec_WebSocket_Key": "A" * 22 + "=="}
+    assert status(port, "GET /v3/watch", Origin=origin, **websocket) == 403
+    assert status(port, "GET /version", Host=f"page.test:{port}") == 421
+    assert status(port, "GET /version", Host=f"localhost:{port}") == 200
+
+
+@pytest.mark.gulpd_only("etcd has no agent")
+def test_an_open_run_refuses_web_pages_and_a_hangup_ends_even_a_stubborn_component(server: Server, tmp_path: Path) -> None:
+    ports = free_ports(8)
+    run = Run(server, tmp_path, ports[:3], ports[3:6], ports[6], ports[7], GULP_SAMPLE="-")
+
+    def megam(*arguments: str, text: str = "") -> str:
+        argv = [program("megam"), "--endpoints", f"127.0.0.1:{ports[0]}", *arguments]
+        return subprocess.check_output(argv, input=text, text=True, timeout=300, env=clean_environment())
+
+    try:
+        run.wait_for("#/login?token=")
+        for port in ports[:3]:
+            assert_store_refuses_pages(port)
+        agents = set(re.findall(r"127\.0\.0\.1:(\d+)", megam("nodes", "--json")))
+        services = re.findall(r"(?:gateway|analytics)  http://127\.0\.0\.1:(\d+)", run.text)
+        assert (len(agents), len(services)) == (3, 2)
+        for group, request, refusal in (agents, "GET /events", 421), (services, "GET /metrics", 403):
+            for port in map(int, group):
+                assert [status(port, request, Host=f"{host}:{port}") for host in ("127.0.0.1", "LocalHost", "page.test")] == [200, 200, refusal]
+
+        command = ["sh", "-c", f"trap '' TERM; exec python3 -m http.server --bind 127.0.0.1 {ports[6]}"]
+        megam("launch", "-", "--name", "stubborn", text=json.dumps({"components": {"web": {"command": command, "stop-grace": "10m"}}}))
+        wait_until(lambda: page(ports[6]), "the component to serve")
+        os.killpg(run.process.pid, signal.SIGHUP)
+        assert run.process.wait(300) == 0 and page(ports[6]) is None, run.text
+    finally:
+        run.end()
+
+
 @pytest.mark.long("launches")
 @pytest.mark.gulpd_only("etcd has no agent")
 def test_the_next_run_starts_the_assemblies_that_the_user_had_not_stopped(server: Server, tmp_path: Path) -> None:
@@ -167,7 +221,7 @@ def test_the_next_run_starts_the_assemblies_that_the_user_had_not_stopped(server
                     megam("launch", "-", "--name", name, text="components: {web: {command: sleep 600, ready-after: 0}}")
                 megam("stop", "resting", "--wait")
             else:
-                wait_until(lambda: re.search(r"^mine +running", megam("list"), re.M), 60, "mine to run again")
+                wait_until(lambda: re.search(r"^mine +running", megam("list"), re.M), "mine to run again")
                 assert re.search(r"^resting +stopped", megam("list"), re.M) and "starting mine" in run.text
             assert run.interrupt() == 0
         finally:
@@ -192,8 +246,9 @@ def test_a_secure_run_serves_the_samples_and_its_printed_commands_work(server: S
         run = Run(*arguments, GULP_SECURE="1", GULP_DISCOVERY_PORTS=f"{ports[7]} {ports[8]}")
         try:
             run.wait_for("run: hello serves", "run: shop serves", "run: site serves", "says that all is well", "#/login?token=")
-            wait_until(lambda door=run.door: "orders" in (page(door, "shop.localhost") or ""), 60, "the shop at the door")
+            wait_until(lambda door=run.door: "orders" in (page(door, "shop.localhost") or ""), "the shop at the door")
             assert ("the components are not isolated" in run.text) == (os.geteuid() != 0)
+            assert_store_refuses_pages(ports[7])
             printed = run.text.partition("for instance:")[2].partition("/health")[0] + "/health"
             script = "\n".join(line for line in printed.splitlines() if not line.endswith(" -f"))
             environment = clean_environment(ETCDCTL_COMMAND_TIMEOUT="60s", ETCDCTL_DIAL_TIMEOUT="30s")

@@ -1,0 +1,127 @@
+"""Types the README's commands for `make run` as a user with sudo, and checks what such a run opens and leaves behind."""
+
+import json
+import re
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import guestbook_images
+import pytest
+from certificates import Authority
+from container_harness import Registry, require_containers
+from harness import ROOT, Server
+from hosts import Host, ip
+from own_computer import Computer, Terminal
+from waiting import Complaint, wait_until
+
+pytestmark = [
+    pytest.mark.system,
+    pytest.mark.needs_root("it makes hosts and runs a container engine"),
+    pytest.mark.gulpd_only("etcd has no agent"),
+    pytest.mark.parametrize("hosts", [2], indirect=True),
+]
+
+HUB = "registry-1.docker.io"
+BARE = "GULP_SAMPLE=- GULP_GATEWAY=- GULP_ANALYTICS=-"
+GUESTBOOK = "http://guestbook.localhost:8000/"
+
+
+@pytest.fixture
+def computer(server: Server, hosts: list[Host]) -> Iterator[Computer]:
+    """The first host. The second is its neighbour."""
+    require_containers()
+    if not (shutil.which("sudo") and shutil.which("catatonit")):
+        pytest.skip("sudo or catatonit not found; run make deps-system")
+    made = Computer(hosts[0], Path(server.binary).parent)
+    yield made
+    made.holder.kill()
+
+
+def serve_images(host: Host, computer: Computer) -> None:
+    """Lets `host` stand in for Docker Hub and for pip's index."""
+    registry = Registry(host.processes)
+    guestbook_images.push(registry, host.address)
+    guestbook_images.write_packages(host.directory)
+    identity = Authority(host.directory / "hub").issue("hub", (f"DNS:{HUB}",))
+    listener = {"addr": f"{host.address}:443", "tls": {"certificate": str(identity.cert), "key": str(identity.key)}}
+    settings = {key: value for key, value in registry.private_settings.items() if key != "auth"}
+    (host.directory / "hub.json").write_text(json.dumps(settings | {"http": listener}))
+    for argv in ["docker-registry", "serve", "hub.json"], ["busybox", "httpd", "-f"]:
+        host.processes.start(["nsenter", f"--target={host.holder.pid}", "--net", *argv], "hub", cwd=host.directory)
+    wait_until(lambda: len(host.run("ss", "-Hltn").stdout.splitlines()) == 2, "the stand-ins to listen")
+    computer.run(f"echo {host.address} {HUB} >>/etc/hosts; install -D {identity.ca} /etc/containers/certs.d/docker.io/ca.crt", uid=0)
+
+
+def readme_commands() -> list[str]:
+    """Returns the commands of "Try it" without other targets of make, and the example of etcdctl."""
+    text = (ROOT / "README.md").read_text()
+    section = text.partition("\n## Try it\n")[2].partition("\n## ")[0]
+    return re.findall(r"(?m)^    (?!make (?!run)|etcdctl )(.+)", section) + re.findall(r"(?m)^    (etcdctl .+)", text)
+
+
+def assert_closed_to(neighbour: Host, computer: Computer) -> None:
+    """Everything listens on loopback, and a neighbour with a route to the containers does not reach them."""
+    listeners = [line.split()[4] for line in computer.run("ss -Hltun").splitlines()]
+    assert "127.0.0.1:8000" in listeners and all(address.startswith("127.0.0.1:") for address in listeners), listeners
+    published = [rule for rule in computer.run("iptables -t nat -S", uid=0).splitlines() if "-j DNAT" in rule]
+    assert published and all("-d 127.0.0.1/32" in rule for rule in published), published
+    (web,) = [rule.split()[-1] for rule in published if rule.endswith(":8000")]
+    assert "Guestbook" in computer.run(f"curl -sS http://{web}/")
+    ip(neighbour.holder, f"route add default via {computer.host.address}")
+    assert "Guestbook" not in neighbour.run("curl", "--noproxy", "*", "--max-time", "2", f"http://{web}/").stdout
+
+
+def test_the_readme_leads_to_the_guestbook_and_a_stop_leaves_only_data(computer: Computer, hosts: list[Host]) -> None:
+    """The first run ends by Ctrl-C, and the second with its terminal."""
+    serve_images(hosts[1], computer)
+    before = computer.state()
+    start, export, *commands = readme_commands()
+    terminal = Terminal(computer, start)
+    terminal.expect("#/login?token=")
+    for line in ("containers work", "hello serves", "shop serves", "site serves"):
+        assert f"run: {line}" in terminal.text, terminal.text
+    said = {command.split()[0]: computer.run(f"{export}\n{command}") for command in commands}
+    assert said["curl"].endswith("Guestbook\n") and said["etcdctl"] == "OK\n"
+    assert computer.run(f"curl -sS -d 'Ada was here' {GUESTBOOK}") == "Thank you.\n"
+    log = computer.run(f"{export}\nmegam logs guestbook")
+    assert "GET / " in log and "gulp: " not in log, log
+    assert_closed_to(hosts[1], computer)
+    assert computer.run("stat -c '%U %a' .run-secure/m1/credentials/admin.pem") == "ada 600\n"
+    terminal.interrupt()
+    assert "run: stopped, data kept" in terminal.text and "warning: the cluster is open" not in terminal.text
+    assert computer.state() == before
+
+    assert "is root's; add ROOT=1" in computer.run("make run SECURE=1", code=2)
+    terminal = Terminal(computer, f"{BARE} {start}")
+    terminal.expect("run: containers work")
+    wait_until(lambda: "Ada was here" in computer.run(f"curl -s {GUESTBOOK} || true"), "the entry of the first run", seconds=600)
+    terminal.close()
+    wait_until(lambda: (now := computer.state()) == before or Complaint(set(now) ^ set(before)), "the end of the run", seconds=300)
+
+
+def test_without_root_it_runs_processes_as_the_user_and_says_why(computer: Computer) -> None:
+    """Root then refuses that data, and a folder that others can change."""
+    before = computer.state()
+    terminal = Terminal(computer, f"{BARE} make run")
+    terminal.expect("every user of this computer can run programs through it as ada")
+    assert "run: no containers, only processes: containers need root" in terminal.text
+    assert set(computer.run("ps -C gulpd,megamd -o user=").split()) == {"ada"}
+    terminal.interrupt()
+    assert computer.state() == before
+    assert "is ada's; start it as ada" in computer.run("make run ROOT=1", code=2)
+    assert "other users can change" in computer.run("mkdir -m 777 common; GULP_RUN_DIR=common/run make run ROOT=1", code=2)
+    assert "ROOT takes 1 or 0" in computer.run("make run ROOT=no", code=2)
+
+
+def test_where_no_container_starts_it_says_why_and_runs_processes(computer: Computer) -> None:
+    """Without cgroups, all programs are there, and only the trial shows that they cannot work."""
+    computer.run("mount -t tmpfs -o ro none /sys/fs/cgroup", uid=0)
+    before = computer.state()
+    terminal = Terminal(computer, f"{BARE} GULP_SAMPLE=cluster/samples/hello.yaml make run ROOT=1")
+    terminal.expect("every user of this computer can run programs through it as root")
+    (reason,) = [line for line in terminal.text.splitlines() if "container" in line]
+    assert reason.startswith("run: no containers, only processes: a trial container did not start") and "cgroup" in reason
+    assert "Hello" in computer.run("curl -sS http://127.0.0.1:8080/")
+    terminal.interrupt()
+    assert computer.state() == before
