@@ -33,7 +33,7 @@ sleep infinity & wait
 """
 # Everything of which a run could leave something behind.
 STATE = """ps -e -o comm= | grep -vxE 'bash|ps|grep' || true; pgrep -a bash | grep 'cluster/run[.]sh' || true
-findmnt --raw -o TARGET; nft list ruleset; ip -4 route; ip -brief link | cut -d' ' -f1; ss -Hltun; cat /proc/sys/net/ipv4/ip_forward"""
+findmnt --raw -o TARGET; nft --stateless list ruleset; ip -4 route; ip -brief link | cut -d' ' -f1; ss -Hltun; cat /proc/sys/net/ipv4/ip_forward"""
 
 
 class Computer:

@@ -43,7 +43,7 @@ choose_storage_driver() (
 
 # Writes the settings, and a script that calls podman with them.
 configure_podman() {
-    local files processes registries=${CONTAINERS_REGISTRIES_CONF:-/etc/containers/registries.conf} command
+    local files processes command
     # podman's own limits are higher than root may set on some machines.
     files=$(ulimit -Hn) processes=$(ulimit -Hu)
     processes=${processes/unlimited/4194304}
@@ -70,13 +70,8 @@ driver = "$(choose_storage_driver)"
 graphroot = '''$engine_data/storage'''
 runroot = "$engine_state/storage"
 END
-    # The computer's mirrors apply. A short name such as postgres:15 means Docker Hub, as in Compose.
-    {
-        grep -qsE '^ *(unqualified-search-registries|\[registries\.)' "$registries" || echo 'unqualified-search-registries = ["docker.io"]'
-        [ ! -e "$registries" ] || cat "$registries"
-    } >"$engine_state/registries.conf"
     command=(env -u CONTAINER_HOST -u CONTAINER_CONNECTION "CONTAINERS_CONF=$engine_state/containers.conf" "TMPDIR=$engine_data/tmp"
-        "CONTAINERS_STORAGE_CONF=$engine_state/storage.conf" "CONTAINERS_REGISTRIES_CONF=$engine_state/registries.conf" podman)
+        "CONTAINERS_STORAGE_CONF=$engine_state/storage.conf" podman)
     printf '#!/bin/bash\nexec %s "$@"\n' "${command[*]@Q}" >"$podman"
     chmod 700 "$podman"
     # podman's database holds only containers, which last for one run, and paths, which change when the folder is moved.

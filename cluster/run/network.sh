@@ -98,6 +98,11 @@ remove_shared_rules() {
     local before=$engine_state/before table
     ! grep -q '^:CNI-' "$before/iptables" || return 0
     for table in nat filter; do delete_rules "$table" '(^:|-j )CNI-' 'CNI-[A-Za-z0-9-]+'; done
+}
+
+# iptables makes its tables on demand.
+remove_new_empty_tables() {
+    local before=$engine_state/before table
     for table in "ip nat" "ip filter" "ip6 nat" "ip6 filter"; do
         grep -qx "table $table" "$before/tables" ||
             grep -qvE '^\s*(table |chain |type .* policy accept;|}|$)' <(nft list table "$table" 2>&1) || nft delete table "$table"
@@ -119,6 +124,7 @@ remove_network() {
         remove_shared_rules
         [ "$(<"$forwarding")" = "$(<"$before/forwarding")" ] || cat "$before/forwarding" >"$forwarding"
     fi
+    remove_new_empty_tables
     delete_table gulp_run
     # This fails while anybody has a namespace there.
     [ -e "$before/netns" ] || umount /run/netns 2>/dev/null || true

@@ -9,7 +9,7 @@ from pathlib import Path
 import guestbook_images
 import pytest
 from certificates import Authority
-from container_harness import Registry, require_containers
+from container_harness import PODMAN_SETTINGS, Registry, busybox_layer, require_containers
 from harness import ROOT, Server
 from hosts import Host, ip
 from own_computer import Computer, Terminal
@@ -86,10 +86,11 @@ def test_the_readme_leads_to_the_guestbook_and_a_stop_leaves_only_data(computer:
     assert computer.run(f"curl -sS -d 'Ada was here' {GUESTBOOK}") == "Thank you.\n"
     log = computer.run(f"{export}\nmegam logs guestbook")
     assert "GET / " in log and "gulp: " not in log, log
+    computer.run(f"{export}\nmegam exec -n guestbook.web -- wget -qO /dev/null http://{hosts[1].address}/hub.json")
     assert_closed_to(hosts[1], computer)
     assert computer.run("stat -c '%U %a' .run-secure/m1/credentials/admin.pem") == "ada 600\n"
     terminal.interrupt()
-    assert "run: stopped, data kept" in terminal.text and "warning: the cluster is open" not in terminal.text
+    assert "run: stopped, data kept" in terminal.text and not re.search("the cluster is open|backup-password", terminal.text), terminal.text
     assert computer.state() == before
 
     assert "is root's; add ROOT=1" in computer.run("make run SECURE=1", code=2)
@@ -125,3 +126,29 @@ def test_where_no_container_starts_it_says_why_and_runs_processes(computer: Comp
     assert "Hello" in computer.run("curl -sS http://127.0.0.1:8080/")
     terminal.interrupt()
     assert computer.state() == before
+
+
+def test_ctrl_c_during_a_build_leaves_only_the_computers_own_container(computer: Computer) -> None:
+    """The computer's podman shares chains of iptables and the folder of namespaces with the run's."""
+    (computer.checkout / "box.tar").write_bytes(busybox_layer())
+    (computer.checkout / "slow").mkdir()
+    (computer.checkout / "slow/Dockerfile").write_text("FROM localhost/box:1\nRUN /bin/sleep 4242\n")
+    (computer.checkout / "slow/compose.yaml").write_text("services: {web: {build: .}}\n")
+    (computer.checkout / "own.conf").write_text(PODMAN_SETTINGS)
+    podman = "CONTAINERS_CONF=$PWD/own.conf podman --storage-driver vfs"
+    computer.run(f"{podman} import box.tar own; {podman} run -d -p 127.0.0.1:7000:80 own /bin/httpd -f -h /etc", uid=0)
+    try:
+        before = computer.state()
+        terminal = Terminal(computer, f"{BARE} make run ROOT=1")
+        terminal.expect("run: containers work")
+        assert computer.run("sudo .run/containers/podman ps -aq") == ""
+        computer.run("sudo .run/containers/podman import box.tar localhost/box:1")
+        launch = Terminal(computer, ".build/release/megam launch ./slow")
+        wait_until(lambda: "sleep 4242" in computer.run("ps -C sleep -o args="), "the build's step")
+        terminal.interrupt()
+        wait_until(launch.has_prompt, "the launch to give up")
+        launch.close()
+        assert "run: stopped, data kept" in terminal.text and computer.state() == before
+        assert "root:" in computer.run("curl -sS http://127.0.0.1:7000/passwd")
+    finally:
+        computer.run(f"{podman} rm --all --force --time 0", uid=0)
