@@ -144,9 +144,11 @@ def test_checks_tell_their_answers_and_cost_no_write_while_nothing_changes(site:
 
 
 def launch_unhealthy(site: Site, timeout: str) -> tuple[str, Path]:
-    """Returns the name and the file of an assembly that fails its check until its directory has the file `well`."""
-    health = {"command": ["test", "-e", "well"], "interval": "200ms", "timeout": timeout, "grace": "0", "threshold": 1}
-    name = site.launch("ill", site.shell("main", IDLE, health=health, **QUICK), expect=3)
+    """Returns the name and the file of an assembly that has run, and now fails its check because of its file `ill`."""
+    health = {"command": ["test", "!", "-e", "ill"], "interval": "200ms", "timeout": timeout, "grace": "3m", "threshold": 1}
+    name = site.launch("ill", site.shell("main", IDLE, health=health))
+    (work(reported(site, name, "main")) / "ill").touch()
+    site.wait_state(name, "posterror")
     return name, site.processes.directory / f"{name}.yaml"
 
 
@@ -156,13 +158,13 @@ def test_a_wait_lets_an_unhealthy_instance_pass_its_next_check(site: Site, verb:
     report = reported(site, name, "main", lambda report: "unhealthy" in report)
     command, log = site.start_megam(verb, name if verb == "start" else file, "--wait")
     wait_until(lambda: "to pass its health check" in log.read_text() or command.poll() is not None, "megam to see the old result")
-    (work(report) / "well").touch()
+    (work(report) / "ill").unlink()
     assert command.wait(LIMIT_SECONDS) == 0, log.read_text()
     assert site.record(name)["state"] == "running" and reported(site, name, "main")["pid"] == report["pid"]
 
 
 def test_a_wait_fails_if_the_instance_stays_unhealthy(site: Site) -> None:
-    name, file = launch_unhealthy(site, timeout="300ms")
+    name, file = launch_unhealthy(site, timeout="5s")
     assert "is unhealthy" in site.megam("update", file, "--wait", "--wait-timeout", "1s", expect=3).err
     assert "is unhealthy" in site.megam("start", name, "--wait", "--wait-timeout", "1h", expect=3).err
 

@@ -32,7 +32,8 @@ extension Session {
             revised.request = try await follow(request, waiting)
         } else if waiting.wait {
             try await AssemblyWait(
-                session: self, name: revised.name, launch: revised.launch, goal: .settled(revision: revised.revision)
+                session: self, name: revised.name, launch: revised.launch, goal: .settled(revision: revised.revision),
+                awaitsNextCheck: true
             )
             .runFromNow(limit: waiting.waitTimeout)
         }

@@ -19,6 +19,14 @@ struct AssemblyWait: Sendable {
     /// The revision that created the specification.
     let launch: Int64
     let goal: Goal
+    /// Set if instances may have run before the command. One may then be unhealthy only by a check from before its
+    /// repair, so it is a failure only when it has had time for another check.
+    var awaitsNextCheck = false
+
+    /// The time for the result of a check to pass through the agent and the engine.
+    private static let reportingTime: Duration = .seconds(10)
+    /// Only the agent knows the times of an image's check. This is Docker's default interval.
+    private static let imageCheckMilliseconds: Int64 = 30_000
 
     /// Returns when the goal is reached.
     ///
@@ -26,15 +34,24 @@ struct AssemblyWait: Sendable {
     ///   - revision: up to which the assembly's keys have been looked at.
     ///   - limit: after which it fails with ``CommandStatus/timedOut``.
     func run(after revision: Int64, limit: Duration) async throws {
+        try await run(from: View(revision: revision), limit: limit)
+    }
+
+    private func run(from first: View, limit: Duration) async throws {
         let isDone: Bool? = try await within(limit) {
             let proof = try await proofTime()
-            var view = View(revision: revision)
+            var view = first
             repeat {
-                view = try await follow(view) { try isReached($0.record, isGone: $0.isGone) }
+                view = try await reachGoal(from: view)
             } while try await hasFallen(&view, within: proof)
             return true
         }
         guard isDone == nil else { return }
+        if awaitsNextCheck, let record = try? await session.cluster.progress(of: name).record,
+            instanceToRecheck(in: record) != nil
+        {
+            throw failure(of: record)
+        }
         let complaint = await WaitComplaint(session: session, name: name).text
         throw CommandFailure(.timedOut, "\(name) was not \(goalText) within \(Words.duration(limit))\(complaint)")
     }
@@ -43,7 +60,7 @@ struct AssemblyWait: Sendable {
     func runFromNow(limit: Duration) async throws {
         let now = try await session.cluster.progress(of: name)
         if try isReached(now.record, isGone: now.launch != launch) { return }
-        try await run(after: now.position, limit: limit)
+        try await run(from: View(revision: now.position, record: now.record), limit: limit)
     }
 
     private struct View: Sendable {
@@ -51,6 +68,48 @@ struct AssemblyWait: Sendable {
         var lastEvent = 0
         var record: AssemblyRecord?
         var isGone = false
+    }
+
+    private func reachGoal(from first: View) async throws -> View {
+        var view = first
+        while try !isReached(view.record, isGone: view.isGone) {
+            try Task.checkCancellation()
+            if let record = view.record, let instance = instanceToRecheck(in: record) {
+                guard let later = try await awaitNextCheck(of: instance, view) else { throw failure(of: record) }
+                view = later
+            } else {
+                view = try await follow(view) {
+                    try isReached($0.record, isGone: $0.isGone) || instanceToRecheck(in: $0.record) != nil
+                }
+            }
+        }
+        return view
+    }
+
+    /// The unhealthy instance that keeps the assembly from the goal, if its next check is to decide.
+    private func instanceToRecheck(in record: AssemblyRecord?) -> InstanceID? {
+        guard awaitsNextCheck, let record, record.state == .posterror else { return nil }
+        switch goal {
+        case .running(let generation): guard record.generation >= generation else { return nil }
+        case .settled(let revision): guard (record.revision ?? 1) == revision, record.rollout == nil else { return nil }
+        case .stopped, .gone: return nil
+        }
+        return record.cause?.first(.unhealthy)?.instance
+    }
+
+    /// Returns nil if the instance stays unhealthy. An agent reports only changes of health, so time must decide that.
+    private func awaitNextCheck(of instance: InstanceID, _ view: View) async throws -> View? {
+        let specification: AssemblySpecification? = try await session.cluster.specification(of: name)
+        let check = specification?.components.first { $0.name == instance.component }?.health
+        let round: Int64 = check.map { $0.intervalMilliseconds + $0.timeoutMilliseconds } ?? Self.imageCheckMilliseconds
+        // A check that began before the command may still be under way, so the second one counts.
+        let patience = Duration.milliseconds(2 * round) + Self.reportingTime
+        session.progress("waiting up to \(Words.duration(patience)) for \(instance) to pass its health check")
+        return try await within(patience) {
+            try await follow(view) {
+                try isReached($0.record, isGone: $0.isGone) || instanceToRecheck(in: $0.record) != instance
+            }
+        }
     }
 
     /// How long to keep watching a running assembly, because a component may end right after its ready-after.
@@ -144,7 +203,11 @@ struct AssemblyWait: Sendable {
 
     private func refuseError(_ record: AssemblyRecord) throws {
         guard record.state == .preerror || record.state == .posterror else { return }
-        throw CommandFailure(
+        if instanceToRecheck(in: record) == nil { throw failure(of: record) }
+    }
+
+    private func failure(of record: AssemblyRecord) -> CommandFailure {
+        CommandFailure(
             .assemblyError, "\(name) is in \(record.state): \(record.reason ?? "megam show \(name) says more")")
     }
 

@@ -98,8 +98,11 @@ extension Session {
     ) async throws {
         await announce(text)
         if waiting.wait, let goal {
-            try await AssemblyWait(session: self, name: change.name, launch: change.launch, goal: goal)
-                .run(after: change.position, limit: waiting.waitTimeout)
+            try await AssemblyWait(
+                session: self, name: change.name, launch: change.launch, goal: goal,
+                awaitsNextCheck: change.formerState != .stopped
+            )
+            .run(after: change.position, limit: waiting.waitTimeout)
         }
         conclude(change)
     }

@@ -79,7 +79,7 @@ struct BackupsRunCommand: StoreCommand {
             }
             let isOver = now.failure != nil || now.verifiedAt ?? .init(milliseconds: 0) >= started.time
             if let time = now.attemptedAt, time >= started.time, !now.isRunning, isOver { return now }
-            try await Task.sleep(for: .milliseconds(500))
+            try await Task.sleep(for: backupPollInterval)
         }
     }
 }
@@ -110,11 +110,37 @@ struct BackupsRestoreCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         let limit = from.map { Timestamp(milliseconds: $0.upperBound) }
-        let order = try await session.cluster.restore(instance, from: limit, to: to)
+        let order = try await orderRestore(upTo: limit, in: session)
         try await session.finish(
             order, "restoring \(instance) on \(order.to)", title: "the restore of \(instance)", waiting)
     }
+
+    /// After a launch or a move, no backup is known until the node has read the repository. `--wait` waits for that.
+    private func orderRestore(upTo limit: Timestamp?, in session: Session) async throws -> Moving {
+        do {
+            return try await session.cluster.restore(instance, from: limit, to: to)
+        } catch let error where error.isNotFound && waiting.wait {
+            let assembly = instance.assembly
+            let patience: Duration = min(waiting.waitTimeout, .seconds(60))
+            _ = try await within(patience) { try await Self.awaitListing(of: assembly, session) }
+            return try await session.cluster.restore(instance, from: limit, to: to)
+        }
+    }
+
+    /// Looks at the whole assembly, because another instance may back up the volumes that this one shares.
+    private static func awaitListing(of assembly: String, _ session: Session) async throws {
+        var isAnnounced = false
+        while true {
+            let all = try await session.cluster.backups(of: assembly)
+            guard all.contains(where: { $0.node != nil && $0.isListed == false && $0.failure == nil }) else { return }
+            if !isAnnounced { session.progress("waiting for the node to read the repository") }
+            isAnnounced = true
+            try await Task.sleep(for: backupPollInterval)
+        }
+    }
 }
+
+private let backupPollInterval: Duration = .milliseconds(500)
 
 @Sendable func instanceID(_ text: String) throws -> InstanceID {
     if let instance = InstanceID(text) { return instance }
