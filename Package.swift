@@ -179,8 +179,8 @@ addWing(
         .library("Replica", imports: "ByteCoding Raft Store", settings: hot),
         .library("Store", imports: "ByteCoding", settings: hot),
         .tests(
-            "CoreTests", imports: "ByteCoding Raft RaftScenario Replica SeededRandom Store", exclude: ["Raft/Scenarios"]
-        ),
+            "CoreTests", imports: "ByteCoding Raft RaftScenario Replica SeededRandom Store TestFiles",
+            exclude: ["Raft/Scenarios"]),
     ])
 
 addWing(
@@ -229,7 +229,7 @@ addWing(
             "ClientTests",
             imports: """
                 Certificates EtcdClient GRPC LaunchModel Lifecycle MessageQueues NIOCore NIOPosix SecretHiding
-                SeededRandom TestSupport Trust Voters WebClient
+                SeededRandom TestFiles TestSupport Trust Voters WebClient
                 """),
     ])
 
@@ -255,7 +255,7 @@ addWing(
             "MemberLogicTests",
             imports: """
                 ByteCoding CRocksDBChecksum EtcdAPI FuzzTargets GRPC GulpdFlags HostPort Logins MemberIdentity MemberRuntime
-                NIOCore Raft Replica SeededRandom StandardLog Storage Store TLS
+                NIOCore Raft Replica SeededRandom StandardLog Storage Store TLS TestFiles
                 """, links: ["storage-reader"]),
         .tests(
             "MemberTests",
@@ -317,7 +317,7 @@ addWing(
         .tests(
             "LaunchTests",
             imports: """
-                Bundles Certificates CloudModel LaunchModel Offsite SecretHiding SeededRandom Store TestSupport
+                Bundles Certificates CloudModel LaunchModel Offsite SecretHiding SeededRandom Store TestFiles
                 Timetable
                 """),
     ])
@@ -334,7 +334,7 @@ addWing(
             "FormatsTests",
             imports: """
                 AssemblyFile AssemblySources Bundles ComposeFile LaunchModel Lifecycle SeededRandom TOSCA
-                TOSCAMapping TOSCAModel
+                TOSCAMapping TOSCAModel TestFiles
                 """, exclude: ["TOSCA/Scenarios"]),
     ])
 
@@ -530,7 +530,7 @@ addWing(
             "NodeTests",
             imports: """
                 Agent AgentAPI AgentCore AgentParts Containers EtcdClient Feedback GRPC Guard LaunchModel Logging
-                NIOCore NIOPosix NodeKit RunModel SeededRandom TestSupport
+                NIOCore NIOPosix NodeKit RunModel SeededRandom TestFiles TestSupport
                 """),
     ])
 
@@ -604,7 +604,7 @@ addWing(
         .library("Linearizability", imports: "SeededRandom"),
         .library("RaftScenario", imports: "Raft"),
         .library("Simulation", imports: "Linearizability Replica SeededRandom"),
-        .tests("ProofTests", imports: "Linearizability Simulation"),
+        .tests("ProofTests", imports: "Linearizability Simulation TestFiles"),
     ])
 
 addWing(
@@ -715,7 +715,9 @@ package.targets += [
             """),
     .program("fuzz", at: "Tests/Fuzz/Program", imports: "FuzzTargets"),
     .tests("FuzzTests", at: "Tests/Fuzz/Tests", imports: "FuzzTargets"),
-    .library("TestSupport", at: "Tests/Support", imports: "EtcdClient HostPort"),
+    .library("TestFiles", at: "Tests/Files"),
+    .library("TestSupport", at: "Tests/Support", imports: "EtcdClient HostPort TestFiles", links: ["CSerialDefault"]),
+    .target(name: "CSerialDefault", path: "Tests/SerialDefault"),
     .program("storage-reader", at: "Tests/StorageReader", imports: "ByteCoding Raft Storage Store"),
     .program("crash-workload", at: "Tests/CrashPoints/Workload", imports: "Raft Replica Storage Store"),
 ]

@@ -1,6 +1,7 @@
 import EtcdClient
 import Foundation
 import Glibc
+import TestFiles
 
 /// One member of a store as a process, of gulpd or etcd, that can be killed and started again on what it left.
 public actor StoreProcess {
@@ -40,7 +41,7 @@ public actor StoreProcess {
     public init(in directory: String, options: [String] = []) throws {
         let ports = try TestSupport.freePorts(2)
         self.init(
-            name: "m1", executable: try TestSupport.gulpd(), directory: directory, clientPort: ports[0],
+            name: "m1", executable: try TestFiles.program("gulpd"), directory: directory, clientPort: ports[0],
             peerPort: ports[1], options: options)
     }
 

@@ -3,29 +3,8 @@ import Glibc
 import HostPort
 import Synchronization
 
-/// Helpers for the tests with real processes: finding the programs, free ports, members of a store, waiting.
+/// Helpers for the tests with real processes: free ports, members of a store, waiting.
 public enum TestSupport {
-    /// The folder of the package.
-    public static var root: String {
-        URL(fileURLWithPath: #filePath).resolvingSymlinksInPath()
-            .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent().path
-    }
-
-    /// The program under test: what the environment's GULPD names, or where the release build puts it.
-    public static func gulpd() throws -> String {
-        try program("gulpd", variable: "GULPD", places: ["\(root)/.build/release/gulpd"])
-    }
-
-    /// Returns the program that an environment variable names, or else the first one found in `places`.
-    public static func program(_ name: String, variable: String, places: [String]) throws -> String {
-        let given = ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : [$0] }
-        let places = given ?? places
-        for place in places where access(place, X_OK) == 0 { return place }
-        throw Complaint(
-            "no \(name) to test with: no program at \(places.joined(separator: " or ")); "
-                + "run `make release deps-test`, or set \(variable)")
-    }
-
     /// Ports that no other test gets.
     public static func freePorts(_ count: Int) throws -> [Int] { try FreePorts.find(count) }
 }

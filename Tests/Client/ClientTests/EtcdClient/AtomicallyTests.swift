@@ -1,10 +1,11 @@
 import EtcdClient
+import TestFiles
 import TestSupport
 import Testing
 
 extension WithServers {
     @Suite struct SoftwareTransactions {
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func concurrentTransfersLoseNothing(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 for account in 0..<4 { try await client.put("account/\(account)", "100") }
@@ -138,7 +139,8 @@ extension WithServers {
 
     @Suite struct Upkeep {
         /// Against etcd: what is tested is the client.
-        @Test func aLeaderIsMovedAndAMemberDefragmentedAndAnAlarmDisarmed() async throws {
+        @Test(.enabled(if: TestFiles.hasEtcd, "make deps-test fetches etcd"))
+        func aLeaderIsMovedAndAMemberDefragmentedAndAnAlarmDisarmed() async throws {
             try await withCluster(.etcd, members: 3) { cluster, client in
                 let leader = try await cluster.leader(client)
                 let other = try #require(cluster.servers.first { $0.port != leader.port })

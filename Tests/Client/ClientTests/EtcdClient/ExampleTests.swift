@@ -1,5 +1,6 @@
 import EtcdClient
 import Foundation
+import TestFiles
 import TestSupport
 import Testing
 
@@ -45,7 +46,7 @@ func finish(_ job: KeyValue, _ client: EtcdClient, _ leadership: Leadership) asy
     }
 
     private func lines(of path: String) throws -> [String] {
-        try String(contentsOfFile: "\(TestSupport.root)/\(path)", encoding: .utf8).components(separatedBy: "\n")
+        try String(contentsOfFile: "\(TestFiles.root)/\(path)", encoding: .utf8).components(separatedBy: "\n")
     }
 }
 

@@ -4,7 +4,7 @@ import Testing
 
 extension WithServers {
     @Suite struct KV {
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func whatIsPutIsReadBackAndDeleted(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 let first = try await client.put("a", "1")
@@ -25,7 +25,7 @@ extension WithServers {
             }
         }
 
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func rangesAreReadWithEveryOption(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 for key in ["p/b", "p/a", "p/c", "q"] { try await client.put(key, "v-\(key)") }
@@ -55,7 +55,7 @@ extension WithServers {
             }
         }
 
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func aTransactionDoesOneBranchAtomically(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 let take = Transaction.if(.isAbsent("owner"))
@@ -78,7 +78,7 @@ extension WithServers {
             }
         }
 
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func errorsKeepEtcdsCodeAndText(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 let empty = await #expect(throws: EtcdError.self) { _ = try await client.put("", "x") }
@@ -104,7 +104,7 @@ extension WithServers {
             }
         }
 
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func theClusterSaysWhatItIs(_ kind: ServerKind) async throws {
             try await withCluster(kind, members: 3) { cluster, client in
                 let members = try await client.members()

@@ -4,7 +4,7 @@ import Testing
 
 extension WithServers {
     @Suite struct Leases {
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func aLeaseIsGrantedShownRenewedAndRevoked(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 let lease = try await client.grantLease(timeToLive: .milliseconds(599_500))
@@ -47,7 +47,7 @@ extension WithServers {
             }
         }
 
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func aKeptLeaseOutlivesItsTimeAndItsEndIsTold(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 let keeper = try await keptBeyondItsTime(.seconds(2), client) {}

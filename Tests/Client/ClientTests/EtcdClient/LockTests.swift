@@ -1,11 +1,12 @@
 import EtcdClient
 import Foundation
+import TestFiles
 import TestSupport
 import Testing
 
 extension WithServers {
     @Suite struct Locks {
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func tasksExcludeEachOtherAndNoCountIsLost(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 let inside = Shared(0)
@@ -89,7 +90,7 @@ extension WithServers {
             }
         }
 
-        @Test(arguments: ServerKind.allCases)
+        @Test(.enabled(if: TestFiles.hasEtcd, "make deps-test fetches etcd"), arguments: ServerKind.installed)
         func etcdctlWaitsForOurLockAndWeForIts(_ kind: ServerKind) async throws {
             let etcdctl = try ServerKind.etcd.executable() + "ctl"
             try await withCluster(kind) { cluster, client in
@@ -115,7 +116,7 @@ extension WithServers {
     }
 
     @Suite struct Elections {
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func leadershipIsHandedOverWhenItIsResignedAndWhenItsLeaseEnds(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 let keepers = try await [

@@ -1,6 +1,7 @@
 import EtcdClient
 import Foundation
 import Synchronization
+import TestFiles
 import TestSupport
 import Testing
 
@@ -26,7 +27,7 @@ extension WithServers {
 
                 try await old.kill()
                 let new = Server(
-                    name: "other", executable: try TestSupport.gulpd(), directory: cluster.directory,
+                    name: "other", executable: try TestFiles.program("gulpd"), directory: cluster.directory,
                     clientPort: old.port, peerPort: try TestSupport.freePorts(1)[0])
                 try await new.start()
                 do {

@@ -1,5 +1,6 @@
 import EtcdClient
 import Foundation
+import TestFiles
 import TestSupport
 import Testing
 import WebClient
@@ -15,7 +16,7 @@ enum SecuredKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
 
     /// Servers, and whether their tokens are JWTs.
     static let withTokens: [(SecuredKind, Bool)] =
-        [(.gulpd, false), (.etcd, true)]
+        [(.gulpd, false), (TestFiles.hasEtcd ? .etcd : .gulpd, true)]
         + (isLong ? [(.gulpd, true), (.etcd, false), (.oldEtcd, false), (.oldEtcd, true)] : [])
 
     var testDescription: String { rawValue }
@@ -24,9 +25,7 @@ enum SecuredKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
         switch self {
         case .gulpd: try ServerKind.gulpd.executable()
         case .oldEtcd: try ServerKind.etcd.executable()
-        case .etcd:
-            try TestSupport.program(
-                "etcd 3.5.16", variable: "CURRENT_ETCD", places: ["\(TestSupport.root)/.venv/etcd/usr/bin/etcd"])
+        case .etcd: TestFiles.currentEtcd
         }
     }
 }

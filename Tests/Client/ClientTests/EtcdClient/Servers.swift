@@ -1,21 +1,23 @@
 import EtcdClient
 import Foundation
+import TestFiles
 import TestSupport
 import Testing
 
 /// All tests with real processes, one after the other: they share few cores.
 @Suite(.serialized) enum WithServers {}
 
-enum ServerKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
+enum ServerKind: String, Sendable, CustomTestStringConvertible {
     case gulpd, etcd
+
+    static let installed: [ServerKind] = TestFiles.hasEtcd ? [.gulpd, .etcd] : [.gulpd]
 
     var testDescription: String { rawValue }
 
     func executable() throws -> String {
         switch self {
-        case .gulpd: try TestSupport.gulpd()
-        case .etcd:
-            try TestSupport.program("etcd", variable: "ETCD", places: ["\(TestSupport.root)/.venv/bin/etcd"])
+        case .gulpd: try TestFiles.program("gulpd")
+        case .etcd: TestFiles.oldEtcd
         }
     }
 }

@@ -5,7 +5,7 @@ import Testing
 
 extension WithServers {
     @Suite struct Watches {
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func aWatchTellsEveryChangeInOrder(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 var options = WatchOptions()
@@ -32,7 +32,7 @@ extension WithServers {
         }
 
         /// The server takes what is more than 2 MB apart, wherever that is.
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func changesOfOneRevisionStayTogetherHoweverLarge(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 let value = String(repeating: "x", count: 70_000)
@@ -56,7 +56,7 @@ extension WithServers {
             }
         }
 
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func aWatchFromACompactedRevisionSaysSoAndEnds(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 for value in 1...5 { try await client.put("k", "\(value)") }
@@ -69,7 +69,7 @@ extension WithServers {
             }
         }
 
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func manyWatchesShareAStreamAndEndByThemselves(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 let count = 200
@@ -95,7 +95,7 @@ extension WithServers {
             }
         }
 
-        @Test(arguments: ServerKind.allCases)
+        @Test(arguments: ServerKind.installed)
         func progressIsToldWhenAsked(_ kind: ServerKind) async throws {
             try await withCluster(kind) { _, client in
                 let watch = client.watch("k")

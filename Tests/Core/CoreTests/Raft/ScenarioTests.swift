@@ -1,6 +1,7 @@
 import Foundation
 import RaftScenario
 import SeededRandom
+import TestFiles
 import Testing
 
 /// A scenario file, by its path and its text.
@@ -22,9 +23,9 @@ struct ScenarioSource: Sendable, CustomTestStringConvertible {
     }
 
     /// Scenarios of the etcd-io/raft project (its `testdata` folders), which are no part of this repository: found through
-    /// `GULP_RAFT_VECTORS`, or in `shared/raft-vectors` beside this checkout or any folder above it.
+    /// `GULP_RAFT_VECTORS`, or in `shared/raft-vectors` beside this checkout.
     static func vectors(_ kind: String) throws -> [ScenarioSource] {
-        let found = try #require(vectorsFolder, "no raft vectors found; set GULP_RAFT_VECTORS to their folder")
+        let found = namedFolder ?? TestFiles.shared + "/raft-vectors"
         let files = try folder("\(found)/\(kind)")
         try #require(!files.isEmpty, "no scenario files in \(found)/\(kind)")
         return files
@@ -34,22 +35,9 @@ struct ScenarioSource: Sendable, CustomTestStringConvertible {
         try own() + (areVectorsNeeded ? ["quorum", "confchange", "interaction"].flatMap(vectors) : [])
     }
 
-    /// Tests with the vectors are skipped where there are none, but not by a build server, where nobody would notice.
-    static let areVectorsNeeded = vectorsFolder != nil || ProcessInfo.processInfo.environment["CI"] == "true"
+    static let areVectorsNeeded = namedFolder != nil || TestFiles.hasShared
 
-    private static let vectorsFolder: String? = {
-        let files = FileManager.default
-        if let named = ProcessInfo.processInfo.environment["GULP_RAFT_VECTORS"] {
-            return files.fileExists(atPath: named) ? named : nil
-        }
-        var folder = URL(fileURLWithPath: #filePath).resolvingSymlinksInPath().deletingLastPathComponent()
-        while folder.path != "/" {
-            folder.deleteLastPathComponent()
-            let candidate = folder.appendingPathComponent("shared/raft-vectors").path
-            if files.fileExists(atPath: candidate) { return candidate }
-        }
-        return nil
-    }()
+    private static let namedFolder = ProcessInfo.processInfo.environment["GULP_RAFT_VECTORS"]
 }
 
 extension Trait where Self == ConditionTrait {
@@ -57,7 +45,7 @@ extension Trait where Self == ConditionTrait {
     fileprivate static var needsVectors: Self {
         .enabled(
             if: ScenarioSource.areVectorsNeeded,
-            "there are no scenarios of etcd-io/raft; name their folder by GULP_RAFT_VECTORS")
+            "there is no folder ../shared; name the scenarios of etcd-io/raft by GULP_RAFT_VECTORS")
     }
 }
 

@@ -2,6 +2,7 @@ import Foundation
 import SeededRandom
 import TOSCA
 import TOSCAModel
+import TestFiles
 import Testing
 
 /// One slip in one file: a line less, a name misspelt, or an indent off. Its rules see only text, not the reader's state.
@@ -109,7 +110,8 @@ private struct Alteration {
     }
 }
 
-@Test(.enabled(if: RealTemplate.areNeeded)) func everyErrorOfAnAlteredTemplateLeadsToTheAlteration() throws {
+@Test(.enabled(if: TestFiles.hasShared, "there is no folder ../shared"))
+func everyErrorOfAnAlteredTemplateLeadsToTheAlteration() throws {
     let templates = try RealTemplate.names().map(RealTemplate.init).map { ($0, $0.read()) }
     var counts: [String: Int] = [:]
     var (errors, explainedByChance) = (0, 0)

@@ -1,14 +1,12 @@
 import AssemblySources
 import Foundation
 import TOSCA
+import TestFiles
 import Testing
 
 /// A template of another project. They are in `shared/tosca` beside the repository, with an index.
 struct RealTemplate {
-    static let folder = URL(fileURLWithPath: #filePath + "/../../../../../../shared/tosca").standardized.path
-    /// The tests are skipped without the folder, but not by a build server, where nobody would notice.
-    static let areNeeded =
-        FileManager.default.fileExists(atPath: folder) || ProcessInfo.processInfo.environment["CI"] == "true"
+    static let folder = TestFiles.shared + "/tosca"
 
     static func names() throws -> [String] {
         try String(contentsOfFile: folder + "/INDEX.tsv", encoding: .utf8).split(separator: "\n").dropFirst().map {
@@ -45,7 +43,8 @@ struct RealTemplate {
 }
 
 /// The conclusions of the index. Tests/EndToEnd/Launches/test_check.py compares its other columns with `megam check`.
-@Suite(.enabled(if: RealTemplate.areNeeded)) struct RealTemplateTests {
+@Suite(.enabled(if: TestFiles.hasShared, "there is no folder ../shared"))
+struct RealTemplateTests {
     @Test func eachGivesTheConclusionOfTheIndex() throws {
         let scenarios = try Scenario.all(in: "real")
         #expect(scenarios.map(\.testDescription) == (try RealTemplate.names()))

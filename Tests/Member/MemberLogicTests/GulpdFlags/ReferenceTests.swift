@@ -1,13 +1,11 @@
 import Foundation
+import TestFiles
 import Testing
 
 @testable import GulpdFlags
 
 /// Holds the refusals to those of a real etcd.
-@Suite struct ReferenceTests {
-    private static let etcd = URL(filePath: #filePath).appending(path: "../../../../../.venv/etcd/usr/bin/etcd")
-        .standardized
-
+@Suite(.enabled(if: TestFiles.hasEtcd, "make deps-test fetches etcd")) struct ReferenceTests {
     /// Arguments that etcd refuses, too, before it opens anything.
     static let refused: [[String]] = [
         ["--bogus"], ["--name"], ["--=x"], ["---name=x"], ["--snapshot-count=abc"], ["--snapshot-count=-1"],
@@ -37,7 +35,7 @@ import Testing
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: directory) }
         let etcd = Process()
-        etcd.executableURL = Self.etcd
+        etcd.executableURL = URL(filePath: TestFiles.currentEtcd)
         etcd.arguments = arguments
         etcd.currentDirectoryURL = directory
         etcd.standardOutput = FileHandle.nullDevice

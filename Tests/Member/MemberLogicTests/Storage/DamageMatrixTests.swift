@@ -1,5 +1,6 @@
 import Foundation
 import Synchronization
+import TestFiles
 import Testing
 
 @testable import Storage
@@ -218,12 +219,7 @@ final class StorageReader {
     init() throws {
         // A child that has ended is found by its silence.
         signal(SIGPIPE, SIG_IGN)
-        let directory = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-            .split(separator: "/").dropLast().map { "/" + $0 }.joined()
-        program = directory + "/storage-reader"
-        guard FileManager.default.isExecutableFile(atPath: program) else {
-            throw StorageError(.system, program, "\(program) is missing: swift build --product storage-reader")
-        }
+        program = try TestFiles.program("storage-reader")
     }
 
     deinit { stop() }

@@ -77,7 +77,8 @@ private func withFolder(_ body: (String) throws -> Void) throws {
         #expect(AssemblyUsers.isMapped(AssemblyUsers.smallRange, by: "0 1000 1\n1 100000 65536\n"))
     }
 
-    @Test(.enabled(if: geteuid() == 0)) func aUserGetsFilesOfAllOwnersAndNothingThroughLinks() throws {
+    @Test(.enabled(if: geteuid() == 0, "another user takes root"))
+    func aUserGetsFilesOfAllOwnersAndNothingThroughLinks() throws {
         try withFolder { path in
             let volume = "\(path)/volume"
             for folder in [volume, "\(volume)/postgres", "\(path)/elsewhere"] { try makeDirectory(folder, mode: 0o700) }

@@ -6,6 +6,7 @@ import LaunchModel
 import Logging
 import NodeKit
 import RunModel
+import TestFiles
 import TestSupport
 import Testing
 
@@ -69,7 +70,7 @@ extension WithProcesses {
             let data = try DataDirectory(directory)
             let configuration = AgentConfiguration(
                 nodeName: "vm-1", dataDirectory: directory, endpoints: [],
-                guardExecutable: try Programs.gulpGuard(), advertiseHost: "127.0.0.1", version: "test")
+                guardExecutable: try TestFiles.program("gulp-guard"), advertiseHost: "127.0.0.1", version: "test")
             let events = Shared<[Event]>([])
             let logger = Logger(label: "agent") { _ in LineLog(lines: Shared([])) }
             let runtime = try ProcessRuntime(data, configuration, logger: logger)

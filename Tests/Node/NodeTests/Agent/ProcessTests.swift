@@ -2,6 +2,7 @@ import EtcdClient
 import Foundation
 import Glibc
 import LaunchModel
+import TestFiles
 import TestSupport
 import Testing
 
@@ -12,12 +13,12 @@ private final class AgentProcess: Sendable {
 
     init(_ scene: Scene, leaseTTL: Duration = Scene.longLease) throws {
         let process = Process()
-        process.executableURL = URL(fileURLWithPath: try TestSupport.gulpd())
+        process.executableURL = URL(fileURLWithPath: try TestFiles.program("gulpd"))
         process.arguments = [
             "--name", Scene.node, "--agent", "--agent-endpoints", "\(scene.store.endpoint)", "--data-dir",
             "\(scene.directory)/agent", "--agent-data-dir", "\(scene.directory)/agent", "--agent-lease-ttl",
             "\(leaseTTL.components.seconds)s",
-            "--agent-guard", try Programs.gulpGuard(),
+            "--agent-guard", try TestFiles.program("gulp-guard"),
         ]
         let path = "\(scene.directory)/agent.log"
         if !FileManager.default.fileExists(atPath: path) {

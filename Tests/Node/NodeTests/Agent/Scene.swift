@@ -4,6 +4,7 @@ import Foundation
 import Glibc
 import LaunchModel
 import NodeKit
+import TestFiles
 import TestSupport
 import Testing
 
@@ -43,7 +44,7 @@ struct Scene: Sendable {
     func configuration(_ data: String = "agent", leaseTTL: Duration = longLease) throws -> AgentConfiguration {
         AgentConfiguration(
             nodeName: Self.node, dataDirectory: "\(directory)/\(data)", endpoints: [store.endpoint],
-            guardExecutable: try Programs.gulpGuard(), listenHost: "127.0.0.1", advertiseHost: "127.0.0.1",
+            guardExecutable: try TestFiles.program("gulp-guard"), listenHost: "127.0.0.1", advertiseHost: "127.0.0.1",
             zone: "a", leaseTTL: leaseTTL, version: "test")
     }
 

@@ -9,20 +9,6 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// Programs that the tests run.
-enum Programs {
-    /// Built beside this test bundle.
-    static func gulpGuard() throws -> String {
-        let argument = CommandLine.arguments.first { $0.hasSuffix(".xctest") }
-        let bundle = argument ?? CommandLine.arguments[0]
-        let place = URL(fileURLWithPath: bundle).deletingLastPathComponent().appending(path: "gulp-guard").path
-        guard access(place, X_OK) == 0 else {
-            throw Complaint("\(place) is missing: swift build --product gulp-guard")
-        }
-        return place
-    }
-}
-
 /// An agent that works until it is stopped.
 final class WorkingAgent: Sendable {
     private let task: Task<Void, any Error>

@@ -1,5 +1,6 @@
 import Glibc
 import RunModel
+import TestFiles
 import Testing
 
 @testable import Guard
@@ -15,15 +16,7 @@ final class GuardScene {
         var template = Array("/tmp/gulp-guard-tests.XXXXXX".utf8CString)
         let made = try #require(mkdtemp(&template), "mkdtemp in /tmp")
         folder = String(cString: made)
-        if let program = getenv("GULP_GUARD") {
-            guardProgram = String(cString: program)
-        } else {
-            var buffer = [CChar](repeating: 0, count: Int(PATH_MAX))
-            let count = readlink("/proc/self/exe", &buffer, buffer.count)
-            let bundle = String(decoding: buffer[..<max(0, count)].map { UInt8(bitPattern: $0) }, as: UTF8.self)
-            guardProgram = bundle.split(separator: "/").dropLast().map { "/\($0)" }.joined() + "/gulp-guard"
-        }
-        try #require(access(guardProgram, X_OK) == 0, "\(guardProgram) is missing: swift build --product gulp-guard")
+        guardProgram = try TestFiles.program("gulp-guard")
     }
 
     deinit {

@@ -1,4 +1,5 @@
 import Foundation
+import TestFiles
 import Testing
 
 @testable import Simulation
@@ -62,23 +63,16 @@ import Testing
             let report = simulate(SimulationOptions(seed: seed, virtualSeconds: 15, faults: FaultKind.allCases))
             return "seed \(seed): \(String(report.traceDigest, radix: 16))"
         }
-        #expect(
-            digests[0] == here,
-            "unless .build/release/simulate is older than the sources: make release")
+        #expect(digests[0] == here, "unless the program simulate is older than the tests")
     }
 }
 
-/// Runs the program `simulate`, as `make test` builds it.
+/// Runs the program `simulate`.
 func runSimulator(
     _ arguments: [String], environment: [String: String?] = [:]
 ) throws -> (status: Int32, output: String) {
-    let package = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-        .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
-    let tool = package.appendingPathComponent(".build/release/simulate")
     let process = Process()
-    process.executableURL = try #require(
-        FileManager.default.isExecutableFile(atPath: tool.path) ? tool : nil,
-        "no simulate in .build/release; build it: make release")
+    process.executableURL = URL(fileURLWithPath: try TestFiles.program("simulate"))
     process.arguments = arguments
     process.environment = ProcessInfo.processInfo.environment.merging(environment.compactMapValues { $0 }) { $1 }
     let output = Pipe()

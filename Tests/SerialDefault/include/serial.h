@@ -1,0 +1,1 @@
+// SwiftPM needs a header. The module only has a constructor.
