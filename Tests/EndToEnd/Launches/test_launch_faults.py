@@ -14,10 +14,13 @@ from launch_harness import LEASE_SECONDS, Agent, freeze, live_runs, process_stat
 from stamps import assert_no_overlap, overlaps, stamped_runs
 from waiting import Complaint, holds_for, no_complaint, wait_until
 
+# On a busy machine a secure agent needs longer to restart than the shortest lease leaves it.
+AGENT_LEASE_SECONDS = 3 * LEASE_SECONDS
+
 
 @pytest.fixture(scope="module")
 def ten(server, programs, module_processes):
-    with running_site(server, programs, module_processes, agents=10, engines=3) as site:
+    with running_site(server, programs, module_processes, agents=10, engines=3, lease=AGENT_LEASE_SECONDS, engine_lease=LEASE_SECONDS) as site:
         yield site
 
 
@@ -82,9 +85,7 @@ def test_agents_killed_or_frozen_beyond_their_lease_lose_their_components_to_oth
 
 @pytest.mark.long("launches")
 def test_an_agent_back_before_its_lease_ends_takes_up_what_it_ran(server, programs, processes):
-    # On a busy machine a secure agent needs over two seconds to restart, which the shared site's lease does not leave it.
-    lease = 3 * LEASE_SECONDS
-    with running_site(server, programs, processes, agents=2, engines=1, lease=lease) as site:
+    with running_site(server, programs, processes, agents=2, engines=1, lease=AGENT_LEASE_SECONDS) as site:
         name, before = launch_both(site, "back", 2)
         victim, other = agents_with_both(site, before, 2)
         for _ in range(2):
@@ -94,7 +95,7 @@ def test_an_agent_back_before_its_lease_ends_takes_up_what_it_ran(server, progra
             wait_until(lambda: no_complaint(site.missing()), "the agents to be registered")
             wait_until(lambda: no_complaint(site.unsettled(name)), "one of each to run")
         # Past the lease that the dead ones left behind.
-        holds_for(lambda: site.unsettled(name), lease + 1, "the agents that are back keep what they run")
+        holds_for(lambda: site.unsettled(name), site.lease + 1, "the agents that are back keep what they run")
         assert_uninterrupted(before, site.runs(name))
         assert_no_overlap(site.stamps, f"{name}.stop")
 
@@ -133,12 +134,13 @@ class Twin(Agent):
 
 
 @pytest.mark.long("launches")
+@pytest.mark.open_cluster("a secure cluster does not admit the twin, so it never asks for the lease")
 def test_a_second_agent_of_one_name_waits_for_the_lease_of_the_first(site):
     name, before = launch_both(site, "twin", 10)
     (agent,) = agents_with_both(site, before, 1)
     twin = Twin(site, agent.name).start()
     wait_until(lambda: "another agent" in twin.said or Complaint(twin.said), "the twin to say that it waits")
-    holds_for(lambda: site.unsettled(name), LEASE_SECONDS + 2, "the twin changes nothing")
+    holds_for(lambda: site.unsettled(name), site.lease + 2, "the twin changes nothing")
     assert_uninterrupted(before, site.runs(name))
     twin.stop()
     assert_no_overlap(site.stamps, f"{name}.stop")
@@ -170,7 +172,7 @@ def test_guards_and_components_killed_are_run_again_and_frozen_ones_are_left_alo
         return f"{again} do not run again" if again else site.unsettled(name)
 
     wait_until(lambda: no_complaint(not_yet()), "what was killed to run again")
-    holds_for(lambda: site.unsettled(name), LEASE_SECONDS + 2, "frozen guards and components are left alone")
+    holds_for(lambda: site.unsettled(name), site.lease + 2, "frozen guards and components are left alone")
     for process in stopped:
         thaw(process)
     holds_for(lambda: site.unsettled(name), 2, "thawed guards and components go on")

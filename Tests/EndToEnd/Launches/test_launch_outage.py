@@ -125,7 +125,7 @@ def compaction_lacks(member, revision):
 
 def test_what_was_compacted_while_an_engine_and_an_agent_were_deaf_is_read_anew(server, programs, processes):
     # With leases so long that the same leadership and registration go on: no new start reads everything.
-    with running_site(server, programs, processes, agents=2, engines=1, lease=30) as site:
+    with running_site(server, programs, processes, agents=2, engines=1, lease=300) as site:
         (engine,), (agent, _) = site.engines, site.agents
         kept = site.launch("kept", site.stamper("keep", 2), site.stamper("stop", 2, on_disconnect="stop"))
         gone = site.launch("gone", site.stamper("gone", 2))

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 from harness import Processes, Server, free_ports
-from launch_harness import Programs, Site, running_site, tidy
+from launch_harness import LEASE_SECONDS, Programs, Site, running_site, tidy
 from live_folder import paths_in
 from waiting import Complaint, wait_until
 
@@ -16,7 +16,7 @@ long = pytest.mark.long("launches")
 
 @pytest.fixture(scope="module")
 def shared(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Site]:
-    with running_site(server, programs, module_processes, agents=2, engines=1) as site:
+    with running_site(server, programs, module_processes, agents=2, engines=1, lease=30, engine_lease=LEASE_SECONDS) as site:
         yield site
 
 
