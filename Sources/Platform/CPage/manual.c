@@ -108,6 +108,9 @@ static const page_file files[] = {
     {"docs/from-0.3.md", (const unsigned char[]){
 #embed "../../../docs/upgrading/from-0.3.md"
     , 0}},
+    {"docs/from-0.4.md", (const unsigned char[]){
+#embed "../../../docs/upgrading/from-0.4.md"
+    , 0}},
     {"docs/gateway.md", (const unsigned char[]){
 #embed "../../../docs/reference/gateway.md"
     , 0}},

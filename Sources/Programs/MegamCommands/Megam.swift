@@ -18,7 +18,7 @@ struct Megam: ParsableCommand {
             \(CommandStatus.help)
             """,
         version: "megam \(MegamCommands.version)",
-        groupedSubcommands: CommandTopic.all.map { $0.group })
+        subcommands: CommandTopic.all.flatMap { $0.commands })
 
     @OptionGroup var global: GlobalOptions
 

@@ -24,10 +24,21 @@ def check(*command: str | Path, **variables: str) -> str:
     return done.stdout
 
 
+@pytest.fixture
+def with_whole_help(server: Server, tmp_path: Path) -> Path:
+    """The programs, with a megam that answers `--help` as `--help-hidden`. The check finds commands and flags by `--help`."""
+    for program in Path(server.binary).parent.iterdir():
+        (tmp_path / program.name).symlink_to(program)
+    (tmp_path / "megam").rename(tmp_path / "megam.real")
+    (tmp_path / "megam").write_text('#!/bin/bash\nexec "$0.real" "${@/%--help/--help-hidden}"\n')
+    (tmp_path / "megam").chmod(0o755)
+    return tmp_path
+
+
 @pytest.mark.parametrize("commit", ["fbad3de", "c0a773d"])
-def test_a_released_platform_keeps_its_data_flags_and_routes(server: Server, commit: str) -> None:
+def test_a_released_platform_keeps_its_data_flags_and_routes(with_whole_help: Path, commit: str) -> None:
     script, data = shared_data("released", "whole_platform.py"), shared_data("released", commit)
-    assert commit in check(sys.executable, script, "check", Path(server.binary).parent, data)
+    assert commit in check(sys.executable, script, "check", with_whole_help, data)
 
 
 def test_a_released_secure_platform_keeps_its_identities_secrets_and_backups(server: Server) -> None:

@@ -21,7 +21,7 @@ struct CommandTopic: Sendable {
         self.rows = rows
     }
 
-    var group: CommandGroup { CommandGroup(name: title, subcommands: rows.flatMap { $0.commands }) }
+    var commands: [any ParsableCommand.Type] { rows.flatMap { $0.commands } }
 
     static let all: [CommandTopic] = [
         CommandTopic(
