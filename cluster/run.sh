@@ -34,6 +34,8 @@ secure=${GULP_SECURE:-}
 [ "$secure" != 0 ] || secure=""
 run_dir=${GULP_RUN_DIR:-.run${secure:+-secure}}
 real_run_dir=$(realpath -m "$run_dir")
+# Root follows no link on the way to its data, since a stranger might own one.
+[[ $EUID != 0 || $real_run_dir = "$(realpath -ms "$run_dir")" ]] || run_dir=$real_run_dir
 scheme=http${secure:+s}
 database=$run_dir/gateway.db
 # The names of the assemblies that this script has stopped, and must start again.

@@ -28,12 +28,15 @@ echo '{USER}:*:{UID}:{UID}::/home/{USER}:/bin/bash' >>/etc/passwd
 echo '{USER}:x:{UID}:' >>/etc/group
 printf 'Defaults env_reset, use_pty\\n{USER} ALL=(ALL) NOPASSWD: ALL\\n' >/etc/sudoers
 echo 0 >/proc/sys/net/ipv4/ip_forward
+echo 0 >/proc/sys/net/ipv4/conf/all/accept_redirects
+ip link add br0 type bridge
 touch booted
 sleep infinity & wait
 """
 # Everything of which a run could leave something behind.
 STATE = """ps -e -o comm= | grep -vxE 'bash|ps|grep' || true; pgrep -a bash | grep 'cluster/run[.]sh' || true
-findmnt --raw -o TARGET; nft --stateless list ruleset; ip -4 route; ip -brief link | cut -d' ' -f1; ss -Hltun; cat /proc/sys/net/ipv4/ip_forward"""
+findmnt --raw -o TARGET; nft --stateless list ruleset; ip -4 route; ip -brief link | cut -d' ' -f1; ss -Hltun
+cat /proc/sys/net/ipv4/{ip_forward,conf/all/accept_redirects}"""
 
 
 class Computer:

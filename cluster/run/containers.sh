@@ -117,6 +117,7 @@ start_container_engine() {
 }
 
 watch_container_engine() {
+    [ ${#container_flags[@]} = 0 ] || keep_network_closed
     if [ -n "$engine_pid" ] && ! kill -0 "$engine_pid" 2>/dev/null; then
         echo "run: podman has ended, so no container starts until the next run; see $engine_log" >&2
         engine_pid=""

@@ -32,9 +32,10 @@ uplink_mtu() {
 
 # Containers need forwarding. With it, a neighbour could reach them, even by a port that is published on loopback, and could
 # use this computer as a router. Publishing on loopback also lets the bridge carry packets for 127.0.0.1.
+# A bridge that is made later, such as Docker's, may forward. An older one may be the uplink, so it keeps only its own traffic.
 close_network() {
-    local others=accept
-    [ "$(<"$forwarding")" = 1 ] || others=drop
+    local before=$engine_state/before others=accept
+    [ "$(<"$before/forwarding")" = 1 ] || others=drop
     nft -f - <<END
 table inet gulp_run {
     chain forward {
@@ -42,8 +43,9 @@ table inet gulp_run {
         iifname "$bridge" accept
         oifname "$bridge" ct state established,related accept
         oifname "$bridge" drop
-        meta iifkind "bridge" accept
-        meta oifkind "bridge" accept
+        $(sed 's/.*/iifname "&" oifname "&" accept/' "$before/bridges")
+        meta iifkind "bridge" $(sed 's/.*/iifname != "&"/' "$before/bridges" | paste -sd' ') accept
+        meta oifkind "bridge" $(sed 's/.*/oifname != "&"/' "$before/bridges" | paste -sd' ') accept
         meta nfproto ipv4 $others
     }
     chain prerouting {
@@ -54,11 +56,19 @@ table inet gulp_run {
 END
 }
 
+# A reload of the computer's firewall deletes all tables, and leaves forwarding on.
+keep_network_closed() {
+    ! nft list table inet gulp_run >/dev/null 2>&1 || return 0
+    close_network || die "the packet filter that closes the containers to other computers is gone, and cannot be put back"
+    echo "run: another program has flushed the packet filter; the containers are closed again, but their ports may need a new make run" >&2
+}
+
 # Notes the state to which remove_network returns.
 note_network() {
     local before=$engine_state/before
     mkdir "$before"
     cat "$forwarding" >"$before/forwarding"
+    grep -Hs . /proc/sys/net/ipv4/conf/{*/forwarding,all/accept_redirects} >"$before/settings"
     list_bridges >"$before/bridges"
     ! mountpoint -q /run/netns || touch "$before/netns"
     nft list tables >"$before/tables" && iptables-save >"$before/iptables"
@@ -97,6 +107,8 @@ delete_rules() {
 remove_shared_rules() {
     local before=$engine_state/before table
     ! grep -q '^:CNI-' "$before/iptables" || return 0
+    # Ours are gone, so such a rule is of a container that somebody has started meanwhile.
+    ! grep -qE '^-A CNI-(HOSTPORT-DNAT|ADMIN|FORWARD -[sd]) |^:CNI-[0-9a-f]{20}' <(iptables-save 2>/dev/null) || return 0
     for table in nat filter; do delete_rules "$table" '(^:|-j )CNI-' 'CNI-[A-Za-z0-9-]+'; done
 }
 
@@ -109,6 +121,16 @@ remove_new_empty_tables() {
     done
 }
 
+# Switching forwarding also resets each interface's own setting, and the acceptance of redirects.
+restore_forwarding() {
+    local before=$engine_state/before line
+    [ "$(<"$forwarding")" != "$(<"$before/forwarding")" ] || return 0
+    cat "$before/forwarding" >"$forwarding"
+    while read -r line; do
+        [ ! -e "${line%:*}" ] || echo "${line##*:}" >"${line%:*}"
+    done <"$before/settings"
+}
+
 remove_network() {
     local before=$engine_state/before prefix table
     [ "$(bridge_owner)" = "${real_run_dir:0:255}" ] || return 0
@@ -119,10 +141,11 @@ remove_network() {
     done
     ip link delete "$bridge" || report_leftover "the bridge $bridge"
     if grep -qvxFf "$before/bridges" <(list_bridges); then
-        [ "$(<"$before/forwarding")" = 1 ] || echo "run: IP forwarding stays on, because another program has made a bridge meanwhile"
+        [ "$(<"$before/forwarding")" = 1 ] ||
+            echo "run: IP forwarding stays on, because another program has made a bridge meanwhile; to end it: sysctl net.ipv4.ip_forward=0"
     else
         remove_shared_rules
-        [ "$(<"$forwarding")" = "$(<"$before/forwarding")" ] || cat "$before/forwarding" >"$forwarding"
+        restore_forwarding
     fi
     remove_new_empty_tables
     delete_table gulp_run

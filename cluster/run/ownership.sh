@@ -9,31 +9,34 @@ if [ $EUID = 0 ]; then
     [ -z "$invoking_user" ] || umask 022
 fi
 
-# Prints the first folder above the data, or its own, that a stranger can change. Root runs the checkout's scripts, so their
-# owner is no stranger.
+# find_unsafe_folder FOLDER: prints the first folder from this one upwards that a stranger can change. Root runs the checkout's
+# scripts, so their owner is no stranger.
 find_unsafe_folder() {
     local folder owner user group mode trusted
     trusted=" 0 $invoking_user $(stat -c %u cluster/run.sh) "
-    for folder in "$real_run_dir" "$(realpath -ms "$run_dir")"; do
-        while [ -n "$folder" ]; do
-            IFS=: read -r owner user group mode < <(stat -L -c %u:%U:%G:%#a "$folder")
-            # Debian gives each user a group of their own. In a sticky folder such as /tmp, nobody can replace another's entry.
-            [[ $group != "$user" && $group != root ]] || mode=$((mode & ~020))
-            if ((mode & 01000)) && [ ! "$folder" -ef "$run_dir" ]; then mode=0; fi
-            if [[ $trusted != *" $owner "* || $trusted != *" $(stat -c %u "$folder") "* ]] || ((mode & 022)); then
-                echo "$folder"
-                return
-            fi
-            folder=${folder%/*}
-        done
+    folder=$(realpath "$1")
+    while [ -n "$folder" ]; do
+        IFS=: read -r owner user group mode < <(stat -c %u:%U:%G:%#a "$folder")
+        # Debian gives each user a group of their own. In a sticky folder such as /tmp, nobody can replace another's entry.
+        [[ $group != "$user" && $group != root ]] || mode=$((mode & ~020))
+        if ((mode & 01000)) && [ ! "$folder" -ef "$1" ]; then mode=0; fi
+        if [[ $trusted != *" $owner "* ]] || ((mode & 022)); then
+            echo "$folder"
+            return
+        fi
+        folder=${folder%/*}
     done
 }
 
 check_safe_for_root() {
-    local folder text
-    folder=$(find_unsafe_folder)
+    local place folder text
+    for place in cluster/run "$(dirname "$gulpd")" "$run_dir"; do
+        folder=$(find_unsafe_folder "$place")
+        [ -z "$folder" ] || break
+    done
     [ -n "$folder" ] || return 0
-    text="other users can change $folder, and so what runs as root; close it to them, or choose a GULP_RUN_DIR such as /var/lib/gulp-run"
+    text="other users can change $folder, and so what runs as root; close it to them"
+    [ "$place" != "$run_dir" ] || text+=", or choose a GULP_RUN_DIR such as /var/lib/gulp-run"
     # Root's own shell is often in a container that has no other users, with a checkout that is mounted writable for all.
     [ -z "$invoking_user" ] || die "$text"
     echo "run: warning: $text" >&2

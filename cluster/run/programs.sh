@@ -64,7 +64,7 @@ start_platform() {
     [ "$analytics" = - ] ||
         start 5 "$analytics" --listen "127.0.0.1:$analytics_port" --endpoints "$endpoints" --data-dir "$run_dir/analytics" --host-whitelist "$own_hosts"
     [ "$gateway" = - ] || start 6 "$gateway" --listen "127.0.0.1:$gateway_port" --endpoints "$endpoints" --database "$database" \
-        --host-whitelist "${MEGAM_GATEWAY_HOST_WHITELIST:-$own_hosts}"
+        --host-whitelist "$own_hosts${MEGAM_GATEWAY_HOST_WHITELIST:+,$MEGAM_GATEWAY_HOST_WHITELIST}"
 }
 
 # Prints the logs' new lines. No process does so in the background, so none can print behind the login link by being late.

@@ -16,7 +16,6 @@ from own_computer import Computer, Terminal
 from waiting import Complaint, wait_until
 
 pytestmark = [
-    pytest.mark.system,
     pytest.mark.needs_root("it makes hosts and runs a container engine"),
     pytest.mark.gulpd_only("etcd has no agent"),
     pytest.mark.parametrize("hosts", [2], indirect=True),
@@ -97,6 +96,9 @@ def test_the_readme_leads_to_the_guestbook_and_a_stop_leaves_only_data(computer:
     terminal = Terminal(computer, f"{BARE} {start}")
     terminal.expect("run: containers work")
     wait_until(lambda: "Ada was here" in computer.run(f"curl -s {GUESTBOOK} || true"), "the entry of the first run", seconds=600)
+    computer.run("nft delete table inet gulp_run", uid=0)
+    terminal.expect("the containers are closed again")
+    assert "drop" in computer.run("nft list table inet gulp_run", uid=0)
     terminal.close()
     wait_until(lambda: (now := computer.state()) == before or Complaint(set(now) ^ set(before)), "the end of the run", seconds=300)
 
@@ -112,6 +114,7 @@ def test_without_root_it_runs_processes_as_the_user_and_says_why(computer: Compu
     assert computer.state() == before
     assert "is ada's; start it as ada" in computer.run("make run ROOT=1", code=2)
     assert "other users can change" in computer.run("mkdir -m 777 common; GULP_RUN_DIR=common/run make run ROOT=1", code=2)
+    assert "gulp/cluster, and so what runs as root" in computer.run("chmod 777 cluster; GULP_RUN_DIR=/var/lib/run make run ROOT=1", code=2)
     assert "ROOT takes 1 or 0" in computer.run("make run ROOT=no", code=2)
 
 
