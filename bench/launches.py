@@ -30,7 +30,7 @@ sys.path.insert(0, str(ROOT / "Tests/EndToEnd"))
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from harness import Processes, Server
 from launch_harness import Site, component, find_programs, live_runs
-from waiting import no_complaint, wait_until
+from waiting import measure_waits, no_complaint, wait_until
 
 AGENTS = int(os.environ.get("BENCH_AGENTS", 20))
 INSTANCES = int(os.environ.get("BENCH_INSTANCES", 200))
@@ -276,4 +276,5 @@ def main():
 
 
 if __name__ == "__main__":
+    measure_waits()
     main()

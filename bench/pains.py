@@ -40,6 +40,7 @@ import grpc
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
 from harness import Cluster, Processes, Server, clean_environment
 from reference import cpus, name_and_version, reference
+from waiting import measure_waits
 
 KEYS = int(os.environ.get("BENCH_KEYS", 500_000))
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", 3))
@@ -333,6 +334,7 @@ def main():
 
 
 if __name__ == "__main__":
+    measure_waits()
     if sys.argv[1:2] == ["--probe"]:
         probe(sys.argv[2:])
     else:

@@ -28,7 +28,7 @@ from harness import Member, Processes, Server, built
 from launches import LEASE_SECONDS, cpu_seconds, memory_kib
 from proxy_harness import metric
 from stand_ins import StandIns
-from waiting import wait_until
+from waiting import measure_waits, wait_until
 
 SIZES = [int(size) for size in os.environ.get("BENCH_PROXIES", "10,100,300,1000").split(",")]
 REAL = int(os.environ.get("BENCH_REAL", 100))
@@ -183,4 +183,5 @@ def main() -> None:
 
 
 if __name__ == "__main__":
+    measure_waits()
     main()

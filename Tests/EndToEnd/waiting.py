@@ -17,6 +17,7 @@ Value = TypeVar("Value")
 
 LIMIT_SECONDS = 180
 _shorter_limit: ContextVar[tuple[float, str] | None] = ContextVar("shorter_limit", default=None)
+_is_measuring = False
 
 
 @dataclass(frozen=True)
@@ -55,8 +56,14 @@ def wait_until(condition: Callable[[], Value | Complaint | None], what: str, *, 
 
 def _pause(waited: float, cost: float) -> float:
     """Grows with the wait. A costly condition, such as one that runs a program, leaves more of the CPU to what it awaits."""
-    longest = min(max(0.1, 2 * cost), 0.5)
+    longest = 0.02 if _is_measuring else min(max(0.1, 2 * cost), 0.5)
     return min(max(0.02, waited / 10), longest)
+
+
+def measure_waits() -> None:
+    """Keeps all later pauses short, for a benchmark that times its waits."""
+    global _is_measuring
+    _is_measuring = True
 
 
 @contextlib.contextmanager

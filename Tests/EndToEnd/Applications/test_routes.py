@@ -176,5 +176,5 @@ def test_a_policy_scales_by_the_requests_of_a_route(door: Door) -> None:
     rule = {"metric": "route-requests", "target": 1, "minimum": 1, "maximum": 2, "window": "3s", "grace": "0s", "down-cooldown": "1s"}
     web = echo("web", [{"host": "shop.test", "tls": "off"}])
     name = site.launch("shop", web, policies={"traffic": {"components": ["web"], "scale": rule}})
-    wait_until(lambda: not door.get("shop.test") or len(site.assignments(name)) == 2, "a second instance")
+    wait_until(lambda: [door.get("shop.test") for _ in range(10)] and len(site.assignments(name)) == 2, "a second instance")
     wait_until(lambda: len(site.assignments(name)) == 1, "one instance without requests")
