@@ -4,8 +4,9 @@ import json
 import subprocess
 from dataclasses import dataclass
 from functools import partial
+from pathlib import Path
 
-from clients import KEYS, PREFIX, PREFIX_END, Clients, Record, watching
+from clients import KEYS, PREFIX, PREFIX_END, Clients, Endpoint, Record, watching
 from etcd3.etcdrpc import kv_pb2, rpc_pb2
 from machines import PROGRAMS, SITE, Member, Server
 from testbed import NotYet, Testbed, require
@@ -58,7 +59,7 @@ async def check_members(bed: Testbed) -> None:
         member.id = listed[member.peer_url]["ID"]
 
 
-def read_changes(server: Server, first: int, last: int) -> list[kv_pb2.KeyValue]:
+def read_changes(server: Endpoint, first: int, last: int) -> list[kv_pb2.KeyValue]:
     """The changes to all keys after the revision `first`, up to `last`."""
     changes: list[kv_pb2.KeyValue] = []
     if last <= first:
@@ -76,7 +77,7 @@ def read_changes(server: Server, first: int, last: int) -> list[kv_pb2.KeyValue]
     return changes
 
 
-def judge(clients: Clients, changes: list[kv_pb2.KeyValue]) -> None:
+def judge(clients: Clients, changes: list[kv_pb2.KeyValue], folder: Path = SITE, program: Path = PROGRAMS / "judge-history") -> None:
     """Has `Linearizability` judge the round. The file stays until the next round is judged."""
     first = clients.first_revision
     revisions: list[list[Record]] = [[] for _ in range(first, changes[-1].mod_revision)]
@@ -84,9 +85,9 @@ def judge(clients: Clients, changes: list[kv_pb2.KeyValue]) -> None:
         if pair.key.startswith(clients.prefix):
             revisions[pair.mod_revision - first - 1].append(clients.record(pair))
     history = {"keys": KEYS, "firstRevision": first, "revisions": revisions, "operations": clients.operations}
-    path = SITE / "history.json"
+    path = folder / "history.json"
     path.write_text(json.dumps(history | {"watches": [vars(watch) for watch in clients.watches]}))
-    done = subprocess.run([PROGRAMS / "judge-history", path], capture_output=True, text=True)
+    done = subprocess.run([program, path], capture_output=True, text=True)
     if done.returncode:
         raise Finding((done.stdout + done.stderr).strip())
 

@@ -9,13 +9,13 @@ import itertools
 import random
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
+from typing import Protocol
 
 import grpc
-from etcd3.etcdrpc import kv_pb2, rpc_pb2
-from machines import Server
+from etcd3.etcdrpc import kv_pb2, rpc_pb2, rpc_pb2_grpc
 from timeline import Finding, Timeline
 
 PREFIX, PREFIX_END = b"/chaos/", b"/chaos0"
@@ -25,6 +25,18 @@ TIMEOUT_SECONDS = 3
 WRITES = ("put", "put", "put", "swap", "swap", "delete")
 READS = ("get", "get", "get", "serializableGet")
 Record = dict[str, int | None]
+
+
+class Endpoint(Protocol):
+    """A member or a proxy, on a host of its own or on loopback."""
+
+    name: str
+
+    @property
+    def kv(self) -> rpc_pb2_grpc.KVStub: ...
+
+    @property
+    def watch(self) -> rpc_pb2_grpc.WatchStub: ...
 
 
 @dataclass
@@ -42,7 +54,7 @@ def value_bytes(number: int) -> bytes:
 
 
 @contextlib.contextmanager
-def watching(server: Server, key: bytes, end: bytes, after: int, seconds: float | None) -> Iterator[grpc.Call]:
+def watching(server: Endpoint, key: bytes, end: bytes, after: int, seconds: float | None) -> Iterator[grpc.Call]:
     """The responses to a watch. Its requests stay open meanwhile, because etcd's proxy ends a stream that is half closed."""
     is_over = threading.Event()
 
@@ -59,7 +71,7 @@ def watching(server: Server, key: bytes, end: bytes, after: int, seconds: float 
 
 
 class Clients:
-    def __init__(self, servers: list[Server], number: int, first_revision: int, timeline: Timeline) -> None:
+    def __init__(self, servers: Sequence[Endpoint], number: int, first_revision: int, timeline: Timeline) -> None:
         self.servers, self.first_revision, self.timeline = servers, first_revision, timeline
         self.prefix = PREFIX + b"%d/" % number
         self.operations: list[dict] = []
@@ -103,7 +115,7 @@ class Clients:
         value = int(number) if pair.version else None
         return {"key": int(key), "value": value, "created": pair.create_revision, "modified": pair.mod_revision, "version": pair.version}
 
-    def call(self, client: int, server: Server, kind: str, key: int, end: int) -> int:
+    def call(self, client: int, server: Endpoint, kind: str, key: int, end: int) -> int:
         """Makes and records one call, and returns the revision of its answer."""
         value, expected, called_at = next(self._values), self._modified.get(key, 0), self._microseconds()
         operation = {"client": client, "server": server.name, "kind": kind, "key": key, "end": end}
@@ -122,7 +134,7 @@ class Clients:
             self._modified[key] = 0 if kind == "delete" else revision
         return revision
 
-    def _ask(self, server: Server, kind: str, keys: range, value: bytes, expected: int) -> tuple[int, bool, list[kv_pb2.KeyValue]]:
+    def _ask(self, server: Endpoint, kind: str, keys: range, value: bytes, expected: int) -> tuple[int, bool, list[kv_pb2.KeyValue]]:
         """The revision, whether the call wrote, and the records that it showed."""
         key, end = self._key(keys.start), self._key(keys.stop) if len(keys) > 1 else b""
         read = rpc_pb2.RangeRequest(key=key, range_end=end, serializable=kind == "serializableGet")
@@ -143,7 +155,7 @@ class Clients:
         answer = server.kv.Range(read, TIMEOUT_SECONDS)
         return answer.header.revision, False, answer.kvs
 
-    def _keep_calling(self, client: int, server: Server, kinds: tuple[str, ...], rng: random.Random) -> None:
+    def _keep_calling(self, client: int, server: Endpoint, kinds: tuple[str, ...], rng: random.Random) -> None:
         # All clients wake on one beat. At this pace their calls would hardly ever overlap otherwise.
         beat = 2 * len(self.servers) / CALLS_PER_SECOND
         while not self._calls_end.wait(beat - time.monotonic() % beat + rng.uniform(0, 0.004)):
@@ -151,7 +163,7 @@ class Clients:
             with contextlib.suppress(grpc.RpcError):
                 self.call(client, server, kind, key, key + 1 if kind == "put" else min(KEYS, key + rng.randint(1, 3)))
 
-    def _keep_watching(self, watch: Watch, servers: list[Server], seconds: float | None) -> None:
+    def _keep_watching(self, watch: Watch, servers: Sequence[Endpoint], seconds: float | None) -> None:
         for server in itertools.cycle(servers):
             with contextlib.suppress(grpc.RpcError), watching(server, self._key(0), self._key(KEYS), watch.through, seconds) as stream:
                 self._streams[watch.name] = stream
