@@ -89,7 +89,7 @@ def sentence(entry: Entry, name: str, members: dict[str, str]) -> str:
 
 def main(phase: str, directory: str, *names: str) -> None:
     note = Path(directory, "shown.json")
-    offsets, members, troubled = json.loads(note.read_text()) if note.exists() else ({}, {}, {})
+    offsets, members, troubled = json.loads(note.read_text() if note.exists() else "[{}, {}, {}]")
     pattern = os.environ.get("GULP_LOG_FILTER")
     entries = []
     for name in names:

@@ -15,15 +15,17 @@ import textwrap
 WIDTH = 78
 
 
-def help_of(program, words):
-    result = subprocess.run([program, *words, "--help"], capture_output=True, text=True)
+def help_of(program: str, words: list[str]) -> list[str]:
+    # megam's short help leaves out the store's flags, which the page lists once.
+    flag = "--help-hidden" if os.path.basename(program) == "megam" and not words else "--help"
+    result = subprocess.run([program, *words, flag], capture_output=True, text=True)
     text = result.stdout or result.stderr
     if not text.strip():
-        sys.exit(f"manual: {program} {' '.join(words)} --help prints nothing")
+        sys.exit(f"manual: {program} {' '.join(words)} {flag} prints nothing")
     return text.rstrip("\n").split("\n")
 
 
-def broken(line):
+def broken(line: str) -> list[str]:
     """A long line as several, under each other: where a column of descriptions begins, or else where the line does."""
     if len(line) <= WIDTH:
         return [line]
@@ -33,17 +35,17 @@ def broken(line):
     return [line[:indent] + parts[0], *(" " * indent + part for part in parts[1:])]
 
 
-def escaped(line):
+def escaped(line: str) -> str:
     for character, escape in {"\\": "\\e", "-": "\\-", "'": "\\(aq", "`": "\\(ga", "^": "\\(ha", "~": "\\(ti"}.items():
         line = line.replace(character, escape)
     return "\\&" + line if line.startswith(".") else line
 
 
-def verbatim(lines):
+def verbatim(lines: list[str]) -> list[str]:
     return [".nf", *(escaped(part) for line in lines for part in broken(line.rstrip())), ".fi"]
 
 
-def main(program, section, version, summary, *commands):
+def main(program: str, section: str, version: str, summary: str, *commands: str) -> None:
     name = os.path.basename(program)
     page = [
         f'.TH {name.upper()} {section} "" "{name} {version}" "gulp"',

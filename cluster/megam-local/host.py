@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 PACKAGES = {"systemd-nspawn": "systemd-container", "ip": "iproute2", "nft": "nftables", "debootstrap": "debootstrap"}
 
@@ -29,7 +30,7 @@ def need_programs(*programs: str) -> None:
         raise CloudError("refused", detail="this host lacks programs for local machines", advice=f"run: apt install {' '.join(missing)}")
 
 
-def run(*command: str | Path, text: str = "", check: bool = True, **options) -> str:
+def run(*command: str | Path, text: str = "", check: bool = True, **options: Any) -> str:
     """Runs a command with this input, and returns its output."""
     result = subprocess.run(command, input=text, capture_output=True, text=True, errors="replace", **options)
     if check and result.returncode != 0:

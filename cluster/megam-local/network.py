@@ -71,13 +71,14 @@ class Network:
         """Makes the parts that are missing. The file comes first, so that `end` finds them after an interruption."""
         self.check()
         bridge = self.cloud.name
-        self.state["public"] = str(self.public_subnet or self.free_public_subnet())
+        public = self.public_subnet or self.free_public_subnet()
+        self.state["public"] = str(public)
         if self.cloud.has_internet:
             self.state.setdefault("forwarding", FORWARDING.read_text())
         self.save()
         if not run("ip", "link", "show", bridge, check=False):
             run("ip", "link", "add", bridge, "address", hardware_address(self.gateway), "type", "bridge")
-        addresses = [f"address replace {subnet[1]}/{subnet.prefixlen} dev {bridge}\n" for subnet in (self.cloud.subnet, self.public_subnet)]
+        addresses = [f"address replace {subnet[1]}/{subnet.prefixlen} dev {bridge}\n" for subnet in (self.cloud.subnet, public)]
         run("ip", "-batch", "-", text="".join(addresses) + f"link set {bridge} up\n")
         run("nft", "--file", "-", text=self.rules())
         if self.cloud.has_internet:

@@ -28,7 +28,7 @@ class PublicNetwork:
         self.file = cloud.public_folder / "state.json"
         self.table = f"{cloud.name}-public"
         self.subnet = Network(cloud).public_subnet
-        self.state = json.loads(self.file.read_text()) if self.file.exists() else {"last": 1, "machines": {}, "addresses": {}, "doors": {}}
+        self.state: dict = json.loads(self.file.read_text()) if self.file.exists() else {"last": 1, "machines": {}, "addresses": {}, "doors": {}}
         # By id: `owner`, `private`, `isDoor`, its own `ip` unless it is stopped, and its `opening`, which has `ports` and `ranges`.
         self.machines: dict[str, dict] = self.state["machines"]
         # By owner: `ip`, and `machineID` if it leads to one.
@@ -92,7 +92,8 @@ class PublicNetwork:
         self.doors.pop(owner, None)
 
     def take_ip(self) -> str:
-        used = {each.get("ip") for each in (*self.machines.values(), *self.addresses.values())}
+        assert self.subnet, "the network is started first"
+        used = {each.get("ip", "") for each in (*self.machines.values(), *self.addresses.values())}
         self.state["last"] = next_free(self.subnet, self.state["last"], used)
         return str(self.subnet[self.state["last"]])
 
@@ -123,6 +124,7 @@ class PublicNetwork:
 
     def rules(self) -> str:
         """Only a connection's first packet passes these chains, so closing a port ends no connection."""
+        assert self.subnet, "the network is started first"
         is_public = f"{self.subnet[2]}-{self.subnet[-1]}"
         is_machine = f"{self.cloud.subnet[2]}-{self.cloud.subnet[-1]}"
         admissions = "\n".join(self.admissions())

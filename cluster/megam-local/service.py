@@ -57,7 +57,7 @@ def admit(cloud: Cloud, request: dict) -> None:
             listener.bind("socket")
             os.chmod("socket", 0o666)
             listener.listen(CONNECTIONS)
-            serve = [sys.executable, "-BEs", Path(__file__).with_name("megam-local"), "serve", json.dumps(cloud.settings), str(listener.fileno())]
+            serve: list[str | Path] = [sys.executable, "-BEs", Path(__file__).with_name("megam-local"), "serve", json.dumps(cloud.settings), str(listener.fileno())]
             command = [*group.prefix(), "setsid", "--fork", *serve]
             subprocess.run(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, pass_fds=[listener.fileno()], cwd="/", check=True)
 

@@ -68,7 +68,7 @@ def configure() -> None:
     }  # fmt: skip
     if variable("ARCHIVE_AUTHORITY"):
         (PRIVATE / "authority.pem").write_text(variable("ARCHIVE_AUTHORITY") + "\n")
-        options["repo1-storage-ca-file"] = PRIVATE / "authority.pem"
+        options["repo1-storage-ca-file"] = str(PRIVATE / "authority.pem")
     lines = ["[global]", *(f"{name}={value}" for name, value in options.items()), "[postgres]", f"pg1-path={DATA}", f"pg1-socket-path={SOCKETS}"]
     CONFIGURATION.write_text("\n".join(lines) + "\n")
 

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Functions for the other scripts. They run in the instance's directory, and keep all of nginx below ./nginx.
 PATH=$PATH:/usr/sbin
 
