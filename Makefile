@@ -7,46 +7,68 @@ PAGE = Sources/Platform/Page
 RUNNER = python3 Tests/Runner/run.py
 
 # `make run` and the tests share the quick build in .build. Packages and measurements get the optimised one.
-QUICK = cluster/quick-swift build
+QUICK_BUILD = cluster/quick-swift build
 OPTIMISED = cluster/build/swiftpm optimised build
 MEASURED = .build-optimised/release
 
 .NOTPARALLEL:
-.PHONY: run check test test-long release optimised deb dist chaos chaos-planted soak fuzz bench bench-all bench-raft bench-nodes format lint clean
+.PHONY: run check test test-system test-long test-due release optimised deb dist chaos chaos-planted soak fuzz bench bench-all bench-raft bench-nodes format lint clean
 
 # Builds and runs three members with agents, and two engines, on loopback until Ctrl-C. SECURE=1 makes the cluster secure.
+# ROOT=1 runs it through sudo, so that it has containers. A ROOT in the environment does not count.
 run: deps-run
-	@$(QUICK) --target ShippedPrograms
-	@$(SECURE:%=GULP_SECURE=%) bash cluster/run.sh
+	@$(QUICK_BUILD) --target ShippedPrograms
+	@$(SECURE:%=GULP_SECURE=%) bash cluster/run/launcher.sh $(if $(filter command line,$(origin ROOT)),$(ROOT))
 
 # Lint, the unit tests and a short simulation, for use between commits.
-check: deps-run
+check: deps-build
 	@$(RUNNER) check $(PART:%=--part %)
 
-# The gate: everything that must hold before a change goes in. PART=conformance runs one part. WITHIN=MINUTES adds a shard, as CI does.
-# ONLY=test_locks.py or ONLY=FILE::TEST runs those end-to-end tests, the long ones too. Those may need `make deps-long`.
+# The tests for everybody: they need no root, browser, container engine or service. PART=conformance runs one part.
+# ONLY=test_locks.py or ONLY=FILE::TEST runs those end-to-end tests, of any tier. They may need `make deps-system` or `make deps-long`.
 ifdef ONLY
 test: release deps-test
 	$(PYTHON) -m pytest '$(wildcard Tests/EndToEnd/*/$(firstword $(subst ::, ,$(ONLY))))$(if $(findstring ::,$(ONLY)),::$(word 2,$(subst ::, ,$(ONLY))))'
 else
-test: deps-run
-	@$(RUNNER) gate $(PART:%=--part %) $(WITHIN:%=--within %)
+test: deps-build
+	@$(RUNNER) basic $(PART:%=--part %) $(WITHIN:%=--within %)
 endif
 
-# All other tests, with new seeds. SHARD=3 or SHARD=security runs one shard.
-test-long: deps-run
+# The rest of the gate: containers, a browser, the packages under systemd. It lists what it will install, and asks on a terminal.
+test-system:
+	@missing=$$(bash cluster/install-deps.sh --list packages) || exit; \
+	[ -n "$$missing" ] || exit 0; \
+	printf 'make test-system will install:\n%s\n' "$$missing"; \
+	[ -t 0 ] || exit 0; \
+	printf 'Go on? [y/N] '; read -r answer; case $$answer in [yY]*) ;; *) echo "Nothing was installed."; exit 1 ;; esac
+	@bash cluster/install-deps.sh build
+	@$(RUNNER) system $(PART:%=--part %) $(WITHIN:%=--within %)
+
+# All other tests, with new seeds. SHARD=3 or SHARD=security runs one shard. A pass is noted in Tests/Runner/passed.txt: commit that.
+test-long: deps-build
 	@$(RUNNER) long $(SHARD:%=--shard %) $(PART:%=--part %)
 
-# The quick build of the programs, and of the tools that tests start.
-release: deps-run
-	@$(QUICK) --target TestedPrograms
+# The shards whose paths have changed since they last passed. WITHIN=MINUTES runs those that fit, so WITHIN=0 only lists them.
+test-due: deps-build
+	@$(RUNNER) due $(WITHIN:%=--within %)
 
-optimised: deps-run
+# The quick build of the programs, and of the tools that tests start.
+release: deps-build
+	@$(QUICK_BUILD) --target TestedPrograms
+
+optimised: deps-build
 	$(OPTIMISED) --target ShippedPrograms
 
 # Debian packages of the optimised build, in .build/packages: see docs/operate/operating.md.
+# QUICK=1 packs the build of `make run`, for a trial on servers. Its engine, agent and gateway are not optimised.
+ifeq ($(QUICK),1)
+deb: deps-deb
+	@$(QUICK_BUILD) --target ShippedPrograms
+	@PROGRAMS=.build/release PACKAGE_SUFFIX='~quick' PACKAGE_PACKING='-Zgzip -z3' bash cluster/debian/build.sh
+else
 deb: optimised deps-deb
 	@PROGRAMS=$(MEASURED) bash cluster/debian/build.sh
+endif
 
 # The packages, an archive of megam alone, an install script and their sums, in .build/dist: see docs/start/install.md.
 dist: deb
@@ -54,8 +76,7 @@ dist: deb
 
 # Real processes under faults, judged by what their clients saw: see docs/internals/chaos.md. Needs root.
 ifeq ($(WORKLOAD),postgres)
-chaos: release deps-test
-	bash cluster/install-deps.sh packages
+chaos: release deps-packages
 	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 GULP_FAULTS=$(FAULTS) GULP_STRIKES=$(or $(STRIKES),21) \
 		$(PYTHON) -m pytest Tests/Packages/test_failover.py --tier failover -s
 else
@@ -74,7 +95,7 @@ soak: release deps-test
 
 # libFuzzer on each parser of foreign bytes: see Tests/Fuzz/Targets/FuzzTargets.swift. An input that finds something is
 # left as .build-fuzz/TARGET-….
-fuzz: deps-run
+fuzz: deps-build
 	$(SWIFT) build -c release --product fuzz --scratch-path .build-fuzz \
 		-Xswiftc -sanitize=fuzzer -Xswiftc -DFUZZER -Xswiftc -enable-testing -Xswiftc -use-ld=lld
 	@for target in $$(.build-fuzz/release/fuzz list); do \
@@ -133,8 +154,12 @@ format:
 lint: deps-test
 	$(SWIFT) format lint --strict --recursive --parallel Package.swift Sources Tests
 	.venv/bin/ruff check --quiet
+	.venv/bin/mypy
+	grep -rIlE --exclude='*.py' '^#!.*[/ ](ba)?sh$$|^# shellcheck shell=' .ci chaos cluster Tests | xargs shellcheck --external-sources --severity=warning
 	tsc --project $(PAGE)/Lint
 	NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc --config $(PAGE)/Lint/eslint.json $(PAGE)/Files
 
+# The images in .build-packages belong to root. The data of `make run` stays.
 clean:
-	rm -rf .build .build-debug .build-etcd .build-optimised .build-packages .build-planted .build-released .venv bench-out
+	[ ! -e .build-packages ] || $(if $(filter 0,$(shell id -u)),,sudo) rm -rf --one-file-system .build-packages
+	rm -rf .build .build-* .venv bench-out

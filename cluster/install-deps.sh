@@ -1,72 +1,93 @@
 #!/usr/bin/env bash
-# Installs what building (`run`) or testing (`test`) needs and is not there yet. It is quiet, and touches
-# neither the network nor the package database, when nothing is missing.
+# Installs what a level needs and is not there yet. It is quiet, and touches neither the network nor the package database, when nothing
+# is missing. With --list it installs nothing, and prints what it would.
 #
-#   cluster/install-deps.sh run        what the Swift toolchain needs, native libraries to build and run the programs, what the samples run
-#   cluster/install-deps.sh test       also etcdctl 3.4, h2load, protoc, promtool, valgrind, shells to complete in, .venv (etcd 3.5.1, pytest, etcd3),
-#                                      .venv/clients (the client libraries that do not go with these) and .venv/etcd (Debian 13's etcd 3.5.16)
-#   cluster/install-deps.sh long       as `test`, and Django, Celery, gunicorn, lintian, libvirt, QEMU, moto, OpenStack, Patroni and VictoriaMetrics for `make test-long`
-#   cluster/install-deps.sh bench      as `test`, and .build-etcd (the etcd of Debian's testing suite)
-#   cluster/install-deps.sh plots      as `bench`, and .venv/plots (matplotlib)
-#   cluster/install-deps.sh platform   .build-nomad (Nomad from conda-forge), for `make bench-platform`
-#   cluster/install-deps.sh deb        as `run`, and what makes Debian packages
-#   cluster/install-deps.sh packages   as `test` and `deb`, and what tests packages: systemd-nspawn, and Debian images with a mirror in .build-packages
+#   cluster/install-deps.sh [--list] LEVEL
 #
-# For Debian 12, as root or with sudo. The Swift toolchain itself is not installed here.
+#   build       what the Swift toolchain needs, and the native libraries of the programs
+#   run         as `build`, and HAProxy, restic and the servers that the samples start
+#   containers  as `run`, and podman, for `make run` as root
+#   test        as `build`, and the command-line tools of `make test`: linters, .venv (pytest, etcd 3.5.1) and .venv/etcd (etcd 3.5.16).
+#               It has no browser, container engine or service.
+#   system      as `test` and `containers`, and what the other end-to-end tests start: Chromium, Ganglia, a registry, an ACME service
+#   deb         as `build`, and what makes Debian packages
+#   packages    as `system` and `deb`, and systemd-nspawn with Debian images in .build-packages: all that `make test-system` needs
+#   long        as `system`, and Django, Celery, lintian, libvirt, QEMU, moto, OpenStack, Patroni and VictoriaMetrics for `make test-long`
+#   bench       as `system`, and .build-etcd (the etcd of Debian's testing suite)
+#   plots       as `bench`, and .venv/plots (matplotlib)
+#   platform    as `system`, and .build-nomad (Nomad from conda-forge), for `make bench-platform`
+#
+# For Debian 12. Only Debian's packages and the images need root or sudo. The Swift toolchain itself is not installed here.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
+lists=false
+if [ "${1:-}" = --list ]; then
+    lists=true
+    shift
+fi
 level=${1:-run}
-packages=(git ca-certificates pkg-config libarchive-dev libcrypt-dev librocksdb-dev libjemalloc-dev libnghttp2-dev libssl-dev libsystemd-dev zlib1g-dev python3)
-# The gateway and the analytics need these.
-packages+=(libargon2-dev libpq-dev libsqlite3-dev)
-# The samples start an nginx and a PostgreSQL of their own.
-packages+=(nginx postgresql-15 python3-psycopg2)
-# The door of `make run`.
-packages+=(haproxy)
-# The agents back volumes up with it.
-packages+=(restic)
-# The toolchain itself needs these: it links by the C++ compiler's libraries and binutils.
-packages+=(g++ binutils libcurl4 libncurses6 libxml2)
-test_packages=(make curl jq procps valgrind etcd-client etcd-discovery openssl openssh-client nghttp2-client protobuf-compiler python3-venv zsh fish iproute2 nftables sqlite3)
-# A container engine with its bridge, a registry, and the content of an image.
-test_packages+=(podman runc containernetworking-plugins iptables docker-registry busybox-static)
-# A browser, the checks of the page's modules, and Ganglia.
-test_packages+=(chromium chromium-driver fonts-dejavu-core eslint node-typescript ganglia-monitor gmetad)
-# The operations of TOSCA templates may be playbooks.
-test_packages+=(ansible-core)
-# An ACME service for the certificates of routes, and the time zones of schedules.
-test_packages+=(pebble tzdata)
-# The private network, and a look at its packets.
-test_packages+=(wireguard-tools wireguard-go tcpdump)
-# The keys of Debian 13's archive, which has a newer etcd.
-test_packages+=(debian-archive-keyring)
-long_test_packages=(python3-django python3-celery python3-sqlalchemy gunicorn lintian redis-tools wrk)
-# libvirtd without its service, an emulator, and the tools that make a disk image.
-long_test_packages+=(libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-system-x86 qemu-utils)
-long_test_packages+=(syslinux syslinux-common mtools fdisk e2fsprogs)
-deb_packages=(dpkg-dev)
-packaging_test_packages=(debootstrap systemd systemd-container)
-# The libraries of cloud-init, which itself is only unpacked.
-packaging_test_packages+=(python3-configobj python3-jinja2 python3-jsonpatch python3-requests python3-serial python3-yaml)
 case $level in
-run) ;;
-test | bench | plots | platform) packages+=("${test_packages[@]}") ;;
-long) packages+=("${test_packages[@]}" "${long_test_packages[@]}") ;;
-deb) packages+=("${deb_packages[@]}") ;;
-packages) packages+=("${test_packages[@]}" "${deb_packages[@]}" "${packaging_test_packages[@]}") ;;
+build | run | test | deb) levels=$level ;;
+containers) levels="run containers" ;;
+system | long | bench | platform) levels="run containers test system $level" ;;
+plots) levels="run containers test system bench plots" ;;
+packages) levels="run containers test system deb packages" ;;
 *)
-    echo "usage: cluster/install-deps.sh run|test|long|bench|plots|platform|deb|packages" >&2
+    echo "usage: cluster/install-deps.sh [--list] build|run|containers|test|system|deb|packages|long|bench|plots|platform" >&2
     exit 2
     ;;
 esac
+
+includes() { [[ " $levels " = *" $1 "* ]]; }
+
+# needs LEVEL PACKAGE...
+needs() { if includes "$1"; then packages+=("${@:2}"); fi; }
+
+packages=(git ca-certificates pkg-config libarchive-dev libcrypt-dev librocksdb-dev libjemalloc-dev libnghttp2-dev libssl-dev libsystemd-dev zlib1g-dev python3)
+# The gateway and the analytics need these.
+packages+=(libargon2-dev libpq-dev libsqlite3-dev)
+# The toolchain itself needs these: it links by the C++ compiler's libraries and binutils.
+packages+=(g++ binutils libcurl4 libncurses6 libxml2)
+# The programs and the Swift tests call these, and schedules read the time zones.
+packages+=(curl openssl procps iproute2 tzdata)
+# The samples start an nginx and a PostgreSQL of their own. HAProxy is the ingress, and restic backs volumes up.
+needs run nginx postgresql-15 python3-psycopg2 haproxy restic
+needs containers podman runc catatonit containernetworking-plugins iptables nftables
+# The keyring has the keys of Debian 13's archive, which has a newer etcd.
+needs test make xz-utils python3-venv protobuf-compiler debian-archive-keyring shellcheck eslint node-typescript
+needs system sudo jq valgrind etcd-client etcd-discovery openssh-client nghttp2-client zsh fish sqlite3
+# A registry, and the content of an image.
+needs system docker-registry busybox-static
+needs system chromium chromium-driver fonts-dejavu-core ganglia-monitor gmetad
+# The operations of TOSCA templates may be playbooks, and pebble is an ACME service.
+needs system ansible-core pebble
+# The private network, and a look at its packets.
+needs system wireguard-tools wireguard-go tcpdump
+needs long python3-django python3-celery python3-sqlalchemy gunicorn lintian redis-tools wrk
+# libvirtd without its service, an emulator, and the tools that make a disk image.
+needs long libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-system-x86 qemu-utils
+needs long syslinux syslinux-common mtools fdisk e2fsprogs
+needs deb dpkg-dev
+needs packages debootstrap systemd systemd-container
+# The libraries of cloud-init, which itself is only unpacked.
+needs packages python3-configobj python3-jinja2 python3-jsonpatch python3-requests python3-serial python3-yaml
 
 die() {
     echo "install-deps: $*" >&2
     exit 1
 }
 
-command -v swift >/dev/null || die "no swift in PATH; install a Swift 6.2 or newer toolchain (https://swift.org/install) and try again"
+command -v "${SWIFT:-swift}" >/dev/null || die "no swift in PATH; install Swift 6.3 (https://swift.org/install) and try again"
+
+# Names a step that is due. With --list it returns 1, and the caller leaves the step out.
+begins() {
+    if $lists; then
+        echo "  $*" | fold -s -w 100 | sed '2,$s/^/    /'
+        return 1
+    fi
+    echo "installing $*"
+}
 
 is_installed() {
     [ "$(dpkg-query -W -f='${db:Status-Status}' "$1" 2>/dev/null)" = installed ]
@@ -91,13 +112,15 @@ install_packages() {
     done
     [ ${#missing[@]} -gt 0 ] || return 0
     command -v apt-get >/dev/null || die "no apt-get here; install these Debian packages' equivalents: ${missing[*]}"
-    echo "installing ${missing[*]}"
+    begins "Debian's packages, as root: ${missing[*]}" || return 0
     # A list of some third party that cannot be fetched must not stop us: the install decides.
     as_root apt-get -qq -o Acquire::Retries=3 update || echo "apt-get update did not succeed for every source" >&2
-    # nginx's package would start a server on port 80. The mask ends with the next boot at the latest.
-    local masks_nginx=false
-    if [[ " ${missing[*]} " = *" nginx "* ]] && [ -d /run/systemd/system ]; then masks_nginx=true; fi
-    if $masks_nginx; then as_root systemctl --quiet mask --runtime nginx; fi
+    # These packages would start a service, most of them on all addresses. The mask ends with the next boot at the latest.
+    local services=() service
+    for service in nginx etcd-discovery docker-registry ganglia-monitor gmetad haproxy podman{,.socket,-restart,-auto-update{,.timer}}; do
+        if [[ " ${missing[*]} " = *" ${service/podman*/podman} "* ]] && [ -d /run/systemd/system ]; then services+=("$service"); fi
+    done
+    [ ${#services[@]} = 0 ] || as_root systemctl --quiet mask --runtime "${services[@]}"
     # PostgreSQL's package would create and start a database for the whole machine.
     local no_database=/etc/postgresql-common/createcluster.d/gulp.conf status=0
     if [[ " ${missing[*]} " = *" postgresql-15 "* ]]; then
@@ -107,17 +130,11 @@ install_packages() {
     as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Acquire::Retries=3 install \
         --no-install-recommends "${missing[@]}" </dev/null >/dev/null || status=$?
     [ ! -e $no_database ] || as_root rm $no_database
-    [ $status = 0 ] || die "apt-get could not install: ${missing[*]}"
-    if $masks_nginx; then
-        as_root systemctl --quiet unmask --runtime nginx
-        as_root systemctl --quiet disable nginx
-    fi
-    # These packages start a service, most of them on all addresses. The tests start their own on loopback.
-    for package in etcd-discovery docker-registry ganglia-monitor gmetad haproxy; do
-        if [[ " ${missing[*]} " = *" $package "* ]] && [ -d /run/systemd/system ]; then
-            as_root systemctl --quiet disable --now $package || true
-        fi
+    for service in "${services[@]}"; do
+        as_root systemctl --quiet unmask --runtime "$service"
+        as_root systemctl --quiet disable --now "$service" || true
     done
+    [ $status = 0 ] || die "apt-get could not install: ${missing[*]}"
 }
 
 # install_venv DIRECTORY REQUIREMENTS: the stamp is a copy of the requirements the environment was made from; it is
@@ -125,7 +142,7 @@ install_packages() {
 install_venv() {
     local venv=$1 requirements=$2 stamp=$1/requirements.installed
     cmp -s "$requirements" "$stamp" && [ -x "$venv/bin/python" ] && return 0
-    echo "making $venv from $requirements"
+    begins "the Python packages of $requirements, into $venv" || return 0
     rm -rf "$venv"
     /usr/bin/python3 -m venv "$venv"
     "$venv/bin/pip" install --quiet --disable-pip-version-check --retries 5 -r "$requirements" </dev/null ||
@@ -138,7 +155,7 @@ install_venv() {
 unpack_from_debian() {
     local suite=$1 folder=$PWD/$2 program=$3 mirror package
     [ ! -x "$folder/usr/bin/$program" ] || return 0
-    echo "unpacking $program of Debian's suite $suite into $2"
+    begins "$program of Debian's suite $suite, into $2" || return 0
     # shellcheck disable=SC2016
     mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' | grep '/debian/$' | sed -n 1p) ||
         die "apt has no source for Debian 12's main archive, whose mirror would also have the suite $suite; add one and try again"
@@ -158,7 +175,7 @@ unpack_from_debian() {
 unpack_promtool() {
     local folder=.build-promtool
     [ ! -x $folder/promtool ] || return 0
-    echo "unpacking promtool into $folder"
+    begins "promtool, into $folder" || return 0
     [ -n "$(apt-cache madison prometheus)" ] || as_root apt-get -qq -o Acquire::Retries=3 update || true
     rm -rf $folder
     mkdir -p $folder/part
@@ -173,7 +190,7 @@ unpack_promtool() {
 unpack_openstack() {
     local folder=.build-clouds/openstack missing package
     [ ! -d $folder ] || return 0
-    echo "unpacking OpenStack into $folder"
+    begins "OpenStack, into $folder" || return 0
     [ -n "$(apt-cache madison python3-nova)" ] || as_root apt-get -qq -o Acquire::Retries=3 update || true
     mapfile -t missing < <(apt-get --simulate --no-install-recommends install python3-{glance,keystone,neutron,nova,placement} |
         awk '$1 == "Inst" { print $2 }')
@@ -192,7 +209,7 @@ install_debian() {
     local root=.build-packages/bookworm
     local list=systemd-sysv,adduser,iproute2,nftables,python3,libarchive13,libargon2-1,libcrypt1,libjemalloc2,libnghttp2-14,libpq5,librocksdb7.8,libsqlite3-0,libssl3,libsystemd0
     [ "$(cat $root.list 2>/dev/null)" != $list ] || return 0
-    echo "making a bare Debian in $root"
+    begins "bare images of Debian and a mirror for them, as root, into .build-packages" || return 0
     mkdir -p .build-packages
     as_root rm -rf $root
     as_root debootstrap --variant=minbase --include=$list bookworm $root >$root.log 2>&1 || die "debootstrap failed; see $root.log"
@@ -203,10 +220,11 @@ install_debian() {
 # at its next boot. The test of our packages' names needs apt's lists too.
 unpack_debian_packages() {
     local package folder
-    [ -n "$(apt-cache madison gulp)" ] || as_root apt-get -qq -o Acquire::Retries=3 update || true
+    $lists || [ -n "$(apt-cache madison gulp)" ] || as_root apt-get -qq -o Acquire::Retries=3 update || true
     for package in cloud-init gulp; do
         folder=.build-packages/$package
         [ ! -d $folder ] || continue
+        begins "Debian's $package, into $folder" || continue
         rm -rf $folder.part
         mkdir -p $folder.part
         (cd $folder.part && apt-get -qq -o Acquire::Retries=3 -o APT::Sandbox::User="$(id -un)" download $package) ||
@@ -219,40 +237,43 @@ unpack_debian_packages() {
 
 # The benchmarks compare gulpd with the newest etcd. One day that may need a newer C library than this machine's, so failing is no error.
 install_newest_etcd() {
-    (unpack_from_debian testing .build-etcd etcd etcd-server) && .build-etcd/usr/bin/etcd --version >/dev/null && return 0
+    (unpack_from_debian testing .build-etcd etcd etcd-server) && { $lists || .build-etcd/usr/bin/etcd --version >/dev/null; } && return 0
     rm -rf .build-etcd .build-etcd.part
     echo "the etcd of Debian's testing suite does not install here; the benchmarks use Debian 13's" >&2
 }
 
 install_packages
-if [[ $level =~ ^(test|long|bench|plots|packages)$ ]]; then
+if includes test; then
     install_venv .venv Tests/EndToEnd/requirements.txt
-    install_venv .venv/clients Tests/EndToEnd/clients/requirements.txt
     # The tests compare gulpd with this etcd.
     unpack_from_debian trixie .venv/etcd etcd etcd-server etcd-client
+fi
+if includes system; then
+    # These client libraries need other versions of gRPC than the tests.
+    install_venv .venv/clients Tests/EndToEnd/clients/requirements.txt
     unpack_promtool
 fi
-if [ "$level" = long ]; then
+if includes long; then
     install_venv .build-clouds/moto Tests/EndToEnd/moto-requirements.txt
     install_venv .venv/patroni Tests/EndToEnd/patroni-requirements.txt
     unpack_openstack
     # The tests compare megam's reading of compose files with this one. Debian 12 has only the old Python program.
-    if [ ! -x .build-compose/bin/docker-compose ] && command -v micromamba >/dev/null; then
+    if [ ! -x .build-compose/bin/docker-compose ] && command -v micromamba >/dev/null && begins "Docker Compose, into .build-compose"; then
         micromamba create --quiet --yes --prefix "$PWD/.build-compose" --channel conda-forge docker-compose=5.5.1 </dev/null >/dev/null ||
             die "micromamba could not install docker-compose"
     fi
     # A real receiver for the OTLP export.
     unpack_from_debian trixie .build-victoria victoria-metrics victoria-metrics
 fi
-if [[ $level =~ ^(bench|plots)$ ]]; then install_newest_etcd; fi
+if includes bench; then install_newest_etcd; fi
 # Debian has no Nomad.
-if [ "$level" = platform ] && [ ! -x .build-nomad/bin/nomad ]; then
+if includes platform && [ ! -x .build-nomad/bin/nomad ] && begins "Nomad, into .build-nomad"; then
     micromamba create --quiet --yes --prefix "$PWD/.build-nomad" --channel conda-forge nomad=1.11.3 </dev/null >/dev/null ||
         die "micromamba could not install nomad; install micromamba, or put the program at .build-nomad/bin/nomad"
 fi
-if [ "$level" = plots ]; then install_venv .venv/plots bench/requirements.txt; fi
-if [ "$level" = packages ]; then
+if includes plots; then install_venv .venv/plots bench/requirements.txt; fi
+if includes packages; then
     install_debian
     unpack_debian_packages
-    as_root /usr/bin/python3 -B Tests/Packages/debian_mirror.py
+    $lists || as_root /usr/bin/python3 -B Tests/Packages/debian_mirror.py
 fi

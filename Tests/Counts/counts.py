@@ -1,4 +1,4 @@
-"""Counts what gulpd does for a request, and what it keeps of a key, so that no change makes it more unseen (`make test PART=counts`).
+"""Counts what gulpd does for a request, and what it keeps of a key, so that no change makes it more unseen (`make test-system PART=counts`).
 
 Time says little on a busy machine. Instructions and allocations are nearly the same in every run: callgrind counts them while h2load makes
 requests, and each must stay within thresholds.json. If you make something cheaper, lower the threshold (`counts.py --write`, which leaves a

@@ -65,3 +65,9 @@ def test_one_file_reads_the_events_of_libyaml() -> None:
 )
 def test_another_way_is_found(pattern: re.Pattern, line: str) -> None:
     assert pattern.search(line)
+
+
+def test_gulpd_changes_niceness_only_by_nice() -> None:
+    """CStartPriority discards the value of every `setpriority` that is linked into gulpd. The benchmark is a program of its own."""
+    files = [path for path in SOURCES.rglob("*") if path.suffix in (".swift", ".c", ".cpp")]
+    assert {path.name for path in files if re.search(r"\bsetpriority\(", path.read_text())} == {"GreedyLoad.swift"}, "call nice"

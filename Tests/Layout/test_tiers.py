@@ -4,6 +4,7 @@ import ast
 import re
 import sys
 from collections.abc import Iterator
+from fnmatch import fnmatch
 from pathlib import Path
 
 import pytest
@@ -12,18 +13,20 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "Tests/Runner"))
 
 from plan import GATE, SHARDS
+from shard_paths import SUBJECTS, paths_by_shard, subject_paths
 
-TIERS = {"gate": GATE, **SHARDS}
-# A Swift test may ask for root, for a file of the system or of the shared data, or for the shard `unit`.
-SWIFT_CONDITION = re.compile(r"\.enabled\(\s*if: (?!geteuid\(\) == 0|isLong,|FileManager|\w+\.are\w*Needed)[^\n]*|\.disabled\(")
+TIERS = {**GATE, **SHARDS}
+# A Swift test may ask for root, for etcd, for a file of the system or of the shared data, or for the shard `unit`.
+SWIFT_CONDITION = re.compile(r"\.enabled\(\s*if: (?!geteuid\(\) == 0|isLong,|FileManager|TestFiles\.has|\w+\.are\w*Needed)[^\n]*|\.disabled\(")
 
 
 def runs(tier: str, path: Path) -> bool:
-    """Whether a part of the tier gives pytest a folder that holds the file."""
-    calls = [call for part in TIERS[tier].all_parts for call in re.findall(r"-m pytest ([^;\n]*)", part.script)]
+    """Whether a part gives pytest a folder that holds the file, and selects the tests of a shard or of a half of the gate."""
+    parts = [part for name in (GATE if tier in GATE else [tier]) for part in TIERS[name].all_parts]
+    calls = [call for part in parts for call in re.findall(r"-m pytest ([^;\n]*)", part.script)]
     return any(
         path.is_relative_to(ROOT / folder)
-        for call in calls if tier == "gate" or f"--tier {tier}" in call
+        for call in calls if f"--tier {tier}" in call or (tier in GATE and ("--tier gate" in call or "--tier" not in call))
         for folder in call.partition(" -")[0].split())  # fmt: skip
 
 
@@ -31,7 +34,7 @@ def strays(path: Path, text: str) -> Iterator[str]:
     """The reasons for which tests of a Python file would never run."""
     tree = ast.parse(text)
     tests = [node.name for node in tree.body if isinstance(node, ast.FunctionDef) and node.name.startswith("test_")]
-    if tests and not (path.name.startswith("test_") and runs("gate", path)):
+    if tests and not (path.name.startswith("test_") and all(runs(half, path) for half in GATE)):
         yield "no part of Tests/Runner/plan.py collects this file"
     yield from (f"{name} is defined twice" for name in set(tests) if tests.count(name) > 1)
     arguments = {node.func: node.args for node in ast.walk(tree) if isinstance(node, ast.Call)}
@@ -73,3 +76,23 @@ def test_no_swift_test_has_a_condition_that_ci_never_meets() -> None:
 def test_the_manual_lists_every_shard_with_its_number() -> None:
     rows = re.findall(r"(?m)^\| shard (\d+), `([a-z-]+)`", (ROOT / "docs/developing.md").read_text())
     assert rows == [(str(number), name) for number, name in enumerate(SHARDS, 1)]
+
+
+def covers(pattern: str, file: str) -> bool:
+    return file.startswith(f"{pattern}/") or fnmatch(file, pattern)
+
+
+def test_every_path_of_a_shard_exists_and_every_module_calls_for_a_shard() -> None:
+    assert list(SUBJECTS) == list(SHARDS)
+    files = [str(path.relative_to(ROOT)) for top in ("Sources", "Tests", "cluster", "chaos") for path in (ROOT / top).rglob("*")]
+    patterns = {pattern for name, shard in SHARDS.items() if not shard.is_manual for pattern in subject_paths(name)}
+    assert [pattern for pattern in patterns if not any(covers(pattern, file) for file in files)] == []
+    modules = [str(path.relative_to(ROOT)) for path in ROOT.glob("Sources/*/*")]
+    uncovered = {Path(module).name for module in modules if not any(covers(pattern, f"{module}/file") for pattern in patterns)}
+    assert uncovered == {"ShippedPrograms", "raft-bench", "raft-scenario"}, "add the module to Tests/Runner/shard_paths.py"
+
+
+def test_a_shard_covers_its_tests_and_the_modules_that_they_import() -> None:
+    paths = set(paths_by_shard()["failover"])
+    assert {"Tests/Packages/test_failover.py", "Tests/Packages/conftest.py", "Tests/Packages/hosts.py"} <= paths
+    assert "Tests/Packages/test_libvirt.py" not in paths

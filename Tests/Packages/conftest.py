@@ -1,7 +1,7 @@
 """Fixtures of the packages' tests: the packages of today and of 0.2, and hosts that have them.
 
-    make test PART=packages
-    GULP_RELEASED_PROGRAMS=FOLDER make test PART=packages   # 0.2's packages hold 0.2's programs, and not today's
+    make test-system PART=packages
+    GULP_RELEASED_PROGRAMS=FOLDER make test-system PART=packages   # 0.2's packages hold 0.2's programs, and not today's
 """
 
 import os

@@ -2,16 +2,16 @@
 
 import io
 import sys
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from parts import Outcome, Part
 
 
 @dataclass(frozen=True)
 class Tier:
-    """`make check`, the gate, or a shard. A part that fails holds up no other, unless it is one of `before`."""
+    """`make check`, a half of the gate, or a shard. A part that fails holds up no other, unless it is one of `before`."""
 
     before: Sequence[Part] = ()
     # These run in their order. Most of them wait for processes and have deadlines.
@@ -24,10 +24,6 @@ class Tier:
     @property
     def all_parts(self) -> list[Part]:
         return [*self.before, *self.parts, *self.beside, *self.after]
-
-    def without(self, names: Collection[str]) -> "Tier":
-        lanes = ("before", "parts", "beside", "after")
-        return replace(self, **{lane: [part for part in getattr(self, lane) if part.name not in names] for lane in lanes})
 
     def run(self, deadline: float | None = None) -> list[Outcome]:
         outcomes = []
@@ -57,7 +53,8 @@ def as_minutes(seconds: float) -> str:
 
 def closing(outcomes: Sequence[Outcome], seconds: float) -> list[str]:
     """The last lines of a run. They repeat the failures, because a random seed is lost if only the end of a long log is kept."""
-    lines = [line for outcome in outcomes if outcome.failed for line in ("", f"== failed in {outcome.name}", *outcome.explanation())] + [""]
+    lines = [line for outcome in outcomes if outcome.skips for line in ("", f"== skipped in {outcome.name}", *outcome.skips)]
+    lines += [line for outcome in outcomes if outcome.failed for line in ("", f"== failed in {outcome.name}", *outcome.explanation())] + [""]
     for outcome in outcomes:
         verdict = "FAILED" if outcome.failed else "CUT OFF" if outcome.is_cut_off else "passed"
         lines.append(f"{outcome.name:<28} {as_minutes(outcome.seconds)}   {verdict:<7}  {outcome.passed:>6}")

@@ -17,8 +17,11 @@ PYTEST_COUNT = re.compile(r"(\d+) (passed|failed|skipped|errors?)\b")
 SWIFT = re.compile(r"Test run with (\d+) tests? in .* (?:passed|failed) after")
 SWIFT_FAILED = re.compile(r"✘ Test (?!run |case ).* failed after")
 SWIFT_SKIPPED = re.compile(r"[➜➔] Test .* skipped")
-# The reason that a Swift test of the shard `unit` gives elsewhere. With CI=true no other test may be skipped.
+PYTEST_SKIPPED = re.compile(r"^SKIPPED \[\d+\] ")
+# The reason that a Swift test of the shard `unit` gives elsewhere.
 LONG_SWIFT_TEST = "make test-long runs it"
+# With CI=true a Swift test may be skipped only for these reasons. `.ci/run` is root, so the last one loses no test there.
+ALLOWED_SKIPS = (LONG_SWIFT_TEST, "there is no folder ../shared", "takes root")
 OWN = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?(?: in [\d.]+ s)?$")
 
 # The lines that name a failure or say how to repeat it: of the simulator, pytest, Swift Testing and the compiler.
@@ -29,6 +32,11 @@ REPEATED_WIDTH = 500
 
 # The status of `timeout` when it has interrupted its command, or has had to kill it.
 TIMED_OUT = (124, 137, -9)
+
+
+def is_ci() -> bool:
+    """Whether a build server runs the tests, where nobody would notice a skipped one."""
+    return os.environ.get("CI") == "true"
 
 
 @dataclass
@@ -42,6 +50,7 @@ class Outcome:
     seconds: float = 0
     is_cut_off: bool = False
     failures: list[str] = field(default_factory=list)
+    skips: list[str] = field(default_factory=list)
     last_lines: deque[str] = field(default_factory=lambda: deque(maxlen=REPEATED_LINES))
 
     def read(self, line: str) -> None:
@@ -64,11 +73,14 @@ class Outcome:
             self.passed -= 1
         elif SWIFT_SKIPPED.search(line):
             self.passed -= 1
-            if os.environ.get("CI") == "true" and LONG_SWIFT_TEST not in line:
+            if is_ci() and not any(reason in line for reason in ALLOWED_SKIPS):
                 self.failed += 1
                 self.failures.append(line)
-            else:
+            elif LONG_SWIFT_TEST not in line:
                 self.skipped += 1
+                self.skips.append(line)
+        elif PYTEST_SKIPPED.match(line):
+            self.skips.append(line)
         elif found := OWN.match(line):
             self.passed += int(found[1])
             self.failed += int(found[2])
@@ -100,7 +112,7 @@ class Part:
             command += ["timeout", "--signal=INT", "--kill-after=60", f"{deadline - start + 0.01:.2f}"]
         command += ["bash", "-euo", "pipefail", "-c", self.script]
         with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace") as process:
-            for line in process.stdout:
+            for line in process.stdout or ():
                 print(line, end="", file=output, flush=True)
                 outcome.read(line.rstrip("\n"))
         outcome.seconds = time.monotonic() - start

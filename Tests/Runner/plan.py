@@ -1,4 +1,4 @@
-"""The parts of `make check`, of `make test` and of each shard of `make test-long`. docs/developing.md has the table."""
+"""The parts of `make check`, `make test`, `make test-system` and each shard of `make test-long`. docs/developing.md has the table."""
 
 import os
 from dataclasses import dataclass, replace
@@ -10,7 +10,8 @@ PYTEST = ".venv/bin/python -m pytest"
 SWIFT = '"${SWIFT:-swift}"'
 AS_ROOT = "" if os.geteuid() == 0 else "sudo --preserve-env=CI,GULP_RELEASED_PROGRAMS "
 # Started directly, because `swift test` first loads the whole package, and its lock would keep two runs apart.
-UNIT_TESTS = '"$PWD/{folder}/gulpPackageTests.xctest" --testing-library swift-testing'
+# Tests/SerialDefault explains the variable.
+UNIT_TESTS = 'SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=100000 "$PWD/{folder}/gulpPackageTests.xctest" --testing-library swift-testing'
 # The gate has the same seeds each time. The shards draw theirs by chance.
 FIXED_SEEDS = {"GULP_SEED": "1", "GULP_FUZZ_SEED": "1", "FUZZ_SEED": "1"}
 
@@ -21,8 +22,8 @@ class Shard(Tier):
 
     # The time to allow for it after the gate, on two slow cores.
     minutes: int = 25
-    # In its turn, CI runs it in the place of these parts of the gate. Those that it does not repeat follow it in this order, while there is time.
-    replaces: tuple[str, ...] = ()
+    # CI never has the time for it.
+    is_manual: bool = False
 
 
 def computing_targets() -> str:
@@ -41,11 +42,11 @@ def unit_tests(folder: str = ".build/release", variables: str = "") -> tuple[Par
     )
 
 
-def simulate(seeds: int, further: int, start: str = "1000") -> Part:
-    """The first seeds with the default options, and further ones with others."""
+def simulate(seeds: int, further: int, first: int = 1, start: str = "1000") -> Part:
+    """Seeds from `first` with the default options, and further ones from `start` with others."""
     return Part("simulate", f"""
         more="--seeds {further} --seed {start}"
-        printf '%s\\n' "--seeds {seeds}" "$more --members 3 --logins" "$more --members 5" "$more --members 3 --faults all" |
+        printf '%s\\n' "--seeds {seeds} --seed {first}" "$more --members 3 --logins" "$more --members 5" "$more --members 3 --faults all" |
             xargs --verbose --max-lines=1 --max-procs="$(nproc)" .build/release/simulate""")
 
 
@@ -69,7 +70,6 @@ def packages(tier: str, variables: str = "PROGRAMS=.build/release") -> Part:
 
 
 BUILD = Part("build", "cluster/quick-swift build --target TestedPrograms")
-# The product, not --build-tests: that would also build swift-protobuf's compiler, 700 files of C++.
 BUILD_UNIT = Part("build-unit", "cluster/quick-swift build --product gulpPackageTests")
 BUILD_OPTIMISED = Part("build-optimised", "make deb; cluster/build/swiftpm optimised build --product index-memory")
 BUILD_RELEASED = Part("build-released", "Tests/build-released.sh .build-released")
@@ -78,6 +78,8 @@ BUILD_PREVIOUS = Part("build-released", "Tests/build-released.sh .build-released
 BUILD_DEBUG = Part("build-debug", f"""
     GULP_TESTED_WINGS=Shared,Core,Wire,Member,API,Proof,Fuzz \\
         {SWIFT} build --scratch-path .build-debug -debug-info-format none --product gulpPackageTests""")
+# That build has only the tests.
+QUICK_PROGRAMS = 'GULPD="$PWD/.build/release/gulpd" SIMULATE="$PWD/.build/release/simulate"'
 LINT = Part("lint", "make --no-print-directory lint")
 LAYOUT = Part("layout", f"{PYTEST} Tests/Layout Tests/Runner Tests/Planted; python3 Tests/Planted/planted.py --check")
 UNIT_COMPUTING, UNIT_WAITING = unit_tests()
@@ -86,8 +88,8 @@ LONG_COMPUTING, LONG_WAITING = unit_tests(variables="GULP_LONG=1")
 PLANNER_TESTS = r"'^PlanningTests\.'"
 LONG_PLANNER = Part("planner", f"GULP_LONG=1 {UNIT_TESTS.format(folder='.build/release')} --filter {PLANNER_TESTS}")
 LONG_OTHERS = replace(LONG_COMPUTING, script=f"{LONG_COMPUTING.script} --skip {PLANNER_TESTS}")
-CHAOS = Part("chaos", f"""
-    {PYTEST} chaos --tier gate
+LOOPBACK_CHAOS = Part("chaos", f"{PYTEST} chaos --tier gate")
+CHAOS = Part("chaos", """
     .venv/bin/python chaos/run.py --may-skip --seed 1 --rounds 3 --together 3 \\
         --faults kill,freeze,isolate,split,full-disk,power-loss,bystander,replace,restore
     .venv/bin/python chaos/run.py --may-skip --seed 2 --rounds 3 --faults clone,move,remove""")
@@ -99,13 +101,22 @@ READY_FOR_LONG = (tools("long"), BUILD)
 
 CHECK = Tier(before=[*READY, BUILD_UNIT], parts=[UNIT_WAITING, LINT, LAYOUT, simulate(6, 2)], beside=[UNIT_COMPUTING])
 
-GATE = Tier(
+BASIC = Tier(
     before=READY,
-    parts=[LAYOUT, conformance("gate"), packages("gate"), CHAOS, end_to_end("gate", workers=5), UNIT_WAITING],
-    beside=[BUILD_UNIT, Part("crash-points", f"{CRASH_POINTS} --seed 1 --every 7"), LINT, UNIT_COMPUTING, simulate(120, 30)],
+    parts=[LAYOUT, conformance("gate"), LOOPBACK_CHAOS, end_to_end("basic", workers=3), UNIT_WAITING],
+    beside=[BUILD_UNIT, UNIT_COMPUTING, LINT, simulate(20, 5)],
+)
+
+SYSTEM = Tier(
+    before=[tools("packages"), BUILD],
+    parts=[packages("gate"), CHAOS, end_to_end("system", workers=6)],
+    beside=[Part("crash-points", f"{CRASH_POINTS} --seed 1 --every 7"), simulate(100, 25, first=21, start="1005")],
     # The counts depend on how requests are batched.
     after=[Part("counts", COUNTS)],
 )
+
+# The two halves of the gate: `make test` and `make test-system`.
+GATE = {"basic": BASIC, "system": SYSTEM}
 
 SHARDS = {
     "shipped": Shard(
@@ -113,7 +124,7 @@ SHARDS = {
         parts=[packages("gate", "PROGRAMS=.build-optimised/release GULP_SHIPPED_PACKAGES=.build/packages")],
         after=[Part("counts", f"{COUNTS} --optimised")],
         minutes=46,
-        replaces=("packages", "counts", "build-unit", "unit-waiting", "unit-computing", "simulate", "crash-points", "end-to-end"),
+        is_manual=True,
     ),
     "store": Shard(READY_FOR_LONG, [end_to_end("store"), conformance("store")], minutes=13),
     "security": Shard(READY_FOR_LONG, [end_to_end("security"), SECURE_CHAOS], minutes=16),
@@ -128,14 +139,14 @@ SHARDS = {
     "rollouts": Shard(READY_FOR_LONG, [packages("rollouts")], minutes=16),
     "losses": Shard(READY_FOR_LONG, [packages("losses")], minutes=16),
     "previous": Shard([*READY, BUILD_PREVIOUS], [packages("previous")], minutes=28),
-    "upgrade": Shard([*READY, BUILD_RELEASED], [end_to_end("upgrade", workers=2)], minutes=10),
+    "upgrade": Shard([tools("system"), BUILD, BUILD_RELEASED], [end_to_end("upgrade", workers=2)], minutes=10),
     "unit": Shard([*READY, BUILD_UNIT], [LONG_WAITING], [LONG_OTHERS], minutes=22),
     "planner": Shard([*READY, BUILD_UNIT], [LONG_PLANNER], minutes=20),
     "seeds": Shard(READY, [simulate(500, 100, start="$SRANDOM"), Part("crash-points", CRASH_POINTS)], minutes=14),
     "planted": Shard(
         READY, [Part("store", "python3 Tests/Planted/planted.py")], [Part("engine", "python3 Tests/Planted/planted_engine.py")],
         minutes=18),
-    "debug": Shard([*READY, BUILD_DEBUG], unit_tests(".build-debug/debug")),
+    "debug": Shard([*READY, BUILD_DEBUG], unit_tests(".build-debug/debug", QUICK_PROGRAMS)),
     "walls": Shard(READY_FOR_LONG, [end_to_end("walls", workers=2)], minutes=13),
     "servers": Shard(READY_FOR_LONG, [packages("servers")], minutes=25),
     "upkeep": Shard(READY_FOR_LONG, [packages("upkeep")], minutes=12),

@@ -5,6 +5,7 @@
 #   PROGRAMS          the folder with the built programs          (.build/release)
 #   PACKAGES          where the packages go                       (.build/packages; what was there is replaced)
 #   PACKAGE_VERSION   their version                               (the program's own, and the time and name of the commit)
+#   PACKAGE_SUFFIX    added to that version; with ~quick, the optimised packages of the same commit are an upgrade
 #   DEBFULLNAME, DEBEMAIL   whom they name as maintainer
 #   PACKAGE_PACKING   how dpkg-deb packs them                     (-Zxz)
 set -euo pipefail
@@ -27,7 +28,7 @@ version() {
     commit=$(TZ=UTC git log -1 --date=format-local:%Y%m%d.%H%M%S --format=+git%cd.%h 2>/dev/null) || commit=""
     echo "$own$commit"
 }
-version=${PACKAGE_VERSION:-$(version)}
+version=${PACKAGE_VERSION:-$(version)}${PACKAGE_SUFFIX:-}
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || date +%s)
 export SOURCE_DATE_EPOCH
 
@@ -69,7 +70,7 @@ unit() {
 defaults() { install -D -m "$3" "$source/$1/default" "$work/$1/etc/default/$2"; }
 
 # subcommands NAME: those that the help of one of megam's programs lists.
-subcommands() { "$programs/$1" --help | sed -n '/^SUBCOMMANDS:/,$s/^  \([a-z][a-z-]*\) .*/\1/p'; }
+subcommands() { "$programs/$1" --help-hidden | sed -n '/^SUBCOMMANDS:/,$s/^  \([a-z][a-z-]*\) .*/\1/p'; }
 
 # documents PACKAGE FILE …
 documents() {
@@ -135,6 +136,7 @@ build() {
 make_gulpd() {
     program gulpd gulpd 8 "member of an etcd-compatible store, and agent that runs components"
     program gulpd gulp-guard 8 "holds one component for gulpd"
+    # shellcheck disable=SC2046 # each command is an argument
     program gulpd gulpctl 1 "command line of the store" $("$programs/gulpctl" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z][a-z -]*[a-z]\)   .*/\1/p' | tr ' ' +)
     install -m 755 cluster/gulp-join "$work/gulpd/usr/bin/"
     install -D -m 755 -t "$work/gulpd/usr/libexec" cluster/gulpd-prepare cluster/gulpd-upgrade
@@ -157,6 +159,7 @@ make_gulpd() {
 
 make_megam() {
     program megam megamd 8 "places components on the nodes of a gulp cluster"
+    # shellcheck disable=SC2046 # each command is an argument
     program megam megam 1 "launches assemblies of components and manages them" $(subcommands megam)
     completion megam megam --generate-completion-script=SHELL
     unit megam megamd.service
@@ -172,6 +175,7 @@ make_megam() {
 }
 
 make_gateway() {
+    # shellcheck disable=SC2046 # each command is an argument
     program megam-gateway megam-gateway 8 "serves the page and the REST API of a gulp cluster" $(subcommands megam-gateway)
     unit megam-gateway megam-gateway.service
     # The URL of a PostgreSQL may hold a password.

@@ -18,6 +18,8 @@ from platform_harness import Client, Events, Platform
 from requests import ReadTimeout, Response
 from waiting import no_complaint, wait_until
 
+pytestmark = pytest.mark.basic
+
 SECRETS = ["first-Zq7x", "second-Zq7x", "usual-Zq7x"]
 VAULT = """
 inputs: {password: , api-token: usual-Zq7x, port: }

@@ -25,6 +25,8 @@ from platform_harness import Client, Platform, program
 from secure_mode import administrator
 from waiting import wait_until
 
+pytestmark = pytest.mark.basic
+
 SHOP = """
 inputs: {word: Hello}
 components:

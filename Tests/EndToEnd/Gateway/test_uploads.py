@@ -18,7 +18,7 @@ from live_folder import stats_in
 from platform_harness import Platform
 from waiting import no_complaint, wait_until
 
-pytestmark = pytest.mark.gulpd_only("etcd has no agents")
+pytestmark = [pytest.mark.basic, pytest.mark.gulpd_only("etcd has no agents")]
 
 VERSION = "tosca_definitions_version: tosca_simple_yaml_1_3\n"
 TEMPLATE = f"""{VERSION}topology_template:

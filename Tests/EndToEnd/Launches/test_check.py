@@ -14,6 +14,8 @@ from harness import ROOT
 from launch_harness import Programs
 from shared_data import shared_data
 
+pytestmark = pytest.mark.basic
+
 VERSION = "tosca_definitions_version: tosca_simple_yaml_1_3\n"
 Check = Callable[..., dict]
 

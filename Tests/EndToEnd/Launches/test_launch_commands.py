@@ -15,7 +15,7 @@ from launch_harness import identities, live_runs, process_state, running_site, t
 from stamps import assert_no_overlap, stamped_runs
 from waiting import no_complaint, wait_until
 
-pytestmark = pytest.mark.gulpd_only("its members are agents, too")
+pytestmark = [pytest.mark.basic, pytest.mark.gulpd_only("its members are agents, too")]
 
 
 @pytest.fixture(scope="module")

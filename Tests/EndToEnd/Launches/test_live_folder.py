@@ -8,6 +8,8 @@ from typing import Any
 import pytest
 from live_folder import contents_in, paths_in, size_of
 
+pytestmark = pytest.mark.basic
+
 
 @pytest.fixture
 def folder(tmp_path: Path) -> Path:

@@ -9,7 +9,7 @@ from harness import Processes, Server
 from launch_harness import Answer, Programs, Site, component, running_site, tidy
 from waiting import no_complaint, wait_until
 
-pytestmark = pytest.mark.gulpd_only("it tests the engine and the agent")
+pytestmark = [pytest.mark.basic, pytest.mark.gulpd_only("it tests the engine and the agent")]
 
 IDLE = "exec sleep 1000"
 QUICK = {"ready_after": "10ms"}

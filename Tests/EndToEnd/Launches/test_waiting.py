@@ -4,6 +4,8 @@ import pytest
 import waiting
 from waiting import LIMIT_SECONDS, holds_for, limited_to, no_complaint, wait_until
 
+pytestmark = pytest.mark.basic
+
 
 class Clock:
     """Stands in for the module `time`."""

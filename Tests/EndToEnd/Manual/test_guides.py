@@ -11,7 +11,7 @@ import pytest
 from harness import ROOT, Processes, clean_environment
 from launch_harness import Programs
 
-pytestmark = pytest.mark.gulpd_only("the manual describes gulp")
+pytestmark = [pytest.mark.basic, pytest.mark.gulpd_only("the manual describes gulp")]
 
 README = ROOT / "README.md"
 PAGES = [README, ROOT / "docs/start/install.md", ROOT / "docs/start/walkthrough.md", *sorted((ROOT / "docs/guides").glob("*.md"))]

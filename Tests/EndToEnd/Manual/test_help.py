@@ -10,7 +10,7 @@ import pytest
 from harness import ROOT, clean_environment
 from launch_harness import Programs
 
-pytestmark = pytest.mark.gulpd_only("megam is gulp's")
+pytestmark = [pytest.mark.basic, pytest.mark.gulpd_only("megam is gulp's")]
 
 STORE_FLAGS = ["store-cacert", "store-key", "password-file", "insecure-transport"]
 

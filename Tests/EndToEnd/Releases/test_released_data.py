@@ -11,7 +11,7 @@ from launch_harness import Programs, agent_flags
 from shared_data import shared_data
 from waiting import wait_until
 
-pytestmark = pytest.mark.gulpd_only("it is gulpd's own data")
+pytestmark = [pytest.mark.basic, pytest.mark.gulpd_only("it is gulpd's own data")]
 
 
 @pytest.fixture(params=["data", "killed"])

@@ -18,7 +18,7 @@ def use(library, server, processes, ports):
     """Runs the library's script against a fresh member, and returns its output."""
     cluster = Cluster(server, processes, 1, ports=ports, directory=f"{library}-{server.kind}-{len(processes.running)}").start()
     python = ROOT / PYTHONS.get(library, ".venv/clients/bin/python")
-    assert python.exists(), f"no {python}; run: bash cluster/install-deps.sh test"
+    assert python.exists(), f"no {python}; run: bash cluster/install-deps.sh system"
     done = subprocess.run(
         [python, ROOT / f"Tests/EndToEnd/clients/use_{library}.py", cluster.members[0].endpoint],
         env=clean_environment(), capture_output=True, text=True, timeout=120,

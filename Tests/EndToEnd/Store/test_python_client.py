@@ -8,6 +8,8 @@ import pytest
 from harness import Cluster
 from waiting import wait_until
 
+pytestmark = pytest.mark.basic
+
 
 @pytest.fixture(scope="module")
 def members(server, module_processes):

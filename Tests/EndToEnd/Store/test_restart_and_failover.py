@@ -11,6 +11,8 @@ from etcd3.etcdrpc import rpc_pb2
 from waiting import wait_until
 from writers import Writers, assert_nothing_lost
 
+pytestmark = pytest.mark.basic
+
 
 def wait_for_writes(writers, since, count):
     wait_until(lambda: writers.count_since(since) >= count, f"{count} puts acknowledged after {since:.3f}")
