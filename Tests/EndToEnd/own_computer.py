@@ -8,16 +8,18 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from container_harness import PROCESSES
 from harness import ROOT
 from hosts import Host
 from waiting import wait_until
 
 USER, UID = "ada", 4801
 CHECKOUT = f"/home/{USER}/gulp"
-# The first process stays, to collect the orphans.
+# The first process stays, to collect the orphans. It shows fewer pids than its limit of processes, as a machine without systemd does.
 BOOT = f"""
 mount --bind "$1" home/{USER}/gulp/.build/release
 mount --rbind home /home
+while umount --lazy /run/netns 2>/dev/null; do :; done
 for folder in /run /var/lib /dev/shm; do mount -t tmpfs -o mode=755 none $folder; done
 mkdir /run/etc /run/etc.work
 mount -t overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/etc.work none /etc
@@ -30,12 +32,14 @@ printf 'Defaults env_reset, use_pty\\n{USER} ALL=(ALL) NOPASSWD: ALL\\n' >/etc/s
 echo 0 >/proc/sys/net/ipv4/ip_forward
 echo 0 >/proc/sys/net/ipv4/conf/all/accept_redirects
 ip link add br0 type bridge
+echo {PROCESSES} >/run/pid_max; mount --bind /run/pid_max /proc/sys/kernel/pid_max
+findmnt --raw -o TARGET >/run/first-mounts
 touch booted
 sleep infinity & wait
 """
-# Everything of which a run could leave something behind.
+# Everything of which a run could leave something behind. The first mounts include those of other tests, which may vanish.
 STATE = """ps -e -o comm= | grep -vxE 'bash|ps|grep' || true; pgrep -a bash | grep 'cluster/run[.]sh' || true
-findmnt --raw -o TARGET; nft --stateless list ruleset; ip -4 route; ip -brief link | cut -d' ' -f1; ss -Hltun
+findmnt --raw -o TARGET | grep -vxFf /run/first-mounts || true; nft --stateless list ruleset; ip -4 route; ip -brief link | cut -d' ' -f1; ss -Hltun
 cat /proc/sys/net/ipv4/{ip_forward,conf/all/accept_redirects}"""
 
 

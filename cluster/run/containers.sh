@@ -43,10 +43,12 @@ choose_storage_driver() (
 
 # Writes the settings, and a script that calls podman with them.
 configure_podman() {
-    local files processes command
+    local files processes most command
     # podman's own limits are higher than root may set on some machines.
     files=$(ulimit -Hn) processes=$(ulimit -Hu)
-    processes=${processes/unlimited/4194304}
+    # Where it may not raise its limit of processes, podman lowers it to the number of pids.
+    most=$(</proc/sys/kernel/pid_max)
+    [[ $processes != unlimited && $processes -le $most ]] || processes=$most
     cat >"$engine_state/containers.conf" <<END
 [containers]
 default_ulimits = ["nofile=$files:$files", "nproc=$processes:$processes"]

@@ -26,7 +26,7 @@ check_gateway() {
         pause 0.1
     done
     show_logs
-    echo "run: $gateway_url/v2/health says that all is well"
+    echo "run: $gateway_url/v2/health says that the gateway works"
 }
 
 # This happens once, so that an entry that the user has changed or deleted stays so.

@@ -4,6 +4,8 @@
 invoking_user=""
 if [ $EUID = 0 ]; then
     PATH=$PATH:/usr/sbin:/sbin
+    # In a secure cluster components have users of their own, who cannot run a python3 in root's home. This is sudo's order.
+    [ -z "$secure" ] || PATH=/usr/local/bin:/usr/bin:$PATH
     [ "${SUDO_UID:-0}" = 0 ] || invoking_user=$SUDO_UID
     # sudo passes the user's umask on, which could close root's logs and the credentials to that same user.
     [ -z "$invoking_user" ] || umask 022

@@ -16,7 +16,7 @@ stop_assemblies() {
     "$megam" --endpoints "$endpoints" list 2>/dev/null | tail -n +2 | while read -r name state _; do
         [[ $state == stop* || $state == destroy* ]] || echo "$name" >>"$paused"
         "$megam" --endpoints "$endpoints" stop "$name" --wait --wait-timeout "${stop_seconds}s" </dev/null >/dev/null ||
-            echo "run: $name did not stop within $stop_seconds s" >&2
+            echo "run: $name did not stop within $stop_seconds s, so it is ended with the cluster" >&2
     done || true
 }
 

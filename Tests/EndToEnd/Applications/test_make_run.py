@@ -100,7 +100,7 @@ def test_the_readme_leads_to_the_guestbook_and_a_stop_leaves_only_data(computer:
     terminal.expect("the containers are closed again")
     assert "drop" in computer.run("nft list table inet gulp_run", uid=0)
     terminal.close()
-    wait_until(lambda: (now := computer.state()) == before or Complaint(set(now) ^ set(before)), "the end of the run", seconds=300)
+    wait_until(lambda: (now := computer.state()) == before or Complaint(set(now) ^ set(before)), "the end of the run")
 
 
 def test_without_root_it_runs_processes_as_the_user_and_says_why(computer: Computer) -> None:
@@ -116,6 +116,15 @@ def test_without_root_it_runs_processes_as_the_user_and_says_why(computer: Compu
     assert "other users can change" in computer.run("mkdir -m 777 common; GULP_RUN_DIR=common/run make run ROOT=1", code=2)
     assert "gulp/cluster, and so what runs as root" in computer.run("chmod 777 cluster; GULP_RUN_DIR=/var/lib/run make run ROOT=1", code=2)
     assert "ROOT takes 1 or 0" in computer.run("make run ROOT=no", code=2)
+
+
+def test_the_samples_run_although_roots_path_has_a_python_that_is_closed_to_them(computer: Computer) -> None:
+    computer.run("mkdir bin; ln -s /usr/bin/python3 bin")
+    settings = f"{BARE} GULP_SAMPLE=cluster/samples/hello.yaml GULP_CONTAINERS=0 PATH=$PWD/bin:$PATH"
+    terminal = Terminal(computer, f"sudo env {settings} make run SECURE=1")
+    terminal.expect("run: no containers")
+    assert "run: hello serves" in terminal.text, terminal.text
+    terminal.interrupt()
 
 
 def test_where_no_container_starts_it_says_why_and_runs_processes(computer: Computer) -> None:

@@ -117,7 +117,7 @@ def test_the_samples_run_until_ctrl_c_and_again_with_the_next_run(server, tmp_pa
                 wait_until(lambda shop=shop: ": 1 orders" in (page(shop) or ""), "the order of the first run")
                 run.wait_for(f"http://shop.localhost:{run.door}/")
                 wait_until(lambda door=run.door: ": 1 orders" in (page(door, "shop.localhost") or ""), "the shop at the door")
-                run.wait_for("/v2/health says that all is well", "#/login?token=")
+                run.wait_for("/v2/health says that the gateway works", "#/login?token=")
                 url, token = LINK.search(run.text).groups()
                 admin = Client(url, Client(url).ok("POST", "/v2/session", json={"token": token})["token"])
                 assert [entry["name"] for entry in admin.items("/v2/catalogue")] == ["hello", "shop", "site"]
@@ -245,7 +245,7 @@ def test_a_secure_run_serves_the_samples_and_its_printed_commands_work(server: S
     for _ in range(2):
         run = Run(*arguments, GULP_SECURE="1", GULP_DISCOVERY_PORTS=f"{ports[7]} {ports[8]}")
         try:
-            run.wait_for("run: hello serves", "run: shop serves", "run: site serves", "says that all is well", "#/login?token=")
+            run.wait_for("run: hello serves", "run: shop serves", "run: site serves", "says that the gateway works", "#/login?token=")
             wait_until(lambda door=run.door: "orders" in (page(door, "shop.localhost") or ""), "the shop at the door")
             assert ("the components are not isolated" in run.text) == (os.geteuid() != 0)
             assert_store_refuses_pages(ports[7])
