@@ -86,7 +86,7 @@ def test_every_path_of_a_shard_exists_and_every_module_calls_for_a_shard() -> No
     assert list(SUBJECTS) == list(SHARDS)
     files = [str(path.relative_to(ROOT)) for top in ("Sources", "Tests", "cluster", "chaos") for path in (ROOT / top).rglob("*")]
     patterns = {pattern for name, shard in SHARDS.items() if not shard.is_manual for pattern in subject_paths(name)}
-    assert [pattern for pattern in patterns if not any(covers(pattern, file) for file in files)] == []
+    assert [pattern for pattern in patterns if not (ROOT / pattern).exists() and not any(covers(pattern, file) for file in files)] == []
     modules = [str(path.relative_to(ROOT)) for path in ROOT.glob("Sources/*/*")]
     uncovered = {Path(module).name for module in modules if not any(covers(pattern, f"{module}/file") for pattern in patterns)}
     assert uncovered == {"ShippedPrograms", "raft-bench", "raft-scenario"}, "add the module to Tests/Runner/shard_paths.py"

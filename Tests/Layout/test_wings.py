@@ -105,7 +105,8 @@ def test_the_core_reaches_no_library_that_does_io(modules: Targets) -> None:
 def test_a_library_with_one_importer_has_a_reason(modules: Targets) -> None:
     """Programs do not count: a test cannot import one, so its work is in libraries."""
     libraries = {name: module for name, module in modules.items() if module["type"] == "regular"}
-    importers = {name: [other for other, module in modules.items() if name in imports(module)] for name in libraries}
+    imported = {name: imports(module) for name, module in modules.items()}
+    importers = {name: [other for other in modules if name in imported[other]] for name in libraries}
     alone = {name for name, found in importers.items() if len(found) == 1 and modules[found[0]]["type"] != "executable"}
     assert {name for name in alone if any((ROOT / modules[name]["path"]).rglob("*.swift"))} == set(ALONE), "fold it into its importer"
 
