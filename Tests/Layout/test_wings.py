@@ -46,7 +46,8 @@ Targets = dict[str, dict]
 @pytest.fixture(scope="module")
 def targets() -> Targets:
     """All targets of the package, by name."""
-    command = [os.environ.get("SWIFT", "swift"), "package", "--package-path", ROOT, "dump-package"]
+    # A build that runs meanwhile holds the lock of .build.
+    command = [os.environ.get("SWIFT", "swift"), "package", "--package-path", ROOT, "--scratch-path", ROOT / ".build-manifest", "dump-package"]
     return {target["name"]: target for target in json.loads(subprocess.check_output(command))["targets"]}
 
 

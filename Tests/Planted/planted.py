@@ -36,8 +36,9 @@ class BuildError(Exception):
 
 def targets_of_simulator():
     """The targets that the program `simulate` is made of, as `swift package dump-package` shows them; and the package."""
-    dump = subprocess.run(
-        [SWIFT, "package", "--package-path", ROOT, "dump-package"], check=True, capture_output=True, text=True)
+    # A build that runs meanwhile holds the lock of .build.
+    command = [SWIFT, "package", "--package-path", ROOT, "--scratch-path", ROOT / ".build-manifest", "dump-package"]
+    dump = subprocess.run(command, check=True, capture_output=True, text=True)
     package = json.loads(dump.stdout)
     declared = {target["name"]: target for target in package["targets"]}
     targets, waiting = {}, ["simulate"]
