@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from harness import ROOT, Processes, Server, built, clean_environment
+from harness import ROOT, VERSION, Processes, Server, built, clean_environment
 from launch_harness import Programs, running_site
 from waiting import Complaint, no_complaint, wait_until
 
@@ -76,7 +76,7 @@ def keep_a_pool(server: Server, programs: Programs, processes: Processes, kind: 
     """Adds the cloud of the environment to a cluster, lets its engine make two machines, and removes all again."""
     packages = processes.directory / "packages"
     packages.mkdir()
-    (packages / "gulpd_0.4.0_amd64.deb").write_text("never installed")
+    (packages / f"gulpd_{VERSION}_amd64.deb").write_text("never installed")
 
     def prepare(site: Any) -> None:
         site.engines[0].flags = ("--packages", str(packages))

@@ -1,87 +1,111 @@
-"""From release 0.3, with its own programs, to today's packages, by the steps of docs/upgrading/upgrade.md."""
+"""A cluster of release 0.4, made by its own programs, takes today's packages by its own `megam upgrade`.
 
-import os
-import re
+Whatever an upgrade must carry over or mend is a step in `STEPS`. A step uses 0.4 up to its `yield`, and checks the upgraded cluster after it.
+"""
+
+import base64
 import shutil
-import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pytest
-from conftest import PROGRAMS, ROOT, SERVICES, Packages, build, released_tree, repack
+from conftest import PROGRAMS, ROOT, Packages, build, released_tree
 from laptop import PATIENCE, Laptop
-from local_cloud import LocalCloud, LocalMachine
-from site_assembly import SITE, send, wait_for_site
+from local_cloud import LocalCloud
+from package_site import publishing
+from site_assembly import SITE, create
 from visitors import Visitor
 from waiting import wait_until
 
 pytestmark = pytest.mark.long("previous")
 
-PREVIOUS = ROOT / ".build-released/0.3/bin"
+PREVIOUS = ROOT / ".build-released/0.4/bin"
+WAIT = ("--wait", f"--wait-timeout={PATIENCE}s")
+GUARDED = """
+name: staff
+inputs: {admin-password: {generate: true}}
+components:
+  web:
+    command: [sh, -c, 'exec python3 -m http.server --directory /usr/share/base-files "$PORT"']
+    env: {OWN: "${admin-password}", EDITION: first}
+    ports: [http]
+    routes: [{host: staff.example.test, tls: authority, password: "${admin-password}"}]
+"""
 
 
 @pytest.fixture(scope="session")
 def previous_packages(folder: Path) -> Packages:
-    assert PREVIOUS.exists(), "make test-long SHARD=previous builds the programs of 0.3"
-    tree = released_tree("0.3", folder / "tree-0.3")
-    # The debug programs need the toolchain's libraries, which no package of Debian has. So `megam` brings them, and is upgraded after `gulpd`.
-    (tree / "dpkg-shlibdeps").write_text("#!/bin/sh\necho shlibs:Depends=libc6\n")
-    (tree / "dpkg-shlibdeps").chmod(0o755)
-    # A debug build of its megam refuses to describe all commands, so the package gets no completions and a short manual page.
-    script = tree / "cluster/debian/build.sh"
-    script.write_text(re.sub(r"completion megam .*|\$\(subcommands megam\)", "", script.read_text()))
-    made = build(tree, folder / "0.3", PROGRAMS=str(PREVIOUS), PACKAGE_VERSION="0.3.0", PATH=f"{tree}:{os.environ['PATH']}")
-    subprocess.run(["dpkg-deb", "--raw-extract", made["megam"], tree / "megam"], check=True)
-    for library in set(re.findall(r"=> /(\S*/swift/linux/\S+)", subprocess.check_output(["ldd", *PREVIOUS.iterdir()], text=True))):
-        (tree / "megam" / library).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(f"/{library}", tree / "megam" / library)
-    repack(tree / "megam", made["megam"], lambda text: text)
-    return made
+    assert PREVIOUS.exists(), "make test-long SHARD=previous builds the programs of 0.4"
+    return build(released_tree("0.4", folder / "tree-0.4"), folder / "0.4", PROGRAMS=str(PREVIOUS), PACKAGE_VERSION="0.4.0")
 
 
-def install(machine: LocalMachine, *files: Path) -> None:
-    for file in files:
-        shutil.copy(file, machine.path("/var/tmp"))
-    machine.run("apt-get", "--yes", "--no-install-recommends", "install", *(f"/var/tmp/{file.name}" for file in files))
+@contextmanager
+def generated_route_password(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
+    host, placeholder, file = "staff.example.test", "tobegenerated00000000000f19cfc7a", laptop.folder / "staff.yaml"
+    for command, edition in [("launch", "first"), ("update", "second")]:
+        file.write_text(GUARDED.replace("first", edition))
+        laptop.megam(command, str(file), *WAIT)
+    generated = laptop.megam("exec", "staff.web.0", "--", "printenv", "OWN").stdout.strip()
+
+    def statuses() -> list[str]:
+        logins = [base64.b64encode(f"admin:{word}".encode()).decode() for word in (generated, placeholder)]
+        return [visitor.ask(host, headers={"Authorization": f"Basic {login}"})[:3] for login in logins]
+
+    wait_until(lambda: statuses() == ["401", "200"], "0.4 to take the placeholder")
+    with visitor.load(host, clients=1) as without_password:
+        yield
+        wait_until(lambda: statuses() == ["200", "401"], "the route to take only the generated password")
+    assert {answer[:3] for answer in without_password} == {"401"}
+    wait_until(lambda: "public password" in laptop.megam("status").stdout, "the owner to be told")
+    laptop.megam("rollback", "staff", *WAIT)
+    assert statuses() == ["200", "401"]
 
 
-def test_a_cluster_of_0_3_is_upgraded_under_load(previous_packages: Packages, packages: Packages, local_cloud: LocalCloud, tmp_path: Path) -> None:
-    # The megam of 0.3 looks for the provisioner `local` where its package has it.
-    (tmp_path / "usr/bin").mkdir(parents=True)
-    shutil.copytree(ROOT / "cluster/megam-local", tmp_path / "usr/share/megam/local")
-    laptop = Laptop(tmp_path, local_cloud, Path(shutil.copy(PREVIOUS / "megam", tmp_path / "usr/bin")), previous_packages["gulpd"].parent)
-    laptop.megam(*laptop.create, "--machines", "3")
-    machines = [local_cloud.machines()[name] for name in laptop.wait_for_machines(3, 0)]
-    # The first machine's gateway has port 443.
-    first, door, _ = machines
-    door.run("gulp-join", "--door")
-    send(laptop, "launch", f"[{{host: {SITE}, tls: authority}}]", 3)
-    visitor = Visitor(door.address, laptop.megam("certificates", "authority").stdout, source=first.address.rpartition(".")[0] + ".1")
-    wait_for_site(visitor)
-    key = laptop.megam("keys", "add", "ci").stdout.strip()
+@contextmanager
+def limited_key(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
+    key = laptop.megam("keys", "add", "ci", "--assembly", "site,later").stdout.strip()
+    laptop.megam("organisations", "add", "acme")
+    yield
+    assert "later (default), site (default)" in laptop.megam("status").stderr
+    assert "running" in laptop.type("megam list", laptop.folder, MEGAM_KEY=key).stdout
+    (laptop.folder / "later.yaml").write_text("{name: later, components: {web: {command: [sleep, '600']}}}")
+    assert "this key is limited" in laptop.type("megam launch later.yaml --organisation acme", laptop.folder, MEGAM_KEY=key).stderr
+
+
+@contextmanager
+def site_under_load(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
+    machines = list(laptop.cloud.machines().values())
     instances = [machine.processes("python3") for machine in machines]
-
     with visitor.load(SITE) as answers:
-        for machine in machines:
-            install(machine, packages["gulpd"])
-            wait_until(lambda: first.succeeds("gulpctl", "endpoint", "health", "--cluster"), "all members to be healthy", seconds=PATIENCE)
-        for machine in machines:
-            machine.run("systemctl", "stop", "megamd")
-        for machine in machines:
-            install(machine, packages["megam"])
-        for machine in machines:
-            machine.run("systemctl", "start", "megamd")
-        for service in reversed(SERVICES):
-            install(first, packages[service])
-        wait_until(lambda: "site" in laptop.megam("list", code=None).stdout, "the megam of 0.3 to get in", seconds=PATIENCE)
+        yield
     assert {answer[:3] for answer in answers} == {"200"}, [answer for answer in answers if answer[:3] != "200"]
     assert [machine.processes("python3") for machine in machines] == instances
 
-    laptop.program = PROGRAMS / "megam"
-    laptop.environment["MEGAM_KEY"] = key
-    assert "running" in laptop.megam("list").stdout
-    del laptop.environment["MEGAM_KEY"]
-    version = packages["gulpd"].name.split("_")[1]
-    wait_until(lambda: "0.3.0" not in (listed := laptop.megam("nodes").stdout) and listed.count(version) == 3, "all builds to be new", seconds=PATIENCE)
-    assert "is done" in laptop.megam("upgrade", "--packages", str(packages["gulpd"].parent)).stdout
+
+# The checks run in reverse order, so the last step sees the upgrade alone.
+STEPS = [generated_route_password, limited_key, site_under_load]
+
+
+def test_a_cluster_of_0_4_is_upgraded_under_load(previous_packages: Packages, packages: Packages, local_cloud: LocalCloud, tmp_path: Path) -> None:
+    # megam looks for the provisioner `local` where its package has it.
+    (tmp_path / "usr/bin").mkdir(parents=True)
+    shutil.copytree(ROOT / "cluster/megam-local", tmp_path / "usr/share/megam/local")
+    laptop = Laptop(tmp_path, local_cloud, Path(shutil.copy(PREVIOUS / "megam", tmp_path / "usr/bin")), previous_packages["gulpd"].parent)
+    visitor = create(laptop, 3)
+    laptop.wait_for_machines(3, 0)
+
+    with ExitStack() as steps:
+        for step in STEPS:
+            steps.enter_context(step(laptop, visitor))
+        with publishing(laptop.folder / "site") as publish:
+            upgrade = laptop.type(f"megam upgrade --packages {publish(packages['gulpd'].parent)}", laptop.folder)
+        assert upgrade.returncode == 0
+        assert laptop.megam("nodes").stdout.count(packages["gulpd"].name.split("_")[1]) == 3
+        # The megam of 0.4 must read the records that are new to it.
+        for command in ("status", "incidents", "events"):
+            laptop.megam(command)
+        laptop.program = PROGRAMS / "megam"
+
     laptop.megam("clusters", "destroy", "shop", "--yes")
     assert local_cloud.machines() == {}

@@ -3,16 +3,15 @@
 import re
 import shutil
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 from conftest import PACKAGES, Packages, repack
-from hosts import spawn
 from internet import ADDRESS
 from laptop import PATIENCE, Laptop
+from package_site import publishing
 from site_assembly import SITE, create, wait_for_site
 from waiting import wait_until
 
@@ -32,10 +31,6 @@ def rebuild(packages: Packages, folder: Path, suffix: str, change: Callable[[str
         change(name, folder / name)
         repack(folder / name, folder / packages[name].name.replace(old, old + suffix), lambda text: text.replace(old, old + suffix))
     return old + suffix
-
-
-def write_sums(folder: Path) -> None:
-    (folder / "SHA256SUMS").write_bytes(subprocess.check_output(["sha256sum", *(file.name for file in folder.glob("*.deb"))], cwd=folder))
 
 
 def builds(laptop: Laptop) -> dict[str, set[str]]:
@@ -63,19 +58,8 @@ def raise_format(name: str, content: Path) -> None:
 @pytest.fixture
 def publish(laptop: Laptop) -> Iterator[Callable[[Path], str]]:
     """Puts a folder of packages on a web server, and returns its URL."""
-    site = laptop.folder / "site"
-    site.mkdir()
-
-    def publish(folder: Path) -> str:
-        write_sums(folder)
-        (site / folder.name).symlink_to(folder)
-        return f"http://{ADDRESS}/{folder.name}"
-
-    subprocess.run(["ip", "address", "add", ADDRESS, "dev", "lo"], check=True)
-    server = spawn(sys.executable, "-m", "http.server", "--bind", ADDRESS, "--directory", site, "80", stderr=subprocess.DEVNULL)
-    yield publish
-    server.kill()
-    server.wait()
+    with publishing(laptop.folder / "site") as publish:
+        yield publish
     for name in ("later", "same"):
         shutil.rmtree(laptop.folder / name, ignore_errors=True)
 

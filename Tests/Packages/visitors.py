@@ -33,12 +33,12 @@ class Visitor:
         except TimeoutError:
             return "dropped"
 
-    def ask(self, host: str, path: str = "/", body: str | None = None, seconds: float = 60) -> str:
+    def ask(self, host: str, path: str = "/", body: str | None = None, seconds: float = 60, headers: dict[str, str] | None = None) -> str:
         """Sends a request by HTTPS, and returns the status and the body, or else the error."""
         try:
             with closing(http.client.HTTPConnection(host)) as connection:
                 connection.sock = self.trust.wrap_socket(self.connect(443, seconds), server_hostname=host)
-                connection.request("GET" if body is None else "POST", path, body)
+                connection.request("GET" if body is None else "POST", path, body, headers or {})
                 answer = connection.getresponse()
                 return f"{answer.status} {answer.read().decode()}"
         except (OSError, http.client.HTTPException) as error:

@@ -10,7 +10,7 @@ from browser import NARROW, WIDE, Browser
 from cloud_scene import TIME, delete, fake_cloud, put, put_machine
 from etcd3.etcdrpc import rpc_pb2
 from fake_cloud import FakeCloud
-from harness import Processes, Server
+from harness import VERSION, Processes, Server
 from launch_harness import Agent, Programs, Site, component, running_site
 from platform_harness import Platform
 from test_remote_commands import Laptop
@@ -290,7 +290,7 @@ def test_the_page_does_the_same_and_is_accessible(platform: Platform, site: Site
 @pytest.fixture
 def ann(platform: Platform, workers: None, site: Site, processes: Processes) -> Iterator[Laptop]:
     """An operator who is no admin, while the engine runs."""
-    (processes.directory / "gulpd_0.4.0_amd64.deb").write_text("never installed")
+    (processes.directory / f"gulpd_{VERSION}_amd64.deb").write_text("never installed")
     site.engines[0].flags = ("--packages", str(processes.directory))
     site.engines[0].start()
     platform.admin.post("/v2/people", json={"email": "ann@example.org", "organisation": "default", "role": "operator"})

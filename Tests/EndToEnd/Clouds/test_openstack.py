@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from cloud_drivers import DEADLINE, Driver, forget_real_clouds, installed, keep_a_pool
-from harness import Processes, Server
+from harness import VERSION, Processes, Server
 from launch_harness import Programs, Site, running_site
 from openstack_lab import PASSWORD, OpenStackLab
 from waiting import no_complaint, wait_until
@@ -210,7 +210,7 @@ def test_a_pool_heals_after_its_default_image_is_withdrawn(
     def prepare(site: Site) -> None:
         site.engines[0].flags = ("--packages", str(tmp_path))
 
-    (tmp_path / "gulpd_0.4.0_amd64.deb").write_text("never installed")
+    (tmp_path / f"gulpd_{VERSION}_amd64.deb").write_text("never installed")
     old = lab.image("Debian 12")
     with running_site(server, programs, processes, prepare, agents=0, engines=1) as site:
         site.megam("clouds", "add", "lab", "--kind", "openstack")

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from etcd3.etcdrpc import rpc_pb2
 from fake_cloud import FakeCloud
-from harness import Processes, Server
+from harness import VERSION, Processes, Server
 from launch_harness import Agent, Programs, Site, component, running_site
 from waiting import no_complaint, wait_until
 
@@ -84,7 +84,7 @@ class Pool:
 def site(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Site]:
     packages: Path = module_processes.directory / "packages"
     packages.mkdir()
-    (packages / "gulpd_0.4.0_amd64.deb").write_text("never installed")
+    (packages / f"gulpd_{VERSION}_amd64.deb").write_text("never installed")
 
     def prepare(site: Site) -> None:
         site.engines[0].flags = ("--packages", str(packages))
