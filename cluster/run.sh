@@ -54,12 +54,7 @@ names=(m1 m2 m3 e1 e2 analytics gateway discovery)
 phase=starting
 samples=""
 
-die() {
-    echo "run: $*" >&2
-    exit 1
-}
-
-for part in settings ownership programs containers network samples gateway usage stop; do
+for part in die settings ownership programs containers network samples gateway usage stop; do
     # shellcheck source=/dev/null
     . "cluster/run/$part.sh"
 done

@@ -23,7 +23,6 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", "basic: runs in `make test`, so it needs no root, browser, container engine or service")
-    config.addinivalue_line("markers", "system: runs in `make test-system`, also if its file is marked `basic`")
     config.addinivalue_line("markers", "long(shard): runs in this shard of `make test-long`, and not in the gate")
 
 
@@ -32,7 +31,7 @@ def tier_of(item: pytest.Item) -> str:
     mark = item.get_closest_marker("long")
     if mark is None:
         names = {each.name for each in item.iter_markers()}
-        return "basic" if "basic" in names and not names & {"system", "needs_root"} else "system"
+        return "basic" if "basic" in names and "needs_root" not in names else "system"
     if len(mark.args) != 1 or mark.args[0] not in SHARDS:
         raise pytest.UsageError(f"{item.nodeid}: pytest.mark.long must name one of the shards {', '.join(SHARDS)}")
     return str(mark.args[0])

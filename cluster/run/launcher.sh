@@ -4,10 +4,8 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
-die() {
-    echo "run: $*" >&2
-    exit 1
-}
+# shellcheck source=/dev/null
+. cluster/run/die.sh
 
 asks_for_root=${1:-0}
 [[ $asks_for_root = [01] ]] || die "ROOT takes 1 or 0, not '$asks_for_root'"
