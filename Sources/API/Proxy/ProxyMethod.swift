@@ -27,6 +27,9 @@ struct ProxyMethod: Sendable {
 
     private init(unary name: String) { self.init(RPCMethod(path: "/etcdserverpb.\(name)")) }
 
+    /// The error for a call that a stop cuts off.
+    var statusAtStop: GRPCStatus { audience == .peopleLoggingIn ? .loginInterrupted : .serverStopped }
+
     /// A member's methods in their order, which the JSON paths rely on, and then the methods that only etcd serves.
     static let all: [ProxyMethod] = {
         let served = APITable.methods.map { ProxyMethod($0.rpc) }

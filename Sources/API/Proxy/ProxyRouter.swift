@@ -140,8 +140,8 @@ final class ProxyRouter: JSONGateway {
     }
 
     private func route(_ message: ByteBuffer, of call: RPCCall) throws(GRPCStatus) {
-        if isStopping { throw .serverStopped }
         let method = ProxyMethod.all[call.method]
+        if isStopping { throw method.statusAtStop }
         let metadata = try CallMetadata(call, to: method, by: callers)
         if metadata.requiresLeader, monitor.isLeaderless(.now()) { throw .noLeader }
         switch method.role {

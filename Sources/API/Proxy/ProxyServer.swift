@@ -117,6 +117,7 @@ public final class ProxyServer: Sendable {
         registration?.cancel()
         await registration?.value
         readiness.succeed(false)
+        for server in servers { await server.stopAccepting() }
         try? await router.eventLoop.submit { [router] in router.value.beginStop() }.get()
         for server in servers { await server.shutdown(deadline: .seconds(2)) }
         try? await router.eventLoop.submit { [router] in router.value.finishStop() }.get()

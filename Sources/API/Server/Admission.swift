@@ -11,8 +11,9 @@ enum Admission {
         throws(GRPCStatus)
     {
         if calls.member.isLearner, try !learnerServes(message, route.method) { throw .notForLearner }
-        // An open stream survives a short election; its service's `sweep` ends it after a long one.
-        if calls.leadership.leader == .none, call.requiresLeader, !route.service.hasStream(call) { throw .noLeader }
+        if calls.leadership.leader == .none, call.requiresLeader, !outlastsElection(call, route, calls) {
+            throw .noLeader
+        }
         if calls.access.isGuarded { try check(route.method.need, of: call, calls.access, isFinal: isFinal) }
     }
 
@@ -29,6 +30,14 @@ enum Admission {
             let caller = access.beginMessage(of: call)
             if !isFinal, caller == .unverified || caller.principal != nil { try access.check(.status, by: caller) }
         }
+    }
+
+    /// An open stream survives a short election, and `sweep` ends it after a long one. So does a watch that comes back
+    /// after a restart, with the login before it: clients take `no leader` for the end of their watch.
+    private static func outlastsElection(_ call: RPCCall, _ route: Route, _ calls: PendingCalls) -> Bool {
+        if route.service.hasStream(call) { return true }
+        let resumesWatch = route.service is WatchService || route.service is LoginService
+        return resumesWatch && !calls.isLeaderless(now: monotonicNanoseconds())
     }
 
     /// As in etcd, a learner serves only these calls, so that clients turn to a voter.

@@ -56,6 +56,9 @@ final class CallRouter: RPCLoopService {
             if isFinal, calls.leadership.leader == .none, calls.access.caller(of: call).principal != nil {
                 // This member may have missed an assignment. The client must try another, and not give up.
                 route.service.end(call, .noLeader)
+            } else if isFinal, calls.leadership.leader == .none, call.requiresLeader {
+                // It may have missed the login too, and a watch that gets a refusal ends for good.
+                route.service.end(call, .loginInterrupted)
             } else if isFinal {
                 route.service.refuse(call, error)
             } else if !held.hold(.message(call, message), of: call) {
@@ -142,13 +145,16 @@ final class CallRouter: RPCLoopService {
         calls.submit()
     }
 
+    /// Ends the calls that would not end soon by themselves, because the member stops.
+    func endStreams() { for service in services { service.endAll(.serverStopped) } }
+
     /// Ends all calls, because the member stops.
-    func finishAll(_ status: GRPCStatus) {
-        for service in services { service.endAll(status) }
-        for waiting in calls.removeAll() { waiting.call.finish(status) }
+    func finishAll() {
+        endStreams()
+        for waiting in calls.removeAll() { waiting.call.finish(.serverStopped) }
         for call in held.calls(heldBefore: .max) {
             _ = held.releaseAll(of: call)
-            call.finish(status)
+            call.finish(.serverStopped)
         }
         healthPages.failProbes(.serverStopped)
     }

@@ -63,10 +63,18 @@ final class LoopRouters: LoopOutlet {
         }
     }
 
-    /// Ends all streams and waiting calls, so that the server can close its connections.
-    func finishAll(_ status: GRPCStatus) async {
+    /// Ends all streams, so that the server can close its connections. Reads and writes get `grace` for their answers.
+    func endStreams(otherCallsAfter grace: TimeAmount) async {
         for router in slots.withLockedValue({ $0.map(\.router) }) {
-            try? await router.eventLoop.submit { router.value.finishAll(status) }.get()
+            try? await router.eventLoop.submit { router.value.endStreams() }.get()
+            router.eventLoop.scheduleTask(in: grace) { router.value.finishAll() }
+        }
+    }
+
+    /// Ends whatever still waits for the member.
+    func finishAll() async {
+        for router in slots.withLockedValue({ $0.map(\.router) }) {
+            try? await router.eventLoop.submit { router.value.finishAll() }.get()
         }
     }
 }

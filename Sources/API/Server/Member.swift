@@ -138,9 +138,12 @@ public final class Member: Sendable {
         loginKeeper?.stop()
         await v2Expirer?.stop()
         await local.stepDown()
-        await routers.finishAll(.serverStopped)
+        // A client opens its stream again as soon as it ends, and must know by then that this connection is closing.
+        await server.stopAccepting()
+        await routers.endStreams(otherCallsAfter: .seconds(1))
         await ownClient?.close()
         await server.shutdown(deadline: .seconds(2))
+        await routers.finishAll()
         await backups?.stop()
         await local.stop()
         try? await group.shutdownGracefully()

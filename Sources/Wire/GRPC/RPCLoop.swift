@@ -199,14 +199,17 @@ final class RPCLoop {
         return true
     }
 
+    func stopAccepting() {
+        guard !isShuttingDown else { return }
+        isShuttingDown = true
+        for connection in Array(connections.values) { connection.beginShutdown() }
+    }
+
     /// Lets the calls under way end; `emptied` succeeds when no connection is left.
     func beginShutdown(emptied promise: EventLoopPromise<Void>) {
-        isShuttingDown = true
+        stopAccepting()
         guard !connections.isEmpty else { return promise.succeed() }
-        emptied?.futureResult.cascade(to: promise)
-        guard emptied == nil else { return }
-        emptied = promise
-        for connection in Array(connections.values) { connection.beginShutdown() }
+        if let emptied { emptied.futureResult.cascade(to: promise) } else { emptied = promise }
     }
 
     func endKeepAlive() {

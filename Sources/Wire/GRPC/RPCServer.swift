@@ -236,9 +236,8 @@ public final class RPCServer: Sendable {
         }.withConnectedSocket(socket)
     }
 
-    /// Stops listening, tells the clients (GOAWAY), lets calls end until `deadline`, closes what is left.
-    /// Streams that never end by themselves are the service's to finish.
-    public func shutdown(deadline: TimeAmount = .seconds(5)) async {
+    /// Stops listening and sends GOAWAY. Open calls go on, and clients take their next ones elsewhere.
+    package func stopAccepting() async {
         OwnProcess.remove(self)
         let listening = listeners.withLockedValue { listeners in
             defer { listeners = [] }
@@ -250,6 +249,13 @@ public final class RPCServer: Sendable {
             // A socket's name must not outlive it, or clients would wait for an answer there.
             if let path { unlink(path) }
         }
+        for loop in loops.values { try? await loop.eventLoop.submit { loop.value.stopAccepting() }.get() }
+    }
+
+    /// Stops listening, tells the clients (GOAWAY), lets calls end until `deadline`, closes what is left.
+    /// Streams that never end by themselves are the service's to finish.
+    public func shutdown(deadline: TimeAmount = .seconds(5)) async {
+        await stopAccepting()
         var emptied: [EventLoopFuture<Void>] = []
         for loop in loops.values {
             let promise = loop.eventLoop.makePromise(of: Void.self)

@@ -75,7 +75,7 @@ final class Upstream {
 
     func submit(_ call: UpstreamCall) {
         do throws(GRPCStatus) {
-            if isRefusing { throw .serverStopped }
+            if isRefusing { throw call.method.statusAtStop }
             if let namespace, !call.hasMembersKeys {
                 call.request = try namespace.request(call.request, to: call.method.rpc.path)
             }
@@ -102,7 +102,7 @@ final class Upstream {
     /// Fails the calls that wait for a member, and all later calls.
     func refuseCalls() {
         isRefusing = true
-        for call in calls.values where call.attempt == nil { complete(call, .failure(.serverStopped)) }
+        for call in calls.values where call.attempt == nil { complete(call, .failure(call.method.statusAtStop)) }
     }
 
     func linkChanged() {
@@ -201,7 +201,8 @@ final class Upstream {
         }
         monitor.lose(link)
         if !call.isRepeatable || isRefusing || .now() - call.startedAt > patience {
-            complete(call, .failure(status == .serverStopped ? status : .connectionLost))
+            let isLogin = call.method.audience == .peopleLoggingIn
+            complete(call, .failure(isLogin || error.isStopOfMember ? call.method.statusAtStop : .connectionLost))
         }
     }
 
@@ -231,7 +232,7 @@ extension GRPCStatus {
 
 extension RPCError {
     /// Whether the connection has failed or its member is stopping.
-    var isLossOfMember: Bool {
-        code == .unavailable && (!isFromStore || reason == .serverStopped)
-    }
+    var isLossOfMember: Bool { code == .unavailable && (!isFromStore || isStopOfMember) }
+
+    fileprivate var isStopOfMember: Bool { [.serverStopped, .loginInterrupted].contains(GRPCStatus(code, message)) }
 }

@@ -46,7 +46,7 @@ final class LoginService: APIService {
     }
 
     private func authenticate(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
-        guard !isStopped else { throw .serverStopped }
+        guard !isStopped else { throw .loginInterrupted }
         let request = try decode(Etcdserverpb_AuthenticateRequest.self, message)
         // No user has a longer name, and a waiting login must not hold much memory.
         let name = request.name.utf8.count <= AuthLimits.nameBytes ? request.name : ""
@@ -139,7 +139,8 @@ final class LoginService: APIService {
     func end(_ call: RPCCall, _ status: GRPCStatus?) {
         logins[call] = nil
         jobs.cancel(call)
-        if let status { call.finish(status) }
+        guard let status else { return }
+        call.finish(status.code == .unavailable && status != .noLeader ? .loginInterrupted : status)
     }
 
     func endAll(_ status: GRPCStatus) {

@@ -16,6 +16,10 @@ extension GRPCStatus {
     package static let notLeader = GRPCStatus(.failedPrecondition, "etcdserver: not leader")
     package static let requestTooLarge = GRPCStatus(.invalidArgument, "etcdserver: request is too large")
     package static let serverStopped = GRPCStatus(.unavailable, "etcdserver: server stopped")
+    /// etcd's Go client logs in before it resumes a watch. It ends the watch for good if that login fails with one of
+    /// etcd's own messages, and tries again after any other `unavailable`.
+    package static let loginInterrupted = GRPCStatus(
+        .unavailable, "the member is stopping or has lost its leader; log in again")
     package static let leaseNotFound = GRPCStatus(.notFound, "etcdserver: requested lease not found")
     package static let leaseTTLTooLarge = GRPCStatus(.outOfRange, "etcdserver: too large lease TTL")
     package static let emptyKey = GRPCStatus(.invalidArgument, "etcdserver: key is not provided")

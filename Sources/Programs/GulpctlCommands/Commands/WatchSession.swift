@@ -45,7 +45,9 @@ actor WatchSession {
             } catch let error as RPCError {
                 self.stream = nil
                 try Task.checkCancellation()  // the program ends: that is no news of the watches
-                let isElecting = !hasServed && (lostAt.map { ContinuousClock.now - $0 < Self.electionTime } ?? false)
+                // A member without a leader creates watches for a while. That must not start the wait anew.
+                if error.reason == .noLeader { hasServed = false }
+                let isElecting = lostAt.map { ContinuousClock.now - $0 < Self.electionTime } ?? false
                 if !Self.isWorthAnotherStream(error), !(isElecting && error.reason == .noLeader) {
                     try await endAll(because: error.commandText)
                 }
