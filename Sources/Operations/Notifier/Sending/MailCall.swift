@@ -4,6 +4,10 @@ import Incidents
 
 /// Hands a message to an SMTP server. curl speaks the protocol, with STARTTLS and the logins.
 struct MailCall {
+    /// By itself curl prefers GSSAPI, which needs a ticket, and then the rare ones, which often refuse a right password.
+    private static let usualLogins = "AUTH=PLAIN;AUTH=LOGIN;AUTH=CRAM-MD5"
+    private static let rareLogins = "AUTH=DIGEST-MD5;AUTH=NTLM"
+
     private let channel: Channel
     private let environment: [String: String]
 
@@ -33,7 +37,7 @@ struct MailCall {
         var options = [
             ("url", "\(channel.url)/\(mail.from.split(separator: "@").last ?? "")"), ("resolve", "*:\(port):\(pinned)"),
             ("proto", "=smtp,smtps"), ("noproxy", "*"), ("connect-timeout", "10"), ("max-time", "30"),
-            ("upload-file", path), ("mail-from", mail.from), ("write-out", "%{response_code}"),
+            ("upload-file", path), ("mail-from", mail.from), ("dump-header", "-"),
         ]
         options += mail.to.map { ("mail-rcpt", $0) }
         // Of these two variables curl would heed only one, and OpenSSL heeds both.
@@ -46,37 +50,28 @@ struct MailCall {
         var curl = ChildProcess("curl", flags, environment: environment.filter { $0.key == "PATH" })
         curl.input = Array(options.map { "\($0) = \"\(Self.escaped($1))\"\n" }.joined().utf8)
         curl.timeout = .seconds(40)
-        return failure(of: await curl.run())
+        curl.maximumOutputBytes = 256 << 10
+        return await run(curl, logins: Self.usualLogins)
+    }
+
+    private func run(_ curl: ChildProcess, logins: String) async -> SendFailure? {
+        var attempt = curl
+        if channel.mail?.login != nil { attempt.arguments += ["--login-options", logins] }
+        let result = await attempt.run()
+        switch result.ending {
+        case .exited(let code):
+            let outcome = MailOutcome(of: channel, exitCode: code, transcript: result.output)
+            guard outcome.lacksMechanism, logins == Self.usualLogins else { return outcome.failure }
+            return await run(curl, logins: Self.rareLogins)
+        case .notStarted:
+            return SendFailure(text: "curl \(result.ending); mail needs it on each machine with an engine")
+        default: return SendFailure(text: "the exchange with \(channel.host) has failed: curl \(result.ending)")
+        }
     }
 
     private static func escaped(_ value: String) -> String {
         let escapes: [UInt8: String] = [0x5c: #"\\"#, 0x22: #"\""#, 0x0a: #"\n"#, 0x0d: #"\r"#]
         return String(
             decoding: value.utf8.flatMap { byte in escapes[byte].map { Array($0.utf8) } ?? [byte] }, as: UTF8.self)
-    }
-
-    /// Explains curl's exit code. Its own message may quote the server.
-    private func failure(of outcome: ChildProcess.Outcome) -> SendFailure? {
-        let host = channel.host
-        guard case .exited(let code) = outcome.ending else {
-            return SendFailure(text: "curl \(outcome.ending); mail needs it on each machine with an engine")
-        }
-        let status = Int(String(decoding: outcome.output.suffix(3), as: UTF8.self)).flatMap { $0 >= 400 ? $0 : nil }
-        let text: String? =
-            switch code {
-            case 0: nil
-            case 7: "\(host) refuses the connection; check its port"
-            case 28:
-                "\(host) has not answered in time; check its port, use smtps:// for port 465, and note that clouds close port 25"
-            case 35: "the TLS handshake with \(host) has failed; use smtp:// for port 587, and smtps:// for port 465"
-            case 60: "the certificate of \(host) is not trusted, or is for another name"
-            case 64: "\(host) does not offer STARTTLS; --no-tls allows that for a relay without a login"
-            case 67: "\(host) refuses the login; check its name and password"
-            case _ where status == 530: "\(host) demands a login or TLS (SMTP 530); give --login"
-            default:
-                status.map { "\(host) refuses the message with SMTP \($0); check the sender and the recipients" }
-                    ?? "the exchange with \(host) has failed (curl's exit code \(code))"
-            }
-        return text.map { SendFailure(text: $0, isAboutMessage: status == 552) }
     }
 }

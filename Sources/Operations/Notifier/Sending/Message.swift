@@ -15,10 +15,12 @@ struct Message {
     /// One line of ASCII, because it goes into headers.
     let title: String
     let text: String
+    let page: String?
     let link: String?
 
-    init(_ delivery: Delivery, page: String?) {
+    init(_ delivery: Delivery, page: String?, isShortened: Bool = false) {
         self.delivery = delivery
+        self.page = page
         link = page.map { "\($0)/#/incidents" + (delivery.incident.map { "/\($0.id)" } ?? "") }
         let (title, lines) = Self.words(of: delivery)
         self.title = String(
@@ -26,7 +28,9 @@ struct Message {
                 $0.isASCII && $0.value >= 0x20 && $0.value != 0x7f ? Character($0) : "?"
             })
         let whereTo = link ?? delivery.incident.map { "megam incidents show \($0.id)" }
-        text = (lines + (whereTo.map { ["", $0] } ?? [])).map(Self.printable).joined(separator: "\n") + "\n"
+        let note: [String] = isShortened ? ["This message is shortened."] : []
+        let ending: [String] = whereTo.map { ["", $0] } ?? []
+        text = (lines + note + ending).map(Self.printable).joined(separator: "\n") + "\n"
     }
 
     private static func words(of delivery: Delivery) -> (title: String, lines: [String]) {
@@ -63,33 +67,47 @@ struct Message {
         return ("\(state): \(incident.title)", lines)
     }
 
-    private static func printable(_ line: String) -> String {
+    /// Replaces control characters by spaces.
+    static func printable(_ line: String) -> String {
         String(
             String.UnicodeScalarView(line.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
     }
 
     private var isAlarm: Bool { delivery.event == .opened || delivery.event == .reminder }
 
-    /// The JSON of an incoming webhook. Slack reads `<` as the start of a link or a mention, and its imitators read `@`.
-    var forSlack: WebMessage {
+    /// The JSON of an incoming webhook, in the forms to try one after the other.
+    ///
+    /// Discord takes 2,000 characters, the fewest among the known services of this format. Google Chat refuses fields
+    /// that it does not know. The last form is for a server whose admin has set a lower limit.
+    var forSlack: [WebMessage] {
+        let usual = shortened { $0.slackText.utf8.count <= 2_000 }.slackText
+        let brief = withoutLog.shortened { $0.slackText.utf8.count <= 500 }.slackText
+        let forms: [[String: JSONTree]] = [
+            ["text": .text(usual), "mrkdwn": .truth(false), "unfurl_links": .truth(false)],
+            ["text": .text(usual)], ["text": .text(brief)],
+        ]
+        return forms.map { WebMessage(headers: [("Content-Type", "application/json")], body: JSONTree.object($0).json) }
+    }
+
+    /// Slack reads `<` as the start of a link or a mention, and its imitators read `@`.
+    private var slackText: String {
         var escaped = "\(title)\n\(text)".replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(
             ">", with: "&gt;")
         for crowd in ["channel", "here", "all", "everyone"] { escaped.replace("@\(crowd)", with: "@\u{200b}\(crowd)") }
-        let fields: [String: JSONTree] = [
-            "text": .text(escaped), "mrkdwn": .truth(false), "unfurl_links": .truth(false),
-        ]
-        return WebMessage(headers: [("Content-Type", "application/json")], body: JSONTree.object(fields).json)
+        return escaped
     }
 
-    /// ntfy turns a body above 4,096 bytes into an attachment.
-    func forNtfy(token: String?) -> WebMessage {
+    /// Returns the forms to try. ntfy turns a body above 4,096 bytes into an attachment, and its admin can lower that.
+    func forNtfy(token: String?) -> [WebMessage] {
         var headers = [
             ("Content-Type", "text/plain; charset=utf-8"), ("Title", title), ("Priority", isAlarm ? "high" : "default"),
             ("Tags", isAlarm ? "rotating_light" : "white_check_mark"),
         ]
         if let link { headers.append(("Click", link)) }
         if let token { headers.append(("Authorization", "Bearer \(token)")) }
-        return WebMessage(headers: headers, body: Array(String(decoding: text.utf8.prefix(4_000), as: UTF8.self).utf8))
+        let usual = shortened { $0.text.utf8.count <= 4_000 }
+        let brief = withoutLog.shortened { $0.text.utf8.count <= 500 }
+        return [usual, brief].map { WebMessage(headers: headers, body: Array($0.text.utf8)) }
     }
 
     /// The payload and the signature of Standard Webhooks. Each attempt is signed with its own time.

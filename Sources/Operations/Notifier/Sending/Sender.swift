@@ -15,11 +15,13 @@ struct Job: Sendable {
     let ownPlaces: OwnPlaces
 }
 
-/// Why a receiver has not accepted a message. The text has no secret, and none of the receiver's words.
+/// Why a receiver has not accepted a message. The text has no secret, and quotes only a mail server.
 struct SendFailure: Error {
     let text: String
     /// The receiver works, and refuses this one message.
     var isAboutMessage = false
+    /// A filter may have refused the log lines, but the fault may be the channel's as well.
+    var mayBeAboutContent = false
 }
 
 /// Sends one message. It is the only way out for messages, and checks each address by ``ClosedAddresses``.
@@ -34,17 +36,42 @@ struct Sender: Sendable {
         let message = Message(delivery, page: job.page)
         return switch job.channel.kind {
         case .heartbeat: await beat(job)
-        case .mail:
-            await reach(job) { addresses, _ in await MailCall(job.channel, environment).send(message, to: addresses) }
+        case .mail: await mail(message, job)
         case .slack: await post(message.forSlack, job)
         case .ntfy: await post(message.forNtfy(token: job.channel.secret), job)
-        case .webhook: await post(message.forWebhook(secret: job.channel.secret ?? "", at: .now), job)
+        case .webhook:
+            await post(
+                [message, message.withoutLog].map { $0.forWebhook(secret: job.channel.secret ?? "", at: .now) }, job)
         }
     }
 
     func beat(_ job: Job) async -> SendFailure? { await request(.GET, WebMessage(headers: [], body: []), job) }
 
-    private func post(_ message: WebMessage, _ job: Job) async -> SendFailure? { await request(.POST, message, job) }
+    private func post(_ forms: [WebMessage], _ job: Job) async -> SendFailure? {
+        await offer(forms, content: { $0.body }, by: { await request(.POST, $0, job) })
+    }
+
+    private func mail(_ message: Message, _ job: Job) async -> SendFailure? {
+        let call = MailCall(job.channel, environment)
+        return await reach(job) { addresses, _ in
+            await offer(
+                [message, message.withoutLog], content: { Array($0.text.utf8) },
+                by: { await call.send($0, to: addresses) })
+        }
+    }
+
+    /// Sends the first form of a message, and each further one that differs while the receiver objects to the content.
+    private func offer<Form>(_ forms: [Form], content: (Form) -> [UInt8], by send: (Form) async -> SendFailure?) async
+        -> SendFailure?
+    {
+        var tried: Set<[UInt8]> = []
+        var last: SendFailure?
+        for form in forms where tried.insert(content(form)).inserted {
+            last = await send(form)
+            guard let failure = last, failure.isAboutMessage || failure.mayBeAboutContent else { break }
+        }
+        return last
+    }
 
     /// Resolves the channel's host, and calls `body` unless one of its addresses is closed.
     private func reach(_ job: Job, _ body: ([String], ClosedAddresses) async -> SendFailure?) async -> SendFailure? {
@@ -63,7 +90,7 @@ struct Sender: Sendable {
         guard addresses.contains(where: closed.contains) else { return await body(addresses, closed) }
         let places =
             job.id.organisation == nil
-            ? "a metadata address" : "this cluster's own machines or ports, or a metadata address"
+            ? "a metadata address" : "this cluster's own machines or ports, its components, or a metadata address"
         return SendFailure(
             text: "\(host) leads to \(places), which this channel may not call; name a receiver elsewhere")
     }
@@ -111,6 +138,7 @@ struct Sender: Sendable {
             default: ""
             }
         return SendFailure(
-            text: "\(host) answers with HTTP \(status)\(advice)", isAboutMessage: [400, 413, 422].contains(status))
+            text: "\(host) answers with HTTP \(status)\(advice)", isAboutMessage: [400, 413, 422].contains(status),
+            mayBeAboutContent: status == 403)
     }
 }
