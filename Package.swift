@@ -164,11 +164,12 @@ addWing(
         .library("Shares"),
         .library("StandardLog", imports: "CZlib Logging Waiting"),
         .library("TextForms"),
-        .library("Waiting", imports: "Retry"),
+        .library("Waiting", imports: "Logging Retry"),
         .tests(
             "SharedTests",
             imports: """
-                AtomicFiles ByteCoding Digests HostPort Retry SeededRandom Shares StandardLog TextForms Waiting
+                AtomicFiles ByteCoding Digests HostPort Logging Retry SeededRandom Shares StandardLog TextForms
+                Waiting
                 """),
     ])
 
@@ -214,7 +215,7 @@ addWing(
         .library("GatewayClient", imports: "HostPort NIOCore NIOHTTP1 Refusals Retry TLS Waiting WebClient"),
         .library(
             "LocalCredentials",
-            imports: "AtomicFiles CXattr Certificates EtcdClient HostPort Logging StandardLog TLS Trust"),
+            imports: "AtomicFiles CXattr Certificates EtcdClient HostPort Logging StandardLog TLS Trust Waiting"),
         .library("MessageQueues", imports: "EtcdClient Retry Waiting"),
         .library(
             "Trust",
@@ -274,7 +275,7 @@ addWing(
             "Proxy",
             imports: """
                 Certificates DiscoveryService EtcdAPI EtcdClient GRPC GulpdFlags Logging MemberIdentity NIOCore
-                NIOHTTP1 NIOPosix Replica Retry Server StatusPages TLS Transport Trust V2API WebClient
+                NIOHTTP1 NIOPosix Replica Retry Server StatusPages TLS Transport Trust V2API Waiting WebClient
                 """),
         .library(
             "Server",
@@ -302,23 +303,26 @@ addWing(
             imports: "AgentAPI Bundles Digests EtcdClient Feedback GRPC LaunchRecords NIOCore SwiftProtobuf Trust"),
         .library("Bundles", imports: "ByteCoding CFileSync Digests LaunchRecords TextForms"),
         .library("CloudModel", imports: "LaunchRecords Release"),
-        .library("EventStream", imports: "EtcdClient LaunchModel MessageQueues Trust"),
+        .library("Controllers", imports: "EtcdClient LaunchRecords Logging Waiting"),
+        .library("EventStream", imports: "EtcdClient LaunchModel MessageQueues Trust Waiting"),
         .library("HostModel", imports: "Certificates LaunchRecords"),
         .library("LaunchModel", imports: "HostPort LaunchRecords"),
         .library("LaunchRecords"),
         .library("Lifecycle", imports: "LaunchRecords TOSCAModel"),
         .library(
             "Offsite",
-            imports: "AWSWire Certificates CloudModel Digests EtcdClient LaunchRecords NIOCore NIOHTTP1 Retry WebClient"
-        ),
-        .library("SecretHiding", imports: "LaunchModel Logging"),
+            imports: """
+                AWSWire Certificates CloudModel Digests EtcdClient GRPC LaunchRecords NIOCore NIOHTTP1 NIOPosix
+                Retry TLS WebClient
+                """),
+        .library("SecretHiding", imports: "Digests LaunchModel Logging"),
         .library("TOSCAModel"),
         .library("Timetable", imports: "LaunchRecords"),
         .tests(
             "LaunchTests",
             imports: """
-                Bundles Certificates CloudModel LaunchModel Offsite SecretHiding SeededRandom Store TestFiles
-                Timetable
+                Bundles Certificates CloudModel Controllers EtcdClient LaunchModel Logging Offsite SecretHiding
+                SeededRandom Store TestFiles Timetable Waiting
                 """),
     ])
 
@@ -345,8 +349,8 @@ addWing(
         .library(
             "Engine",
             imports: """
-                AdmissionReader AgentCalls EtcdClient LaunchModel Logging Planning Policy Prometheus Retry
-                SecretHiding Timetable Trust Waiting
+                AdmissionReader AgentCalls Controllers EtcdClient LaunchModel Logging Planning Policy Prometheus
+                Retry SecretHiding Timetable Trust Waiting
                 """),
         .library("Incidents", imports: "CloudModel HostModel LaunchModel Planning PoolPlanning Timetable"),
         .library("Planning", imports: "CloudModel LaunchModel Retry SecretHiding Timetable"),
@@ -356,7 +360,7 @@ addWing(
         .tests(
             "PlanningTests",
             imports: """
-                CloudModel HostModel Incidents LaunchModel Planning PoolPlanning SeededRandom Timetable
+                CloudModel HostModel Incidents LaunchModel Planning PoolPlanning SecretHiding SeededRandom Timetable
                 """),
         .tests(
             "SchedulingLogicTests",
@@ -374,7 +378,11 @@ addWing(
                 AssemblyFile Bundles CArchive CZlib ComposeFile LaunchModel Lifecycle Operations SecretHiding TOSCA
                 TOSCAMapping TOSCAModel TextForms YAMLInput
                 """),
-        .library("Caretaker", imports: "Engine EtcdClient LaunchModel Logging Operations Planning Voters"),
+        .library(
+            "Caretaker",
+            imports: """
+                AssemblySources Controllers Engine EtcdClient LaunchModel Logging Operations Planning Voters Waiting
+                """),
         .library(
             "IncidentOperations",
             imports:
@@ -383,8 +391,8 @@ addWing(
         .library(
             "Notifier",
             imports: """
-                ChildProcess CloudModel Digests Engine EtcdClient HostModel HostPort Incidents LaunchModel Logging NIOCore
-                NIOHTTP1 Planning Retry Shares Timetable Voters Waiting WebClient
+                ChildProcess CloudModel Controllers Digests Engine EtcdClient HostModel HostPort Incidents
+                LaunchModel Logging NIOCore NIOHTTP1 Planning Retry Shares Timetable Voters Waiting WebClient
                 """),
         .library(
             "Operations",
@@ -397,19 +405,19 @@ addWing(
             "OperationsTests",
             imports: """
                 AssemblyFile AssemblySources Bundles Caretaker EtcdClient Feedback HostModel HostPort
-                IncidentOperations Incidents LaunchModel Notifier Operations Planning SeededRandom
+                IncidentOperations Incidents LaunchModel Notifier Operations Planning SecretHiding SeededRandom
                 """),
     ])
 
 addWing(
     "Ingress",
     [
-        .library("ACME", imports: "Certificates Digests NIOCore NIOHTTP1 TLS WebClient"),
+        .library("ACME", imports: "Certificates Digests LaunchRecords NIOCore NIOHTTP1 TLS WebClient"),
         .library(
             "CertificateManager",
             imports: """
-                ACME Certificates Engine EtcdClient HostModel HostPort IngressPlanning LaunchModel Logging Planning
-                Waiting
+                ACME Certificates Controllers Engine EtcdClient HostModel HostPort IngressPlanning LaunchModel
+                Logging Planning Waiting
                 """),
         .library("IngressPlanning", imports: "CloudModel HostModel LaunchRecords Retry Shares"),
         .library(
@@ -433,8 +441,8 @@ addWing(
         .library(
             "ClusterBuilding",
             imports: """
-                AtomicFiles ChildProcess CloudModel ClusterPlanning Digests EtcdClient GatewayClient HostPort
-                LaunchModel Logging MachineBoot Offsite Provisioners
+                AtomicFiles ChildProcess CloudModel ClusterPlanning Controllers Digests EtcdClient GatewayClient
+                HostPort LaunchModel Logging MachineBoot Offsite Provisioners Waiting
                 """),
         .library("ClusterPlanning", imports: "CloudModel HostModel HostPort LaunchRecords"),
         .library(
@@ -446,8 +454,8 @@ addWing(
         .library(
             "PoolManager",
             imports: """
-                CloudModel Engine EtcdClient HostModel IngressPlanning LaunchModel Logging MachineBoot Operations
-                Planning PoolPlanning Prometheus Provisioners Voters
+                CloudModel Controllers Engine EtcdClient HostModel IngressPlanning LaunchModel Logging MachineBoot
+                Operations Planning PoolPlanning Prometheus Provisioners Voters Waiting
                 """),
         .library(
             "Provisioners",
@@ -471,47 +479,48 @@ addWing(
         .library(
             "Agent",
             imports: """
-                AgentAPI AgentCalls AgentCore AgentParts Certificates ComponentFiles Containers EtcdClient GRPC
-                Guard HostPort Isolation LaunchModel Lifecycle LifecycleRunner Logging NIOCore NIOHTTP1 NIOPosix
-                NodeKit NodeNetwork Prometheus Retry RunModel SecretHiding Shares StatusPages TLS Trust Voters
-                Waiting
+                AgentAPI AgentCalls AgentCore AgentParts Certificates ComponentFiles Containers Controllers
+                EtcdClient GRPC Guard HostPort Isolation LaunchModel Lifecycle LifecycleRunner Logging NIOCore
+                NIOHTTP1 NIOPosix NodeKit NodeNetwork Prometheus Retry RunModel SecretHiding Shares StatusPages TLS
+                Trust Voters Waiting
                 """),
         .library("AgentCore", imports: "LaunchModel Retry RunModel"),
         .library(
             "AgentParts",
             imports: """
                 AgentAPI AgentCalls AgentCore Bundles ByteCoding CGuard CLinux Certificates ChildProcess CloudModel
-                ComponentFiles Containers Digests DoorCore EtcdClient EventStream Feedback GRPC Guard HostModel
-                HostPort Isolation LaunchModel Lifecycle Logging MessageQueues NIOConcurrencyHelpers NIOCore
-                NIOPosix NodeKit Offsite Release Retry RunModel SecretHiding Shares SwiftProtobuf TLS TextForms
-                Timetable Trust Waiting WebClient
+                ComponentFiles Containers Controllers Digests DoorCore EtcdClient EventStream Feedback GRPC Guard
+                HostModel HostPort Isolation LaunchModel Lifecycle Logging MessageQueues NIOConcurrencyHelpers NIOCore NIOPosix NodeKit
+                Offsite Release Retry RunModel SecretHiding Shares SwiftProtobuf TLS TextForms Timetable Trust
+                Waiting WebClient
                 """),
         .library("ComponentFiles", imports: "CGuard"),
         .library(
             "Containers",
             imports: """
-                AgentCore CGuard ChildProcess ComponentFiles Digests EtcdClient GRPC Guard Isolation LaunchModel
-                NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix NodeKit Retry RunModel Shares TLS Waiting WebClient
+                AgentCore CGuard ChildProcess ComponentFiles Controllers Digests EtcdClient GRPC Guard HostPort
+                Isolation LaunchModel NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix NodeKit Retry RunModel Shares
+                TLS Waiting WebClient
                 """),
         .library("DoorCore", imports: "Digests HostModel HostPort LaunchRecords"),
         .library("Guard", imports: "AtomicFiles CGuard Retry RunModel"),
         .library(
             "Isolation",
             imports: """
-                AgentCore Certificates ComponentFiles EtcdClient Guard HostPort LaunchModel Logging NodeKit Retry
-                Trust Waiting
+                AgentCore Certificates ComponentFiles Controllers EtcdClient Guard HostPort LaunchModel Logging
+                NodeKit Trust Waiting
                 """),
         .library(
             "LifecycleRunner",
             imports: """
-                AgentCore CGuard EtcdClient Guard LaunchModel Lifecycle NIOCore NIOHTTP1 NodeKit RunModel TLS
+                AgentCore CGuard EtcdClient Guard LaunchModel Lifecycle NIOCore NIOHTTP1 NodeKit Retry RunModel TLS
                 TOSCAModel Waiting WebClient
                 """),
         .library(
             "NodeKit",
             imports: """
-                AgentCore AtomicFiles CGuard Certificates ComponentFiles EtcdClient GRPC Guard HostPort LaunchModel
-                Logging NIOCore NIOPosix RunModel TLS Trust Waiting
+                AgentCore AtomicFiles CGuard Certificates ComponentFiles Controllers EtcdClient GRPC Guard HostPort
+                LaunchModel Logging NIOCore NIOPosix RunModel TLS Trust Waiting
                 """),
         .library(
             "NodeNetwork",
@@ -524,7 +533,7 @@ addWing(
             "NodeLogicTests",
             imports: """
                 AgentCalls AgentCore AgentParts Certificates DoorCore HostModel HostPort Isolation LaunchModel
-                NodeKit NodeNetwork RunModel SeededRandom Timetable Trust
+                NodeKit NodeNetwork Offsite RunModel SeededRandom Timetable Trust
                 """),
         .tests(
             "NodeTests",
@@ -542,15 +551,15 @@ addWing(
         .library(
             "Accounts",
             imports: """
-                AccountModel AssemblySources Bundles ByteCoding CArgon2 CPage CPostgres CloudModel EtcdClient GRDB LaunchModel
-                Logging REST Refusals Retry Trust
+                AccountModel AssemblySources Bundles ByteCoding CArgon2 CPostgres CloudModel Controllers
+                CPage EtcdClient GRDB LaunchModel Logging REST Refusals Retry Trust Waiting
                 """),
         .library(
             "Analytics",
             imports: """
                 AdmissionReader AgentAPI AgentCalls AnalyticsModel AssemblySources AtomicFiles ByteCoding
                 Certificates Digests EtcdClient Feedback GRDB GRPC LaunchModel Logging NIOCore NIOHTTP1 NIOPosix
-                Planning Prometheus REST Release Retry SecretHiding TLS TextForms Trust WebClient
+                Planning Prometheus REST Release Retry SecretHiding TLS TextForms Trust Waiting WebClient
                 """),
         .library(
             "AnalyticsClient",
@@ -621,11 +630,11 @@ addWing(
             "MegamCommands",
             imports: """
                 AccountModel AgentCalls AnalyticsClient AnalyticsModel ArgumentParser AssemblyFile AssemblySources
-                AtomicFiles Bundles Certificates CloudModel CloudOperations ClusterBuilding ClusterPlanning Digests
-                EtcdClient EventStream Feedback GatewayClient HostModel IncidentOperations Incidents LaunchModel
-                LaunchRequests Lifecycle LocalCredentials MachineBoot MessageQueues Offsite Operations Policy
-                Provisioners REST Refusals Release RouteOperations SecretHiding StoreFlags TextForms Trust Voters
-                Waiting Yams
+                AtomicFiles Bundles Certificates ChildProcess CloudModel CloudOperations ClusterBuilding
+                ClusterPlanning Digests EtcdClient EventStream Feedback GatewayClient HostModel IncidentOperations
+                Incidents LaunchModel LaunchRequests Lifecycle LocalCredentials MachineBoot MessageQueues Offsite
+                Operations Policy Provisioners REST Refusals Release RouteOperations SecretHiding StoreFlags
+                TextForms Trust Voters Waiting Yams
                 """),
         .library(
             "MegamdFlags",
@@ -650,7 +659,7 @@ addWing(
             "gulpd",
             imports: """
                 Agent CGuard Containers EtcdClient GulpdFlags HostPort LaunchModel LifecycleRunner Logging
-                MemberIdentity MemberProcess NodeKit Proxy StandardLog TLS
+                MemberIdentity MemberProcess NodeKit Proxy StandardLog TLS Waiting
                 """, links: ["COpenSSLStart", "CStartPriority"] + jemalloc, linking: staticSwift),
         .program("judge-history", imports: "Linearizability"),
         .program("megam", imports: "MegamCommands", links: ["COpenSSLStart"], linking: staticSwift),
@@ -663,9 +672,9 @@ addWing(
         .program(
             "megam-gateway",
             imports: """
-                AccountModel Accounts AnalyticsClient ArgumentParser AtomicFiles CAMP Certificates EtcdClient
-                HostModel HostPort LaunchModel LaunchRoutes LocalCredentials Logging Page Prometheus REST RESTServer
-                Release SearchRoutes StandardLog StoreFlags TextForms Trust
+                AccountModel Accounts AnalyticsClient ArgumentParser AtomicFiles CAMP Certificates Controllers
+                EtcdClient HostModel HostPort LaunchModel LaunchRoutes LocalCredentials Logging Page Prometheus REST
+                RESTServer Release SearchRoutes StandardLog StoreFlags TextForms Trust Waiting
                 """, links: ["COpenSSLStart"] + jemalloc, linking: staticSwift),
         .program(
             "megamd",
@@ -680,7 +689,7 @@ addWing(
             "simulated-nodes",
             imports: """
                 ArgumentParser Certificates EtcdAPI EtcdClient GRPC LaunchModel Logging NIOCore NIOPosix Proxy
-                StandardLog SwiftProtobuf Trust
+                StandardLog SwiftProtobuf Trust Waiting
                 """),
         .tests(
             "ProgramsLogicTests",

@@ -1,6 +1,7 @@
 import Foundation
 import Logging
 import Trust
+import Waiting
 
 /// Follows the credentials in a program that runs for good.
 ///
@@ -36,14 +37,17 @@ extension StoreSearch {
     /// Returns nil if the task is cancelled.
     private func waitForChoice(_ logger: Logger) async throws -> StoreChoice? {
         var reported: CredentialsProblem?
-        while true {
-            do { return try await choose() } catch {
-                guard error.isTransient else { throw error }
-                if error != reported { logger.warning("waiting for credentials", metadata: ["reason": "\(error)"]) }
-                reported = error
+        do {
+            let choice: StoreChoice = try await pollForValue(every: .milliseconds(250)) {
+                do throws(CredentialsProblem) { return try await choose() } catch {
+                    guard error.isTransient else { throw error }
+                    if error != reported { logger.warning("waiting for credentials", metadata: ["reason": "\(error)"]) }
+                    reported = error
+                    return nil
+                }
             }
-            guard (try? await Task.sleep(for: .milliseconds(250))) != nil else { return nil }
-        }
+            return choice
+        } catch is CancellationError { return nil }
     }
 
     /// Returns false if the task is cancelled.

@@ -1,9 +1,11 @@
 import CloudModel
 import ClusterPlanning
+import Controllers
 import EtcdClient
 import Foundation
 import LaunchModel
 import Logging
+import Waiting
 
 /// Creates and destroys the clusters that a platform's admins order. It runs beside the leading engine.
 ///
@@ -15,14 +17,16 @@ package struct ClusterManager: Sendable {
     private static let blockedPause = Duration.seconds(60)
 
     private let client: EtcdClient
+    private let controllers: ControllerBoard
     private let packages: String
     private let logger: Logger
 
     /// Works for one leadership, until its task is cancelled.
     ///
     /// - Parameter packages: the folder from which this engine serves its own machines.
-    package static func run(_ client: EtcdClient, packages: String, logger: Logger) async {
-        let manager = ClusterManager(client: client, packages: packages, logger: logger)
+    package static func run(_ client: EtcdClient, controllers: ControllerBoard, packages: String, logger: Logger) async
+    {
+        let manager = ClusterManager(client: client, controllers: controllers, packages: packages, logger: logger)
         var workers: [String: (errand: String, task: Task<Void, Never>)] = [:]
         let records = KeyRange.prefix(CloudKeys.clusterRecords)
         try? await StoreFollower(client, of: "the clusters", logger: logger).run { read in
@@ -54,18 +58,22 @@ package struct ClusterManager: Sendable {
         let folder = FileManager.default.temporaryDirectory.path + "/megam-cluster-\(UUID())"
         let shell = SecureShell(folder: folder, environment: ProcessInfo.processInfo.environment)
         defer { shell.removeFiles() }
-        while !Task.isCancelled {
+        let report = controllers.reporter(for: .clusters)
+        await ControlLoop(to: ControllerKind.clusters.task, logger: logger, report: report).run {
+            // An attempt takes minutes, so each of its steps shows that an earlier failure is over.
+            var hasStepped = false
             do {
-                if try await attempt(key, shell) { return }
-                try await Task.sleep(for: Self.blockedPause)
-            } catch {
-                try? await Task.sleep(for: .seconds(1))
-            }
+                let isDone = try await attempt(key, shell) {
+                    hasStepped = true
+                    report(.fine)
+                }
+                return isDone ? .stop : .after(Self.blockedPause)
+            } catch  where hasStepped { return .after(.seconds(1)) }
         }
     }
 
     /// Returns false if the work is blocked.
-    private func attempt(_ key: String, _ shell: SecureShell) async throws -> Bool {
+    private func attempt(_ key: String, _ shell: SecureShell, onStep: @escaping () -> Void) async throws -> Bool {
         guard let stored = try await client.get(.key(key)).first else { return true }
         var record = try ClusterRecord(json: stored.value)
         var revision = stored.modRevision
@@ -76,6 +84,7 @@ package struct ClusterManager: Sendable {
             guard answer.succeeded else { throw RecordChanged() }
             revision = answer.header.revision
             record = next
+            onStep()
             let summary = ClusterSummary(next)
             logger.info(
                 "cluster \(next.name): \(summary.doing)", metadata: summary.message.map { ["problem": "\($0)"] })

@@ -1,4 +1,5 @@
 import CloudModel
+import Controllers
 import Engine
 import EtcdClient
 import HostModel
@@ -7,6 +8,8 @@ import LaunchModel
 import Logging
 import Planning
 import PoolPlanning
+import Synchronization
+import Waiting
 
 /// Makes the calls of the ``EntrancePlanner``, and stores its record. It works beside the pools, so neither waits for the other.
 actor EntranceKeeper {
@@ -19,7 +22,8 @@ actor EntranceKeeper {
     private let caller: PoolCaller
     private let logger: Logger
     private let start = ContinuousClock.now
-    private let rounds = AsyncStream.makeStream(of: Round.self, bufferingPolicy: .bufferingNewest(1))
+    private let newest = Mutex<Round?>(nil)
+    private let wake = Wakeup()
 
     private var planner = EntrancePlanner()
     /// Only the leader writes the record, so it is read once, and again after a write whose result is unknown.
@@ -37,13 +41,16 @@ actor EntranceKeeper {
             PublicDoors.Door(machine, status: view?.statusOfLiveDoor(machine.name))
         }
         let situation = PublicDoors(doors, address: records.address, clouds: records.clouds)
-        rounds.continuation.yield(Round(doors: situation, records: records))
+        newest.withLock { $0 = Round(doors: situation, records: records) }
+        wake.signal()
     }
 
     /// Works until its task is cancelled.
     func run() async {
         await withDiscardingTaskGroup { group in
-            for await round in rounds.stream {
+            let loop = leading.controllers.loop(.publicAddress, wakeup: wake, retries: .seconds(1) ... .seconds(4))
+            await loop.run(first: .atChange) {
+                guard let round = newest.withLock({ $0 }) else { return .atChange }
                 do {
                     let old = try await read()
                     for call in planner.calls(for: round.doors, stored: old, at: start.duration(to: .now)) {
@@ -52,8 +59,9 @@ actor EntranceKeeper {
                     try await replace(old, by: planner.entrance(for: round.doors, stored: old))
                 } catch {
                     stored = nil
-                    logger.debug("cannot store the doors' addresses", metadata: ["reason": "\(error)"])
+                    throw error
                 }
+                return .atChange
             }
         }
     }

@@ -45,7 +45,10 @@ actor PoolCaller {
         } catch let error as CloudError {
             return .failed(noting(error, of: call.cloud))
         } catch {
-            manager.logger.debug("a call is not done", metadata: ["machine": "\(call.machine)", "reason": "\(error)"])
+            // The planner shows the other calls' failures as the machine's problem.
+            let level: Logger.Level = if case .release = call.action, !Task.isCancelled { .warning } else { .debug }
+            manager.logger.log(
+                level: level, "a call is not done", metadata: ["machine": "\(call.machine)", "reason": "\(error)"])
             return .notDone("\(error)")
         }
     }

@@ -1,4 +1,5 @@
 import CloudModel
+import Controllers
 import Engine
 import EtcdClient
 import LaunchModel
@@ -8,6 +9,7 @@ import Planning
 import PoolPlanning
 import Synchronization
 import Voters
+import Waiting
 
 /// Follows the records of clouds and pools, plans a round after each change or answer and once a second, and acts.
 actor PoolLoop {
@@ -16,8 +18,7 @@ actor PoolLoop {
     private let caller: PoolCaller
     private let entrance: EntranceKeeper
     private let start = ContinuousClock.now
-    private let signals: AsyncStream<Void>
-    private let wake: AsyncStream<Void>.Continuation
+    private let wake = Wakeup()
 
     private var records = CloudView()
     /// The records have all changes up to this revision.
@@ -26,20 +27,17 @@ actor PoolLoop {
     private var written: Int64 = 0
     /// Nil until the records are read.
     private var planner: PoolPlanner?
-    private var timer: Task<Void, Never>?
     private var facts: (revision: Int64, value: ClusterFacts)?
     private var forecast: (revisions: [Int64], value: MachineForecast)?
     private var nextForecastAt: Int64 = 0
     private var seats: (readAt: Int64, value: ClusterFacts.Seats?)?
     private var hasOfferedPackages = false
-    private var failedWrites = 0
 
     init(_ leading: Leading, _ manager: PoolManager) {
         self.leading = leading
         self.manager = manager
         caller = PoolCaller(leading, manager)
         entrance = EntranceKeeper(leading, caller, logger: manager.logger)
-        (signals, wake) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     }
 
     private var uptime: Int64 { (ContinuousClock.now - start).milliseconds }
@@ -48,13 +46,13 @@ actor PoolLoop {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.follow() }
             group.addTask { await self.entrance.run() }
-            for await _ in signals where !Task.isCancelled {
-                let began = uptime
-                for call in await round() { group.addTask { await self.perform(call) } }
-                // Answers come in bursts, and a large cluster must leave the CPU to the engine's planner.
-                if !records.isEmpty { try? await Task.sleep(for: .milliseconds(min(1_000, 20 + uptime - began))) }
+            // The pauses stay short, because each round also looks for a door that has failed.
+            let loop = leading.controllers.loop(.pools, wakeup: wake, retries: .seconds(1) ... .seconds(4))
+            await loop.run(first: .atChange) {
+                var calls: [PoolCall] = []
+                defer { for call in calls { group.addTask { await self.perform(call) } } }
+                return try await round(&calls)
             }
-            timer?.cancel()
         }
     }
 
@@ -71,12 +69,12 @@ actor PoolLoop {
             }
             records = fresh
             followed = read.revision
-            wake.yield()
+            wake.signal()
             return [.prefix(CloudKeys.root)]
         } events: { events in
             for event in events { apply(event.kv, isDeleted: event.kind == .delete, to: &records) }
             followed = events.last?.kv.modRevision ?? followed
-            wake.yield()
+            wake.signal()
         }
     }
 
@@ -89,8 +87,9 @@ actor PoolLoop {
 
     // MARK: Planning
 
-    private func round() async -> [PoolCall] {
-        timer?.cancel()
+    /// - Parameter calls: gets the calls to make, also if a write fails, because the planner waits for their answers.
+    private func round(_ calls: inout [PoolCall]) async throws -> ControlLoop.Next {
+        let began = uptime
         manager.figures.withLock { [records] in
             $0.pools = Array(records.pools.values)
             $0.statuses = records.statuses
@@ -98,10 +97,7 @@ actor PoolLoop {
         }
         guard !records.isEmpty else {
             entrance.consider(records, nil)
-            return []
-        }
-        timer = Task { [wake] in
-            if (try? await Task.sleep(for: .seconds(1))) != nil { wake.yield() }
+            return .atChange
         }
         if !hasOfferedPackages, !records.pools.isEmpty {
             hasOfferedPackages = true
@@ -110,27 +106,22 @@ actor PoolLoop {
         // This comes first, because reading the seats may wait for a voter that has just died.
         if let view = await leading.snapshot() { entrance.consider(records, view) }
         await readSeats()
-        guard let view = await leading.snapshot(), followed >= written else { return [] }
+        guard let view = await leading.snapshot(), followed >= written else {
+            return .notReady(retryAfter: .seconds(1))
+        }
         if facts?.revision != view.revision { facts = (view.revision, ClusterFacts(view)) }
         let records = records
         let forecast = currentForecast(view)
         let now = Planner.Time(wall: .now, uptime: uptime)
         guard let facts,
             let plan = planner?.plan(records, facts.value, seats: seats?.value, forecast: forecast, at: now)
-        else { return [] }
-        do {
-            let writer = PoolWriter(leading: leading, records: records, logger: manager.logger)
-            try await writer.dropOrders(plan.strayOrders)
-            for write in plan.writes { try await writer.commit(write) { written = max(written, $0) } }
-            failedWrites = 0
-        } catch {
-            failedWrites += 1
-            if !Task.isCancelled, failedWrites & (failedWrites - 1) == 0 {
-                manager.logger.warning("cannot write about a pool; trying again", metadata: ["reason": "\(error)"])
-            }
-            try? await Task.sleep(for: .seconds(1))
-        }
-        return plan.calls
+        else { return .notReady(retryAfter: .seconds(1)) }
+        calls = plan.calls
+        let writer = PoolWriter(leading: leading, records: records, logger: manager.logger)
+        try await writer.dropOrders(plan.strayOrders)
+        for write in plan.writes { try await writer.commit(write) { written = max(written, $0) } }
+        // Answers come in bursts, and a large cluster must leave the CPU to the engine's planner.
+        return .after(.seconds(1), gap: .milliseconds(20 + uptime - began))
     }
 
     /// A forecast for many waiting instances is dear, so it gets at most a fifth of the time.
@@ -162,6 +153,6 @@ actor PoolLoop {
         // A retirement may have changed the voters.
         if case .retire = call.action { seats?.readAt = .min / 2 }
         planner?.hear(answer, to: call, at: uptime)
-        wake.yield()
+        wake.signal()
     }
 }

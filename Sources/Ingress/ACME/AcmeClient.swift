@@ -1,5 +1,6 @@
 import Certificates
 import Foundation
+import LaunchRecords
 import WebClient
 
 /// Makes one attempt to register an account, or to get one certificate.
@@ -37,10 +38,10 @@ package struct AcmeClient {
         guard external != nil || directory.meta?.externalAccountRequired != true else {
             throw AcmeError(.refused, "it needs an external account; give --external-id and --external-key-file")
         }
-        let contacts = JSON.list(contact.map { [.text("mailto:\($0)")] } ?? [])
-        var fields: [String: JSON] = ["termsOfServiceAgreed": .flag(true), "contact": contacts]
+        let contacts = JSONTree.array(contact.map { [.text("mailto:\($0)")] } ?? [])
+        var fields: [String: JSONTree] = ["termsOfServiceAgreed": .truth(true), "contact": contacts]
         if let external {
-            let header = ["alg": "HS256", "kid": external.id, "url": directory.newAccount].mapValues(JSON.text)
+            let header = ["alg": "HS256", "kid": external.id, "url": directory.newAccount].mapValues(JSONTree.text)
             fields["externalAccountBinding"] = .signed(key.publicKey.webKey, header: header) {
                 webSignature(of: $0, sharedKey: external.key)
             }
@@ -58,8 +59,8 @@ package struct AcmeClient {
         guard let host = CertifiedHost(name), !host.isAddress else {
             throw AcmeError(.refused, "\(name) is no host name")
         }
-        let identifier = JSON.object(["type": .text("dns"), "value": .text(host.text)])
-        let created = try await post(directory.newOrder, .object(["identifiers": .list([identifier])]))
+        let identifier = JSONTree.object(["type": .text("dns"), "value": .text(host.text)])
+        let created = try await post(directory.newOrder, .object(["identifiers": .array([identifier])]))
         let address = try Self.location(of: created)
         var order: Order = try Self.decode(created, from: address)
         for authorisation in (order.authorizations ?? []).prefix(4) { try await prove(authorisation) }
@@ -117,14 +118,14 @@ package struct AcmeClient {
     }
 
     /// Sends a signed request, and sends it again while the service rejects its nonce (RFC 8555, 6.5).
-    private mutating func post(_ address: String, _ payload: JSON?) async throws -> AcmeLink.Answer {
+    private mutating func post(_ address: String, _ payload: JSONTree?) async throws -> AcmeLink.Answer {
         let url = try Self.url(address)
         var attempts = 0
         while true {
-            var header = ["alg": "ES256", "nonce": try await takeNonce(), "url": address].mapValues(JSON.text)
-            header[account == nil ? "jwk" : "kid"] = account.map(JSON.text) ?? key.publicKey.webKey
-            let body = try JSON.signed(payload, header: header) { [key] in try key.webSignature(of: $0) }
-            let answer = try await link.send(url, body.bytes)
+            var header = ["alg": "ES256", "nonce": try await takeNonce(), "url": address].mapValues(JSONTree.text)
+            header[account == nil ? "jwk" : "kid"] = account.map(JSONTree.text) ?? key.publicKey.webKey
+            let body = try JSONTree.signed(payload, header: header) { [key] in try key.webSignature(of: $0) }
+            let answer = try await link.send(url, body.json)
             nonce = answer.headers["replay-nonce"]
             if (200..<300).contains(answer.status) { return answer }
             attempts += 1

@@ -13,7 +13,7 @@ package struct AcmeLink: Sendable {
         package var body: [UInt8] = []
     }
 
-    private static let largestAnswerBytes = 1 << 20
+    private static let largestAnswerMebibytes = 1
 
     /// Sends a POST if there is a body, and else a GET.
     var send: @Sendable (_ url: WebURL, _ body: [UInt8]?) async throws -> Answer
@@ -40,23 +40,14 @@ extension AcmeLink {
     private static func send(_ url: WebURL, _ body: [UInt8]?, by client: WebClient) async throws -> Answer {
         var headers: HTTPHeaders = ["user-agent": "megam"]
         if body != nil { headers.add(name: "content-type", value: "application/jose+json") }
-        var answer = Answer(status: 0)
+        var answer = WebClient.Answer.empty
         func receive(_ piece: WebClient.Piece) throws {
-            switch piece {
-            case .head(let status, let fields):
-                answer.status = status
-                for field in fields { answer.headers[field.name.lowercased()] = field.value }
-            case .body(let bytes):
-                answer.body += bytes.readableBytesView
-                guard answer.body.count <= largestAnswerBytes else {
-                    throw WebClient.Failure.unacceptable("the answer is longer than 1 MiB")
-                }
-            }
+            try answer.append(piece, limitMebibytes: largestAnswerMebibytes)
         }
         try await client.stream(
             body == nil ? .GET : .POST, url, headers: headers, body: body ?? [], patience: .seconds(30),
             onConnection: {}, receive: receive)
-        return answer
+        return Answer(status: answer.status, headers: answer.headersByName, body: answer.body)
     }
 
     private static func reason(for error: any Error) -> String {

@@ -1,6 +1,7 @@
 import Certificates
 import Digests
 import Foundation
+import LaunchRecords
 
 // The service's answers, with the fields that the client needs (RFC 8555, 7.1).
 
@@ -43,33 +44,13 @@ struct Problem: Decodable {
     var text: String { [detail, type == nil ? nil : "(\(code))"].compactMap(\.self).joined(separator: " ") }
 }
 
-/// The few shapes of JSON that requests have. Keys are sorted, as a thumbprint needs them.
-enum JSON: Encodable {
-    case text(String)
-    case flag(Bool)
-    case list([JSON])
-    case object([String: JSON])
-
-    func encode(to encoder: any Encoder) throws {
-        switch self {
-        case .text(let value): try value.encode(to: encoder)
-        case .flag(let value): try value.encode(to: encoder)
-        case .list(let value): try value.encode(to: encoder)
-        case .object(let value): try value.encode(to: encoder)
-        }
-    }
-
-    var bytes: [UInt8] {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return (try? Array(encoder.encode(self))) ?? []
-    }
-
+extension JSONTree {
     /// Makes a JWS in the flattened form (RFC 7515, 7.2.2). Without a payload it stands for a GET.
-    static func signed(_ payload: JSON?, header: [String: JSON], by sign: ([UInt8]) throws -> [UInt8]) rethrows -> JSON
+    static func signed(_ payload: JSONTree?, header: [String: JSONTree], by sign: ([UInt8]) throws -> [UInt8]) rethrows
+        -> JSONTree
     {
-        let protected = JSON.object(header).bytes.base64URL
-        let content = payload?.bytes.base64URL ?? ""
+        let protected = JSONTree.object(header).json.base64URL
+        let content = payload?.json.base64URL ?? ""
         let signature = try sign(Array("\(protected).\(content)".utf8)).base64URL
         return .object(["protected": .text(protected), "payload": .text(content), "signature": .text(signature)])
     }
@@ -77,12 +58,12 @@ enum JSON: Encodable {
 
 extension PublicKey {
     /// The JWK of a key on P-256, whose DER ends with the two coordinates.
-    var webKey: JSON {
+    var webKey: JSONTree {
         let point = der.suffix(64)
         let (x, y) = (point.prefix(32).base64URL, point.suffix(32).base64URL)
         return .object(["crv": .text("P-256"), "kty": .text("EC"), "x": .text(x), "y": .text(y)])
     }
 
-    /// The thumbprint of an account's key (RFC 7638).
-    package var thumbprint: String { Digest.sha256(webKey.bytes).base64URL }
+    /// The thumbprint of an account's key (RFC 7638). It needs the fields sorted, as `json` writes them.
+    package var thumbprint: String { Digest.sha256(webKey.json).base64URL }
 }

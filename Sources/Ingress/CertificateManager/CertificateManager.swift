@@ -1,3 +1,4 @@
+import Controllers
 import Engine
 import EtcdClient
 import HostModel
@@ -5,6 +6,7 @@ import IngressPlanning
 import LaunchModel
 import Logging
 import Planning
+import Waiting
 
 /// # CertificateManager: the certificates of routes, beside the leading engine
 ///
@@ -34,8 +36,7 @@ package actor CertificateManager {
     private var doorAddresses: [String] = []
     private var isPlanned = false
     private var wakeAt: Timestamp?
-    private var lastComplaint: String?
-    private let signals = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let wake = Wakeup()
 
     private init(_ leading: Leading, _ environment: [String: String], _ logger: Logger) {
         self.leading = leading
@@ -80,38 +81,24 @@ package actor CertificateManager {
     private func noteChange(upTo revision: Int64) {
         seen = revision
         isPlanned = false
-        signals.continuation.yield()
+        wake.signal()
     }
 
     private func work() async {
-        var timer: Task<Void, Never>?
-        for await _ in signals.stream {
-            timer?.cancel()
-            var pause: Duration? = .seconds(1)
-            do {
-                pause = try await round()
-                lastComplaint = nil
-            } catch {
+        await leading.controllers.loop(.certificates, wakeup: wake).run(first: .atChange) {
+            do { return try await round() } catch {
                 isPlanned = false
-                if !Task.isCancelled, lastComplaint != "\(error)" {
-                    logger.warning("cannot store certificates; trying again", metadata: ["error": "\(error)"])
-                }
-                lastComplaint = "\(error)"
-            }
-            guard let pause else { continue }
-            timer = Task { [wake = signals.continuation] in
-                if (try? await Task.sleep(for: pause)) != nil { wake.yield() }
+                throw error
             }
         }
-        timer?.cancel()
         for (_, task) in tasks.values { task.cancel() }
     }
 
-    /// Makes at most one change, and returns the pause until the next round; nil if only the watch can bring work.
-    private func round() async throws -> Duration? {
-        guard situation.state.isInUse || copies.mayExist || !tasks.isEmpty else { return nil }
+    /// Makes at most one change.
+    private func round() async throws -> ControlLoop.Next {
+        guard situation.state.isInUse || copies.mayExist || !tasks.isEmpty else { return .atChange }
         await checkDNS()
-        guard let survey = await survey() else { return .milliseconds(50) }
+        guard let survey = await survey() else { return .notReady(retryAfter: .milliseconds(50)) }
         let state = situation.state
         if survey.hosts != situation.wanted || survey.doors != situation.doors { isPlanned = false }
         situation.wanted = survey.hosts
@@ -119,18 +106,18 @@ package actor CertificateManager {
         doorAddresses = survey.addresses
         if let trim = survey.trimming {
             try await commit(trim)
-            return .seconds(1)
+            return .after(.seconds(1))
         }
         if !isPlanned || wakeAt.map({ $0 <= .now }) == true {
             isPlanned = true
             copies.isCurrent = false
-            guard try await planAndWrite() else { return .seconds(1) }
+            guard try await planAndWrite() else { return .after(.seconds(1)) }
         }
         // After a failure nothing is known about the copies, so they are read again.
         let known = copies
         copies = DoorCopies(mayExist: true)
         copies = try await known.updated(from: state, survey: survey, by: leading)
-        return survey.doors == .catchingUp ? .milliseconds(250) : .seconds(1)
+        return .after(survey.doors == .catchingUp ? .milliseconds(250) : .seconds(1))
     }
 
     /// Only a cluster with an entrance knows where its names should lead, so no other asks DNS.
@@ -195,7 +182,7 @@ package actor CertificateManager {
             logger.warning("\(cause.fact)", metadata: ["subject": "\(subject)", "kind": "\(cause.kind.rawValue)"])
         }
         isPlanned = false
-        signals.continuation.yield()
+        wake.signal()
     }
 
     /// The transaction must change a key that the watch delivers.

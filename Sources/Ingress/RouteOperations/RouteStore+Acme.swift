@@ -24,12 +24,14 @@ extension RouteStore {
     package func setAcme(_ choice: AcmeChoice) async throws -> AcmeStatus {
         var settings = try choice.checked(at: .now)
         settings.agreedBy = store.caller
+        let names = try await store.inventory([.key(HostKeys.domain)]).hosts.domain
         let external: Transaction.Operation =
             choice.externalKey.map { .put(HostKeys.externalKey, SecretText($0).json) }
             ?? .delete(.key(HostKeys.externalKey))
         _ = try await store.client.change(
             Transaction().then(.put(HostKeys.acme, settings.json), external), mayRepeat: true)
-        return AcmeStatus(settings: settings, warnings: await sealingWarnings(about: "the keys of its certificates"))
+        let warnings = await sealingWarnings(about: "the keys of its certificates")
+        return AcmeStatus(settings: settings, warnings: warnings + names.sharedLimitWarnings(with: settings))
     }
 
     /// The issued certificates stay, and are served until they expire.

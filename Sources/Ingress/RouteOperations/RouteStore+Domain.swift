@@ -7,7 +7,7 @@ import Refusals
 
 extension RouteStore {
     package func domain() async throws -> DomainStatus {
-        let inventory = try await store.inventory(Inventory.doorRanges)
+        let inventory = try await store.inventory(Inventory.doorRanges + [.key(HostKeys.acme)])
         let state = inventory.hosts
         let addresses = inventory.outerAddresses
         var status = DomainStatus(
@@ -35,6 +35,8 @@ extension RouteStore {
             if maySee(PageGateway.owner) { status.cloudFailure = failure }
         }
         status.messages = status.problems.map(\.fact)
+        let warnings = state.domain.sharedLimitWarnings(with: state.settings)
+        status.warnings = warnings.isEmpty ? nil : warnings
         return status
     }
 
@@ -67,6 +69,7 @@ extension RouteStore {
             var status = try await domain()
             let served = read.hosts.hosts.values.filter { $0.organisation != PageGateway.owner }.compactMap(\.served)
             var warnings = try await workerWarnings(about: served)
+            warnings += status.warnings ?? []
             if status.ending != before.ending, !read.hosts.claims.isEmpty {
                 warnings.append("a route without a host keeps its old name until the next update of its assembly")
             }

@@ -59,7 +59,7 @@ extension EventPage.Entry {
 extension EventPosition {
     /// The position of a stored event; nil for any other key.
     init?(of stored: KeyValue) {
-        guard case .event(let name, let sequence) = ParsedKey(key: stored.key), Names.complaint(about: name) == nil
+        guard case .event(let name, let sequence) = StoreKey(key: stored.key), Names.complaint(about: name) == nil
         else { return nil }
         // A rotation of the sealing key writes an event again.
         self.init(revision: stored.createRevision, assembly: name, sequence: sequence)

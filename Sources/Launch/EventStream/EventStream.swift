@@ -2,6 +2,7 @@ import EtcdClient
 import LaunchModel
 import MessageQueues
 import Trust
+import Waiting
 
 /// # EventStream: the events of one assembly or of all, read from a position
 ///
@@ -72,11 +73,8 @@ public struct EventStream: Sendable {
         let watch = client.watch(range, from: position.nextRevision, options: options)
         // Only an answer about progress tells that the history has no more events, and such a question can get lost.
         let asking = Task {
-            for _ in 0..<100 {
-                try await Task.sleep(for: .milliseconds(200))
-                watch.requestProgress()
-            }
-            watch.cancel()
+            for await _ in Ticks(every: .milliseconds(200)).prefix(100) { watch.requestProgress() }
+            if !Task.isCancelled { watch.cancel() }
         }
         defer { asking.cancel() }
         var page = EventPage(next: position)

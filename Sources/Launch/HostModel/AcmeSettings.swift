@@ -24,10 +24,10 @@ public struct AcmeSettings: Record {
         "test", "example", "invalid", "localhost", "local", "internal", "arpa", "lan", "home", "corp", "localdomain",
     ]
 
-    /// Whether the service may certify this name at all.
+    /// Whether the engine may order this name from the service.
     public func mayCertify(_ host: String) -> Bool {
         let labels = host.split(separator: ".")
-        // A wildcard needs a challenge in DNS.
+        // A wildcard needs a challenge in DNS, and an IP address another kind of order (RFC 8738).
         guard labels.first != "*", let last = labels.last, !last.allSatisfy(\.isNumber) else { return false }
         return trusted != nil || (labels.count > 1 && !Self.privateEndings.contains(last))
     }

@@ -30,6 +30,16 @@ public struct DomainSettings: Record {
             || RouteSpecification.wildcard(over: parent) == "*." + (wildcardService ?? Self.standardService)
     }
 
+    /// Warns if the cluster's names get their certificates within a limit that strangers share.
+    package func sharedLimitWarnings(with acme: AcmeSettings?) -> [String] {
+        guard domain == nil, let acme, acme.trusted == nil else { return [] }
+        let service = wildcardService ?? Self.standardService
+        return [
+            "without a domain, routes get names below \(service), whose users all share one weekly limit of Let's Encrypt; "
+                + "a first certificate may fail, so set a domain of your own with megam domain set DOMAIN"
+        ]
+    }
+
     /// Says why names cannot end with this text; nil if they can.
     public static func complaint(aboutDomain text: String) -> String? {
         // A label of 63 bytes and an IPv6 address must fit before it.

@@ -21,6 +21,8 @@ extension AssemblyRecord {
         public var removedJobs: [InstanceID]?
         /// The nodes that have got the order to delete the assembly's volumes.
         public var volumeOrders: [String]?
+        /// The time of the last repair of routes' passwords that is in the events.
+        public var toldPasswordRepair: Timestamp?
 
         public init() {}
     }

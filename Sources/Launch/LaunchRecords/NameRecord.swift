@@ -1,5 +1,8 @@
 /// The names of one assembly's components and where they lead, as the engine publishes them for the agents.
 public struct NameRecord: Record {
+    /// The first byte of the addresses of all names. 240.0.0.0/4 is reserved, so no network routes it.
+    package static let network: UInt8 = 242
+
     /// An instance that takes connections.
     public struct Target: Record {
         public var instance: InstanceID

@@ -31,6 +31,8 @@ public struct NodeRecord: Record {
     public var system: NodeSystem?
     /// nil while the private network and the walls are off, or if its gulpd cannot follow them.
     public var network: NetworkReport?
+    /// The agent's loops that keep failing; nil if there are none.
+    package var failingControllers: [ControllerFailure]?
 
     public init(
         name: String, address: String, agentAddress: String, zone: String? = nil, labels: [String: String] = [:],
@@ -133,6 +135,10 @@ public struct Report: Record {
     /// Set while the health check fails beyond its threshold and grace: the answer that it got. The state is then
     /// `starting`, because earlier releases know no other state for a live run that does not count as running.
     public var unhealthy: String?
+    /// The TCP ports among ``ports`` at which the run's organisation does not listen. No route leads there; nil for none.
+    public var closedPorts: [Int]?
+    /// The ``closedPorts`` at which somebody else listens; nil for none.
+    public var foreignPorts: [Int]?
     /// nil if no run of this revision has crashed, or an earlier release wrote the report.
     public var crashes: Crashes?
     /// The run began while the cluster was open, so it has neither a user nor credentials of its own.

@@ -64,30 +64,21 @@ public struct Formula: Record {
 extension Term {
     /// Parses JSON; nil for any other text.
     init?(json text: String) {
-        guard let parsed = try? JSONDecoder().decode(PlainJSON.self, from: Data(text.utf8)) else { return nil }
+        guard let term = try? Term(tree: JSONTree(json: Array(text.utf8)), depth: 0) else { return nil }
         // The decoder cannot tell 1.0 from 1.
-        if case .integer = parsed.term, text.contains(".") { self = .float(text) } else { self = parsed.term }
+        if case .integer = term, text.contains(".") { self = .float(text) } else { self = term }
     }
-}
 
-private struct PlainJSON: Decodable {
-    let term: Term
-
-    init(from decoder: any Decoder) throws {
-        guard decoder.codingPath.count < 16 else { throw EvaluationError("the JSON is nested too deeply") }
-        let value = try decoder.singleValueContainer()
-        if value.decodeNil() {
-            term = .null
-        } else if let text = try? value.decode(String.self) {
-            term = .string(text)
-        } else if let truth = try? value.decode(Bool.self) {
-            term = .boolean(truth)
-        } else if let number = try? value.decode(Double.self) {
-            term = (try? value.decode(Int.self)).map(Term.integer) ?? .float("\(number)")
-        } else if let items = try? value.decode([PlainJSON].self) {
-            term = .list(items.map(\.term))
-        } else {
-            term = .map(try value.decode([String: PlainJSON].self).mapValues(\.term))
+    private init(tree: JSONTree, depth: Int) throws {
+        guard depth < 16 else { throw EvaluationError("the JSON is nested too deeply") }
+        switch tree {
+        case .null: self = .null
+        case .text(let text): self = .string(text)
+        case .truth(let truth): self = .boolean(truth)
+        case .whole(let whole): self = .integer(Int(clamping: whole))
+        case .number(let number): self = .float("\(number)")
+        case .array(let items): self = .list(try items.map { try Term(tree: $0, depth: depth + 1) })
+        case .object(let fields): self = .map(try fields.mapValues { try Term(tree: $0, depth: depth + 1) })
         }
     }
 }

@@ -48,7 +48,7 @@ public final class LogSecrets: Sendable {
             var declaredSecrets: [String: Bool]?
         }
         guard key.starts(with: Keys.assemblies.utf8) else { return }
-        switch ParsedKey(key: key) {
+        switch StoreKey(key: key) {
         case .specification(let name), .revision(let name, _):
             guard let stored = try? Inputs(json: value) else { return }
             add(SecretInputs.values(among: stored.inputs, declared: stored.declaredSecrets), of: name)

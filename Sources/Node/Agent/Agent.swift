@@ -1,6 +1,7 @@
 import AgentCore
 import AgentParts
 import Containers
+import Controllers
 import EtcdClient
 import Glibc
 import HostPort
@@ -198,6 +199,8 @@ public final class Agent: Sendable {
                 record.system = context.system
                 record.isolationGaps = isolation?.gaps
                 record.network = network?.report
+                let failures = context.controllers.failures
+                record.failingControllers = failures.isEmpty ? nil : failures
             },
             logger: logger, tell: tell)
         let result: Result<Void, any Error>

@@ -217,7 +217,7 @@ actor NodeLoop {
     private static func tokens(_ kvs: [KeyValue]) -> [InstanceID: Int64] {
         var tokens: [InstanceID: Int64] = [:]
         for kv in kvs {
-            if case .assignment(_, let instance) = ParsedKey(key: kv.key) { tokens[instance] = kv.createRevision }
+            if case .assignment(_, let instance) = StoreKey(key: kv.key) { tokens[instance] = kv.createRevision }
         }
         return tokens
     }

@@ -102,19 +102,20 @@ actor CommandAttendant {
     /// The API cannot signal a command, so this needs its process. An engine may name it a moment after it has answered.
     private func findSession() async {
         guard let container = plan.container else { return }
-        for _ in 0..<100 {
-            guard let state = try? await state() else { return }
+        var looks = 0
+        _ = try? await poll(every: .milliseconds(20)) {
+            looks += 1
+            guard let state = try? await state() else { return true }
             if let pid = state.pid, pid > 0 {
                 session = Kernel.confirm(pid, inContainer: container).flatMap(CommandSession.init)
-                return
+                return true
             }
-            if !state.running, state.exitCode != nil { return }
-            try? await Task.sleep(for: .milliseconds(20))
+            return looks == 100 || (!state.running && state.exitCode != nil)
         }
     }
 
     private func pass(_ number: Int32) async {
-        while !isStarted { try? await Task.sleep(for: .milliseconds(20)) }
+        _ = try? await poll(every: .milliseconds(20)) { isStarted }
         guard let target else { return }
         if number == SIGWINCH {
             if let (rows, columns) = terminalSize { try? await engine.resize(target, rows: rows, columns: columns) }

@@ -52,11 +52,12 @@ final class CommandChecks: Sendable {
             try await engine.runCommand(command) { bytes, _ in
                 output.withLockedValue { $0 += bytes.readableBytesView.prefix(Self.mostOutputBytes - $0.count) }
             }
-            while let state = try await engine.state(ofCommand: command) {
-                if !state.running, let code = state.exitCode { return code }
-                try await Task.sleep(for: .milliseconds(20))
+            return try await pollForValue(every: .milliseconds(20)) {
+                guard let state = try await engine.state(ofCommand: command) else {
+                    throw DockerError.refused(status: 404, message: "the container engine has forgotten it")
+                }
+                return state.running ? nil : state.exitCode
             }
-            throw DockerError.refused(status: 404, message: "the container engine has forgotten it")
         }
         return (code, output.withLockedValue { $0 })
     }

@@ -1,8 +1,8 @@
 import AgentCore
+import Controllers
 import Glibc
 import LaunchModel
 import NodeKit
-import Retry
 import Synchronization
 import Waiting
 
@@ -11,7 +11,7 @@ final class LeftoverContainers: Sendable {
     private let context: NodeContext
     private let process: ProcessRuntime
     private let engine: ContainerEngine
-    private let requests = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let requests = Wakeup()
     private let spared = Mutex<Set<RunKey>>([])
 
     static let instanceLabel = "io.megam.instance"
@@ -72,21 +72,13 @@ final class LeftoverContainers: Sendable {
     }
 
     /// Asks ``run()`` for a search.
-    func searchSoon() { requests.continuation.yield() }
+    func searchSoon() { requests.signal() }
 
     /// Searches on request, and once a minute: an engine may finish a creation after its attendant was killed.
     func run() async {
-        let ticks = Task {
-            repeat { searchSoon() } while (try? await Task.sleep(for: .seconds(60))) != nil
-        }
-        defer { ticks.cancel() }
-        for await _ in requests.stream {
-            try? await BackOff(first: .milliseconds(250), longest: .seconds(5)).retry {
-                try await remove()
-            } while: { error, failures in
-                if failures == 2 { context.logger.warning("cannot tidy containers", metadata: ["error": "\(error)"]) }
-                return true
-            }
+        await context.controllers.loop(.containers, wakeup: requests, retries: .milliseconds(250) ... .seconds(5)).run {
+            try await remove()
+            return .after(.seconds(60))
         }
     }
 }

@@ -1,11 +1,11 @@
 import AgentCore
 import Certificates
+import Controllers
 import EtcdClient
 import Foundation
 import LaunchModel
 import Logging
 import NodeKit
-import Retry
 import Synchronization
 import Trust
 import Waiting
@@ -31,7 +31,7 @@ package final class RunCredentials: Sendable {
     private let trust: MachineTrust
     /// Orders all access to the files.
     private let files = Mutex(())
-    private let wakes = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let wakes = Wakeup()
 
     init(_ context: NodeContext, trust: MachineTrust) {
         self.context = context
@@ -43,13 +43,12 @@ package final class RunCredentials: Sendable {
     /// Makes the identity of the run's assignment if it has none, and returns its token.
     package func prepare(_ key: RunKey) async throws -> String {
         var identity = try await withFiles { try self.identity(for: key) }
-        let deadline = ContinuousClock.now + Self.patience
-        while !identity.isUsable(trusted: trust.membership.trusted, at: Date()), .now < deadline {
+        try await poll(every: .milliseconds(500), atMost: Self.patience) {
+            if identity.isUsable(trusted: trust.membership.trusted, at: Date()) { return true }
             do { identity = try await renew(identity, of: key.instance) } catch {
                 context.logger.debug("a run has no certificate yet", metadata: key.metadata.with("error", "\(error)"))
             }
-            if identity.isUsable(trusted: trust.membership.trusted, at: Date()) { break }
-            try await Task.sleep(for: .milliseconds(500))
+            return identity.isUsable(trusted: trust.membership.trusted, at: Date())
         }
         return identity.token
     }
@@ -73,7 +72,7 @@ package final class RunCredentials: Sendable {
         }
         run.credentials = folder
         run.variables["MEGAM_TOKEN"] = identity.token
-        if identity.isDue(trusted: trust.membership.trusted, at: Date()) { wakes.continuation.yield() }
+        if identity.isDue(trusted: trust.membership.trusted, at: Date()) { wakes.signal() }
     }
 
     /// Returns those of a run's endpoints whose hosts the machine's certificate names, with TLS.
@@ -103,23 +102,13 @@ package final class RunCredentials: Sendable {
     /// Keeps the files of all runs up to date until the task is cancelled.
     func run() async {
         await withDiscardingTaskGroup { group in
-            group.addTask { for await _ in self.trust.changes { self.wakes.continuation.yield() } }
-            var pauses = BackOff(first: .milliseconds(500), longest: .seconds(15))
-            var alarm: Task<Void, Never>?
-            var hasComplained = false
-            for await _ in wakes.stream {
-                alarm?.cancel()
-                let failure = await renewAll()
-                if let failure, !hasComplained, !Task.isCancelled {
-                    context.logger.warning(
-                        "cannot renew the credentials of a component; trying again", metadata: ["error": "\(failure)"])
-                }
-                hasComplained = failure != nil
-                if failure == nil { pauses.reset() }
-                let pause = failure == nil ? Self.checkInterval : pauses.next()
-                alarm = Task { if (try? await Task.sleep(for: pause)) != nil { self.wakes.continuation.yield() } }
+            group.addTask { for await _ in self.trust.changes { self.wakes.signal() } }
+            let loop = context.controllers.loop(
+                .credentials, wakeup: wakes, retries: .milliseconds(500) ... .seconds(15))
+            await loop.run(first: .atChange) {
+                if let failure = await renewAll() { throw failure }
+                return .after(Self.checkInterval)
             }
-            alarm?.cancel()
         }
     }
 

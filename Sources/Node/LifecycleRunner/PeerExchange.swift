@@ -4,6 +4,7 @@ import Glibc
 import LaunchModel
 import Lifecycle
 import NodeKit
+import Retry
 import Synchronization
 import Waiting
 
@@ -148,11 +149,8 @@ final class PeerExchange: Sendable {
             } while (try? await Task.sleep(for: RelayedRecords.leaseTime / 5)) != nil
         }
         var revision: Int64 = 0
-        while true {
-            guard let read = try? await relay.read(after: revision) else {
-                try? await Task.sleep(for: .seconds(1))
-                continue
-            }
+        let pauses = BackOff(first: .milliseconds(500), longest: .seconds(1))
+        while let read = try? await pauses.retry({ try await relay.read(after: revision) }) {
             revision = read.revision
             // The answer has the records of all prefixes.
             var seen = Dictionary(uniqueKeysWithValues: prefixes.map { ($0, [String: [SharedRecord]]()) })

@@ -12,7 +12,7 @@ package enum FirstContent {
     package static func fill(_ volume: String, for run: PreparedRun, gather: (String) async throws -> Void) async throws
     {
         let (staging, complete) = (volume + ".fill", volume + ".filled")
-        try await VolumeTurns.shared.take([volume]) {
+        try await volumeTurns.withLock([volume]) {
             if access(complete, F_OK) != 0 {
                 // A gulpd that is not root may be unable to read a volume that it has filled.
                 guard (try? ComponentFile(volume))?.isEmpty == true else { return }

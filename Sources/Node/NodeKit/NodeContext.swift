@@ -1,4 +1,5 @@
 import AgentCore
+import Controllers
 import EtcdClient
 import LaunchModel
 import Logging
@@ -10,12 +11,15 @@ package final class NodeContext: Sendable {
     package let data: DataDirectory
     package let client: EtcdClient
     package let logger: Logger
+    /// Makes the parts' loops. The node's record lists those that keep failing.
+    package let controllers: ControllerBoard
     private let firstRunActions = Mutex<[@Sendable () -> Void]>([])
     private let runs = Mutex<[LiveRun]>([])
     private let runTokens = Mutex<[InstanceID: Int64]>([:])
     private let logins = Mutex<[InstanceID: RegistryCredentials]>([:])
     private let tenancies = Mutex<[InstanceID: Tenant]>([:])
     private let installation = Mutex<NodeSystem?>(nil)
+    private let callerAdmission = Mutex<WalledCaller.Admission?>(nil)
     private let tcpRoutes = Mutex<[Int]>([])
     private let traffic = Mutex<[InstanceID: RouteTraffic]>([:])
 
@@ -24,6 +28,7 @@ package final class NodeContext: Sendable {
         self.data = data
         self.client = client
         self.logger = logger
+        controllers = ControllerBoard(logger: logger)
     }
 
     /// The runs that are up, in no order. Only the agent sets them. Reading copies nothing.
@@ -51,6 +56,17 @@ package final class NodeContext: Sendable {
     package var tenants: [InstanceID: Tenant] {
         get { tenancies.withLock { $0 } }
         set { tenancies.withLock { $0 = newValue } }
+    }
+
+    /// Names the source of ``walledCaller(for:)``. Only the node's network calls it.
+    package func admitCallers(by admission: @escaping WalledCaller.Admission) {
+        callerAdmission.withLock { $0 = admission }
+    }
+
+    /// Returns the signs for a call to an address that an organisation has chosen; nil on a node without walls.
+    package func walledCaller(for organisation: String?) async throws -> WalledCaller? {
+        guard let admit = callerAdmission.withLock({ $0 }) else { return nil }
+        return try await admit(organisation ?? Ownership.standard)
     }
 
     /// The state of the machine's packages. Only the maintenance sets it.

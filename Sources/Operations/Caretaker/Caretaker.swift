@@ -1,8 +1,10 @@
+import Controllers
 import Engine
 import EtcdClient
 import LaunchModel
 import Logging
 import Planning
+import Waiting
 
 /// # Caretaker: the leading engine's work that takes an operator's place
 ///
@@ -11,19 +13,31 @@ import Planning
 ///                     └─▶ RolloutPlanner ──▶ RolloutKeeper: the record, and one node's order
 /// ```
 ///
-/// Both derive their next step from the store, so a new leader goes on anywhere. While nothing is to do, they read only
+/// All derive their next step from the store, so a new leader goes on anywhere. While nothing is to do, they read only
 /// the engine's view.
 package enum Caretaker {
     /// Works for one leadership, until its task is cancelled.
     package static func run(_ leading: Leading, engine: String, logger: Logger) async {
-        var carrier = VolumeCarrier(client: leading.client, logger: logger)
+        async let carrying: Void = carryVolumes(leading, logger: logger)
         var keeper = RolloutKeeper(leading: leading, engine: engine, logger: logger)
-        var idleAt: Int64?
-        while (try? await Task.sleep(for: .seconds(idleAt == nil ? 1 : 2))) != nil {
-            guard let view = await leading.snapshot(), view.revision != idleAt else { continue }
-            let isCarrying = await carrier.work(on: view)
-            let isRolling = await keeper.work(on: view)
-            idleAt = isCarrying || isRolling ? nil : view.revision
+        await control(.rollout, leading) { try await keeper.work(on: $0) }
+        await carrying
+    }
+
+    private static func carryVolumes(_ leading: Leading, logger: Logger) async {
+        var carrier = VolumeCarrier(client: leading.client, logger: logger)
+        await control(.volumeMoves, leading) { try await carrier.work(on: $0) }
+    }
+
+    /// Works once a second while `work` returns true, and otherwise at a change, at most every two seconds.
+    private static func control(
+        _ controller: ControllerKind, _ leading: Leading, _ work: (ClusterView) async throws -> Bool
+    ) async {
+        let changes = await leading.viewChanges()
+        await leading.controllers.loop(controller, wakeup: changes).run {
+            guard let view = await leading.snapshot() else { return .notReady(retryAfter: .seconds(1)) }
+            let isBusy = try await work(view)
+            return .after(isBusy ? .seconds(1) : nil, gap: .seconds(2))
         }
     }
 

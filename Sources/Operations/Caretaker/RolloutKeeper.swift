@@ -20,25 +20,21 @@ struct RolloutKeeper {
     }
 
     /// Returns whether a rollout is under way.
-    mutating func work(on view: ClusterView) async -> Bool {
-        guard let stored = view.rollout, let rollout = stored.value else { return false }
+    mutating func work(on view: ClusterView) async throws -> Bool {
+        guard let stored = view.rollout else { return false }
+        guard let rollout = stored.value else { throw RecordError("the record \(Keys.rollout) cannot be read") }
         var facts = RolloutPlanner.Facts(leader: engine)
         for (name, record) in view.nodes where view.admissions.admits(name) {
             facts.nodes[name] = .init(
                 system: record.value?.system, isUp: view.alive[name] != nil, isDrained: view.drains.contains(name))
         }
-        do {
-            if rollout.state == .running {
-                Self.addAssemblies(of: view, to: &facts)
-                try await addVoters(to: &facts)
-            }
-            let next = planner.next(rollout, facts, at: start.duration(to: .now))
-            if next != rollout { try await replace(rollout, by: next, at: stored.modRevision) }
-            return next.state == .running
-        } catch {
-            logger.debug("cannot go on with the rollout now", metadata: ["reason": "\(error)"])
-            return true
+        if rollout.state == .running {
+            Self.addAssemblies(of: view, to: &facts)
+            try await addVoters(to: &facts)
         }
+        let next = planner.next(rollout, facts, at: start.duration(to: .now))
+        if next != rollout { try await replace(rollout, by: next, at: stored.modRevision) }
+        return next.state == .running
     }
 
     private static func addAssemblies(of view: ClusterView, to facts: inout RolloutPlanner.Facts) {

@@ -65,7 +65,7 @@ struct VolumeCarrier {
 
     private let store: LaunchStore
     private let logger: Logger
-    private var tried: [Carriage: (at: ContinuousClock.Instant, refusal: String?)] = [:]
+    private var tried: [Carriage: (at: ContinuousClock.Instant, error: (any Error)?)] = [:]
 
     init(client: EtcdClient, logger: Logger) {
         store = LaunchStore(client: client, caller: "the engine")
@@ -73,18 +73,27 @@ struct VolumeCarrier {
     }
 
     /// Returns whether any work is left.
-    mutating func work(on view: ClusterView) async -> Bool {
+    ///
+    /// - Throws: the failure of an order that is still due. A refusal, as for lack of a node, only means waiting.
+    mutating func work(on view: ClusterView) async throws -> Bool {
         let due = Set(Carriage.due(in: view))
         tried = tried.filter { due.contains($0.key) }
         for carriage in due where tried[carriage].map({ .now - $0.at >= Self.pause }) != false {
-            var refusal: String?
-            do { try await perform(carriage) } catch { refusal = "\(error)" }
-            if let refusal, refusal != tried[carriage]?.refusal, !Task.isCancelled {
+            var failure: (any Error)?
+            do { try await perform(carriage) } catch { failure = error }
+            if let refusal = Self.refusal(failure), refusal != Self.refusal(tried[carriage]?.error) {
                 logger.warning("volumes cannot follow yet; trying again", metadata: ["reason": "\(refusal)"])
             }
-            tried[carriage] = (.now, refusal)
+            tried[carriage] = (.now, failure)
+        }
+        for attempt in tried.values {
+            if let error = attempt.error, Self.refusal(error) == nil { throw error }
         }
         return !due.isEmpty
+    }
+
+    private static func refusal(_ error: (any Error)?) -> OperationError? {
+        (error as? OperationError).flatMap { $0.kind == .unreachable || $0.kind == .tooLarge ? nil : $0 }
     }
 
     private func perform(_ carriage: Carriage) async throws {

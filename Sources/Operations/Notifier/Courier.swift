@@ -21,6 +21,8 @@ actor Courier {
         var finished: Set<String> = []
         /// The status with the results that the book may not show yet.
         var status: ChannelStatus?
+        /// Set if the last write about this channel has failed.
+        var storeError: (any Error)?
     }
 
     /// Older messages, and those beyond this number, are given up.
@@ -44,7 +46,9 @@ actor Courier {
     }
 
     /// Starts the work that is due for each channel that has none under way.
-    func dispatch(_ book: IncidentBook, in situation: Situation) {
+    ///
+    /// - Throws: after that, the store's error if a message could not be taken out of its outbox.
+    func dispatch(_ book: IncidentBook, in situation: Situation) throws {
         let ids = Set(book.channels.keys).union(book.outbox.keys)
         lines = lines.filter { ids.contains($0.key) || $0.value.task != nil }
         // A channel that was removed or replaced must not get the rest of its backlog.
@@ -55,6 +59,7 @@ actor Courier {
                 lines[id].flatMap { $0.revision == revision ? $0 : nil }
                 ?? Line(revision: revision, status: book.statuses[id])
             line.finished.formIntersection(queue.map(\.delivery.id))
+            if queue.isEmpty { line.storeError = nil }
             let channel = book.channels[id]
             let beats = channel?.kind == .heartbeat && situation.isAlive
             let isDue =
@@ -74,6 +79,9 @@ actor Courier {
             }
             lines[id] = line
         }
+        // A status that was not written holds no message back, and the next attempt may be minutes away.
+        let stuck = lines.values.filter { $0.revision == nil || !$0.finished.isEmpty }
+        if let error = stuck.compactMap(\.storeError).first { throw error }
     }
 
     func stop() async {
@@ -124,7 +132,8 @@ actor Courier {
         if failure == nil { line.notBefore = .now }
         if !isOver { line.notBefore = .now + pauses.pause(afterDoublings: line.failures - 1) }
         lines[id] = line
-        guard isOver || failure?.text != line.status?.failure else { return }
+        // After a failed write the stored status is behind, and only another write shows that the store works again.
+        guard isOver || failure?.text != line.status?.failure || line.storeError != nil else { return }
         await record(id, removing: isOver ? [message] : []) { status in
             note(failure, of: id, in: &status)
             if failure == nil { status.deliveredAt = .now }
@@ -165,8 +174,9 @@ actor Courier {
     ) async {
         let change = Transaction.if(
             [leading.condition, .modRevision(.key(IncidentKeys.channel(id)), .equal, revision)] + holds)
-        do { _ = try await leading.client.commit(change.then(writes), timeout: .seconds(5), mayRepeat: true) } catch {
-            logger.debug("cannot record a delivery now", metadata: ["channel": "\(id)", "reason": "\(error)"])
-        }
+        do {
+            _ = try await leading.client.commit(change.then(writes), timeout: .seconds(5), mayRepeat: true)
+            lines[id]?.storeError = nil
+        } catch { lines[id]?.storeError = error }
     }
 }

@@ -1,4 +1,5 @@
 import CloudModel
+import Controllers
 import Engine
 import EtcdClient
 import HostModel
@@ -7,6 +8,7 @@ import LaunchModel
 import Logging
 import Planning
 import Timetable
+import Waiting
 
 /// # Notifier: the leading engine's work on incidents
 ///
@@ -24,6 +26,7 @@ package actor Notifier {
     ]
 
     private let leading: Leading
+    private let engine: String
     /// The time that a fault must last. The other times are multiples of it.
     private let unit: Duration
     private let logger: Logger
@@ -34,14 +37,16 @@ package actor Notifier {
     private var around = Surroundings()
     private var survey: StoreSurvey?
     private var isFollowing = false
-    /// False while the store refuses the planner's transaction.
-    private var isRecording = true
-    private var idleWait: Task<Void, Never>?
+    /// The board's own wakeup, so that a controller's failure starts a round as a change of the records does.
+    private var wake: Wakeup { leading.controllers.changes }
     /// The last symptoms, with the revision of the view and the moment at which they were found.
     private var seen: (symptoms: [String: Symptom], revision: Int64, at: ContinuousClock.Instant)?
 
-    package init(_ leading: Leading, after unit: Duration, environment: [String: String], logger: Logger) {
+    package init(
+        _ leading: Leading, engine: String, after unit: Duration, environment: [String: String], logger: Logger
+    ) {
         self.leading = leading
+        self.engine = engine
         self.unit = unit
         self.logger = logger
         courier = Courier(leading, sender: Sender(environment: environment), unit: unit, logger: logger)
@@ -53,37 +58,43 @@ package actor Notifier {
         async let _: Void = follow()
         async let _: Void = surveyStore()
         let interval = min(.seconds(2), unit / 4)
-        var pause = interval
-        while await rest(for: pause) {
-            guard isFollowing, survey != nil, let view = await leading.snapshot() else { continue }
-            let began = ContinuousClock.now
-            var symptoms = symptoms(in: view)
-            // A large cluster in flux gets at most a tenth of a core.
-            pause = max(interval, min(unit, began.duration(to: .now) * 10))
-            await addLastLines(to: &symptoms)
-            await record(symptoms)
-            await courier.dispatch(book, in: Situation(view, around, survey, isRecording: isRecording))
-        }
+        // The pauses stay short, because messages must go out while the store takes no writes.
+        let loop = leading.controllers.loop(.incidents, wakeup: wake, retries: interval...(interval * 2))
+        await loop.run { try await round(every: interval) }
         await courier.stop()
     }
 
-    /// Waits for the next look, and returns false if the leadership has ended.
-    ///
-    /// While there is nothing to watch or send it waits longer, so that an idle engine sleeps. A new message ends that wait.
-    private func rest(for pause: Duration) async -> Bool {
-        try? await Task.sleep(for: pause)
-        guard seen?.symptoms.isEmpty == true, book.outbox.values.allSatisfy(\.isEmpty),
-            !book.channels.values.contains(where: { $0.kind == .heartbeat }),
-            !book.incidents.values.contains(where: \.incident.isOpen)
-        else { return !Task.isCancelled }
-        let wait = Task { [unit] in _ = try? await Task.sleep(for: unit / 2) }
-        idleWait = wait
-        await withTaskCancellationHandler {
-            await wait.value
-        } onCancel: {
-            wait.cancel()
+    private func round(every interval: Duration) async throws -> ControlLoop.Next {
+        guard isFollowing, survey != nil, let view = await leading.snapshot() else {
+            return .notReady(retryAfter: interval)
         }
-        return !Task.isCancelled
+        let began = ContinuousClock.now
+        readControllers()
+        var symptoms = symptoms(in: view)
+        // A large cluster in flux gets at most a tenth of a core.
+        let pause = max(interval, min(unit, began.duration(to: .now) * 10))
+        await addLastLines(to: &symptoms)
+        var failure: (any Error)?
+        do { try await record(symptoms) } catch { failure = error }
+        try await courier.dispatch(book, in: Situation(view, around, survey, isRecording: failure == nil))
+        if let failure { throw failure }
+        return .after(isCalm ? pause + unit / 2 : pause, gap: pause)
+    }
+
+    /// True while there is nothing to watch or send, so that an idle engine can sleep longer.
+    private var isCalm: Bool {
+        seen?.symptoms.isEmpty == true && book.outbox.values.allSatisfy(\.isEmpty)
+            && !book.channels.values.contains(where: { $0.kind == .heartbeat })
+            && !book.incidents.values.contains(where: \.incident.isOpen)
+    }
+
+    private func readControllers() {
+        // In this order, a controller that begins to fail meanwhile is in at least one of the two.
+        let starting = leading.controllers.starting
+        let report = ControllerReport(host: engine, failures: leading.controllers.failures)
+        if report != around.engine || starting != around.startingControllers { seen = nil }
+        around.engine = report
+        around.startingControllers = starting
     }
 
     private func follow() async {
@@ -107,11 +118,12 @@ package actor Notifier {
     private func apply(_ kv: KeyValue, exists: Bool) {
         let (key, json) = (kv.keyText, exists ? kv.value : nil)
         seen = nil
-        idleWait?.cancel()
+        wake.signal()
         switch StoreKey(key) {
         case .hosts: around.hosts.apply(key, json, at: kv.modRevision)
         case .cloud: around.clouds.apply(key, json, at: kv.modRevision)
         case .other(.offsite): around.offsite = json.flatMap { try? OffsiteStatus(json: $0) }
+        case .other(.gatewayFailures): around.gateways[key] = json.flatMap { try? ControllerReport(json: $0) }
         default: book.apply(key, json, created: kv.createRevision, modified: kv.modRevision)
         }
     }
@@ -157,19 +169,10 @@ package actor Notifier {
         }
     }
 
-    private func record(_ symptoms: [String: Symptom]) async {
+    private func record(_ symptoms: [String: Symptom]) async throws {
         let now = Planner.Time(wall: .now, uptime: Int64(start.duration(to: .now) / .milliseconds(1)))
         let before = book
-        let wasRecording = exchange(&isRecording, with: true)
-        guard let step = planner.plan(symptoms, before, at: now) else { return }
-        do {
-            guard try await leading.commit(step) else { return }
-        } catch {
-            isRecording = false
-            return logger.log(
-                level: wasRecording ? .warning : .debug, "cannot record the incidents now",
-                metadata: ["reason": "\(error)"])
-        }
+        guard let step = planner.plan(symptoms, before, at: now), try await leading.commit(step) else { return }
         for put in step.puts where put.key.hasPrefix(IncidentKeys.incidents) {
             guard let incident = try? Incident(json: put.value),
                 before.incidents[incident.number]?.incident.isOpen != incident.isOpen

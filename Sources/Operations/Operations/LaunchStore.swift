@@ -57,7 +57,7 @@ public struct LaunchStore: Sendable {
         options.keysOnly = true
         let keys = try await client.get(.prefix(Keys.assemblies), options: options).kvs
         return keys.compactMap { kv in
-            if case .specification(let name) = ParsedKey(key: kv.key) { name } else { nil }
+            if case .specification(let name) = StoreKey(key: kv.key) { name } else { nil }
         }
     }
 

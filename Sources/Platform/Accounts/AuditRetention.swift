@@ -1,16 +1,13 @@
-import Logging
+import Controllers
+import Waiting
 
 extension Accounts {
     /// Deletes the audit's entries when they are older than `milliseconds`, until the task is cancelled.
-    public func expireAudit(after milliseconds: Int64) async {
-        repeat {
-            do {
-                while !Task.isCancelled, try await deleteOldestEntries(before: now - milliseconds) {}
-            } catch {
-                // The upkeep reports an outage of the database.
-                logger.debug("the audit is not shortened now", metadata: ["error": "\(error)"])
-            }
-        } while (try? await Task.sleep(for: .seconds(60))) != nil
+    package func expireAudit(after milliseconds: Int64, on controllers: ControllerBoard) async {
+        await controllers.loop(.audit, retries: .seconds(5) ... .seconds(60)).run {
+            while !Task.isCancelled, try await deleteOldestEntries(before: now - milliseconds) {}
+            return .after(.seconds(60))
+        }
     }
 
     /// Looks only at the first entries, because the time has no index and logins wait for the transaction.

@@ -1,6 +1,8 @@
 import AccountModel
 import LaunchModel
 import REST
+import Retry
+import Waiting
 
 /// Marks a link that a gateway has printed at its start. A link has no other use for the column of a key's name.
 private let firstRunMark = "first run"
@@ -18,20 +20,15 @@ extension Accounts {
 
     /// Waits for the database, and returns a link if nobody has ever logged in. The first login ends all such links.
     public func firstLink(baseURL: String) async -> String? {
-        while !Task.isCancelled {
-            do {
-                return try await database.write { sql in
-                    if try sql.finds("SELECT 1 FROM people WHERE last_login_at IS NOT NULL LIMIT 1") { return nil }
-                    let invitation = try sql.invite(sql.oldestAdmin(), days: 1, baseURL: baseURL)
-                    let digest = Cryptography.digest(of: invitation.token)
-                    try sql.run("UPDATE credentials SET key_name = \(firstRunMark) WHERE digest = \(digest)")
-                    return invitation.link
-                }
-            } catch {
-                try? await Task.sleep(for: .seconds(1))
+        try? await BackOff(first: .milliseconds(250), longest: .seconds(1)).retry { () async throws -> String? in
+            try await database.write { sql -> String? in
+                if try sql.finds("SELECT 1 FROM people WHERE last_login_at IS NOT NULL LIMIT 1") { return nil }
+                let invitation = try sql.invite(sql.oldestAdmin(), days: 1, baseURL: baseURL)
+                let digest = Cryptography.digest(of: invitation.token)
+                try sql.run("UPDATE credentials SET key_name = \(firstRunMark) WHERE digest = \(digest)")
+                return invitation.link
             }
         }
-        return nil
     }
 }
 

@@ -1,28 +1,27 @@
 import CloudModel
+import Controllers
 import LaunchModel
-import Logging
+import Waiting
 
 import class EtcdClient.EtcdClient
 
 extension Accounts {
     /// Keeps a copy of the admins' and each organisation's SSH keys in the store, for the engine's new machines. It runs
     /// until the task is cancelled, and asks neither store nor database while the cluster has no cloud.
-    public func copySSHKeys(to store: EtcdClient, while hasClouds: () async -> Bool) async {
+    package func copySSHKeys(to store: EtcdClient, on controllers: ControllerBoard, while hasClouds: () async -> Bool)
+        async
+    {
         var copied: Int64?
-        var hasComplained = false
-        for second in 1... {
-            guard (try? await Task.sleep(for: .seconds(1))) != nil else { return }
+        var comparedAt = ContinuousClock.now
+        await controllers.loop(.sshKeys, retries: .seconds(1) ... .seconds(5)).run(first: .after(.seconds(1))) {
             // A restored store may have older copies, so they are compared once a minute anyway.
             let generation = cache.withLock { $0.generation }
-            guard generation != copied || second.isMultiple(of: 60), await hasClouds() else { continue }
-            do {
+            if generation != copied || comparedAt.duration(to: .now) >= .seconds(60), await hasClouds() {
                 try await copySSHKeys(to: store)
                 copied = generation
-                hasComplained = false
-            } catch  where !Task.isCancelled && !hasComplained {
-                logger.warning("cannot copy the SSH keys for new machines yet", metadata: ["error": "\(error)"])
-                hasComplained = true
-            } catch {}
+                comparedAt = .now
+            }
+            return .after(.seconds(1))
         }
     }
 

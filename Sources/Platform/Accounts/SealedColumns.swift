@@ -1,7 +1,9 @@
+import Controllers
 import EtcdClient
 import Foundation
 import REST
 import Trust
+import Waiting
 
 /// In a secure cluster, seals the columns that can hold secrets: the catalogue's files, the pieces of uploads and the
 /// signing keys. Passwords and all other tokens are stored as hashes. Plain rows are still read.
@@ -69,26 +71,19 @@ struct SealedColumns: Sendable {
 
 extension Accounts {
     /// Keeps all rows sealed by the cluster's current key, also after a migration or a rotation, until the task is cancelled.
-    public func keepSealed() async {
+    package func keepSealed(on controllers: ControllerBoard) async {
         var done: String?
-        var lastComplaint: String?
-        for round in 0... {
-            do {
-                // The gateway's watch shows a new key within moments, unless the store has no sealed value.
-                let refreshes = round.isMultiple(of: 60)
-                if let id = try await sealed.keyID(refreshing: refreshes), id != done || refreshes {
-                    try await resealEntries(by: id)
-                    try await resealSigningKeys(by: id)
-                    done = id
-                }
-                lastComplaint = nil
-            } catch {
-                if Task.isCancelled { return }
-                if exchange(&lastComplaint, with: "\(error)") == nil {
-                    logger.warning("cannot seal the database's secrets yet", metadata: ["error": "\(error)"])
-                }
+        var round = 0
+        await controllers.loop(.sealing, retries: .seconds(1) ... .seconds(5)).run {
+            // The gateway's watch shows a new key within moments, unless the store has no sealed value.
+            let refreshes = round.isMultiple(of: 60)
+            if let id = try await sealed.keyID(refreshing: refreshes), id != done || refreshes {
+                try await resealEntries(by: id)
+                try await resealSigningKeys(by: id)
+                done = id
             }
-            guard (try? await Task.sleep(for: .seconds(1))) != nil else { return }
+            round += 1
+            return .after(.seconds(1))
         }
     }
 

@@ -1,6 +1,8 @@
 import AccountModel
+import Controllers
 import Logging
 import REST
+import Waiting
 
 extension Accounts {
     /// The state of the database at the last round. Asking costs no query.
@@ -21,35 +23,31 @@ extension Accounts {
     public func connect() async throws { try await database.connect() }
 
     /// Follows the changes of other gateways and deletes what has expired, until the task is cancelled.
-    public func run() async {
-        for second in 1... {
+    package func run(on controllers: ControllerBoard) async {
+        var second = 0
+        // The pause does not grow, because a revocation must take effect as soon as the database is back.
+        await controllers.loop(.accounts, retries: .seconds(1) ... .seconds(1)).run(first: .after(.seconds(1))) {
+            second += 1
             do {
-                try await Task.sleep(for: .seconds(1))
                 try await reloadGrants()
                 // A full store refuses these, which is no outage.
                 if second.isMultiple(of: 10) { try? await writeKeyUses() }
                 if second.isMultiple(of: 60) { try await deleteExpired() }
                 setOutage(nil)
             } catch {
-                if Task.isCancelled { break }
-                setOutage("\(error)")
+                if !Task.isCancelled { setOutage("\(error)") }
+                throw error
             }
+            return .after(.seconds(1))
         }
     }
 
     /// Keeps the log of a shared database short, until the task is cancelled.
-    public func writeCheckpoints() async {
+    package func writeCheckpoints(on controllers: ControllerBoard) async {
         guard let replication = database.replication else { return }
-        var pause = Duration.seconds(2)
-        while (try? await Task.sleep(for: pause)) != nil {
-            do {
-                if outage.withLock({ $0 == nil }) { try await replication.shortenLog() }
-                pause = .seconds(2)
-            } catch {
-                if Task.isCancelled { return }
-                logger.warning("cannot write a checkpoint of the accounts yet", metadata: ["error": "\(error)"])
-                pause = .seconds(60)
-            }
+        await controllers.loop(.checkpoints, retries: .seconds(60) ... .seconds(120)).run(first: .after(.seconds(2))) {
+            if outage.withLock({ $0 == nil }) { try await replication.shortenLog() }
+            return .after(.seconds(2))
         }
     }
 

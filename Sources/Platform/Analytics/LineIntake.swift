@@ -3,6 +3,7 @@ import AnalyticsModel
 import AssemblySources
 import GRPC
 import LaunchModel
+import Waiting
 
 /// Stores one node's lines: it finds their launch, hides its secrets and marks gaps. Discard it after an error.
 struct LineIntake {
@@ -38,8 +39,8 @@ struct LineIntake {
             batches.append((bookmark.cursor.isOver ? [] : [Self.lostEnd], bookmark))
         }
         guard !batches.isEmpty else { return }
-        while await !analytics.status.attempt(.lines, { try await analytics.archive.append(batches) }) {
-            try await Task.sleep(for: .seconds(2))
+        try await poll(every: .seconds(2)) {
+            await analytics.status.attempt(.lines) { try await analytics.archive.append(batches) }
         }
         for (lines, _) in batches {
             analytics.status.count(lines: lines.count, gaps: lines.count(where: \.isGap))

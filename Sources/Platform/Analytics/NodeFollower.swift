@@ -8,6 +8,7 @@ import Logging
 import NIOCore
 import Retry
 import Trust
+import Waiting
 
 /// Fetches one node's lines and samples, and connects again after any failure.
 struct NodeFollower {
@@ -21,16 +22,18 @@ struct NodeFollower {
     /// Runs until the task is cancelled.
     func run() async {
         var failures = 0
+        var pauses = BackOff(first: .milliseconds(200), longest: .seconds(3))
         while !Task.isCancelled {
             let start = ContinuousClock.now
             do { try await connectAndFollow() } catch {
                 failures = start.duration(to: .now) > .seconds(30) ? 1 : failures + 1
+                if failures == 1 { pauses.reset() }
                 analytics.logger.log(
                     level: failures == Self.troublingFailures ? .warning : .debug, "cannot follow an agent; trying on",
                     metadata: ["node": "\(node)", "address": "\(address)", "error": "\(error)"])
             }
             analytics.newest.setReachable(false, of: node)
-            try? await Task.sleep(for: BackOff(.milliseconds(100) ... .seconds(3)).pause(afterDoublings: failures))
+            try? await pauses.sleep()
         }
     }
 
@@ -87,7 +90,7 @@ struct NodeFollower {
         options.keysOnly = true
         while await client.isConnected {
             let keys = try await analytics.store.get(.prefix(Keys.agent(node)), options: options).kvs.map {
-                ParsedKey(key: $0.key)
+                StoreKey(key: $0.key)
             }
             guard keys.contains(.alive(node: node)) else { throw RPCError(.unavailable, "the node is lost") }
             analytics.newest.setReachable(true, of: node)

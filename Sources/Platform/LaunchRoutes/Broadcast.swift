@@ -1,4 +1,5 @@
 import REST
+import Waiting
 
 /// Feeds the streams of all open pages. It computes and encodes each change once for each scope.
 actor Broadcast {
@@ -47,10 +48,9 @@ actor Broadcast {
         _ part: any WritableKeyPath<PartStates, PartHealth.State> & Sendable,
         probe: @Sendable () async -> PartHealth.State
     ) async throws {
-        while true {
-            set(part, to: await probe())
-            try await Task.sleep(for: .seconds(1))
-        }
+        set(part, to: await probe())
+        for await _ in Ticks(every: .seconds(1)) { set(part, to: await probe()) }
+        throw CancellationError()
     }
 
     /// Sends the present state and then all changes, until the task is cancelled.

@@ -6,6 +6,7 @@ import MemberProcess
 import Proxy
 import StandardLog
 import TLS
+import Waiting
 
 /// Runs `gulpd gateway start` and `gulpd grpc-proxy start` until SIGTERM or SIGINT arrives.
 enum ProxyProgram {
@@ -47,7 +48,7 @@ enum ProxyProgram {
             group.addTask { await waitForSignal(logger) { await first.whenReady() } }
             group.addTask {
                 var proxy = first
-                while (try? await Task.sleep(for: .seconds(1))) != nil {
+                for await _ in Ticks(every: .seconds(1)) {
                     guard let successor = try await proxy.view().successor else { continue }
                     logger.warning("the cluster was restored; this proxy serves the new one")
                     await Task { [proxy] in await proxy.stop() }.value

@@ -1,8 +1,10 @@
 import Certificates
+import Controllers
 import EtcdClient
 import Foundation
 import Logging
 import Trust
+import Waiting
 
 /// The gateway's certificate for HTTPS from the cluster's authority, in a file that the server reads again when it changes.
 struct ClusterCertificate: Sendable {
@@ -23,7 +25,7 @@ struct ClusterCertificate: Sendable {
     /// Asks until the store answers.
     func waitForFirst() async throws -> Issued {
         var hasWarned = false
-        while true {
+        return try await pollForValue(every: .seconds(1)) {
             do {
                 return try await renew()
             } catch let refusal as TrustRefusal where !refusal.isTransient {
@@ -34,27 +36,18 @@ struct ClusterCertificate: Sendable {
                 }
                 hasWarned = true
             }
-            try await Task.sleep(for: .seconds(1))
+            return nil
         }
     }
 
     /// Renews the certificate when it is due or another authority signs, until the task is cancelled.
-    func keepRenewing(_ first: Issued) async {
+    func keepRenewing(_ first: Issued, on controllers: ControllerBoard) async {
         var held = first
-        var hasWarned = false
-        while (try? await Task.sleep(for: Self.checkInterval)) != nil {
+        await controllers.loop(.gatewayCertificate).run(first: .after(Self.checkInterval)) {
             let signer = (try? await store.trustState(isSerializable: true))?.authority
             let hasOtherSigner = signer != nil && signer != held.trusted.first?.publicKey.id
-            guard hasOtherSigner || held.certificate.isDue(at: Date()) else { continue }
-            do {
-                held = try await renew()
-                hasWarned = false
-            } catch {
-                if !hasWarned {
-                    logger.warning("cannot renew the certificate for HTTPS", metadata: ["error": "\(error)"])
-                }
-                hasWarned = true
-            }
+            if hasOtherSigner || held.certificate.isDue(at: Date()) { held = try await renew() }
+            return .after(Self.checkInterval)
         }
     }
 

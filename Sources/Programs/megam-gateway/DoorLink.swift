@@ -1,4 +1,5 @@
 import Certificates
+import Controllers
 import EtcdClient
 import Foundation
 import HostModel
@@ -8,6 +9,7 @@ import LocalCredentials
 import Logging
 import Synchronization
 import Trust
+import Waiting
 
 /// Announces the gateway to the voters' doors, and keeps the keys by which both sides recognise each other.
 ///
@@ -43,7 +45,7 @@ final class DoorLink: Sendable {
     /// - Parameter named: nil for the node's address.
     func open(at named: HostAndPort?) async throws -> HostAndPort {
         var reported: String?
-        while true {
+        return try await pollForValue(every: .seconds(1)) {
             var reason = "the agent of \(node) has not registered"
             do {
                 if let stored = try await client.get(.key(Keys.node(node))).first {
@@ -57,26 +59,19 @@ final class DoorLink: Sendable {
             if exchange(&reported, with: reason) != reason {
                 logger.warning("waiting to announce the gateway to the doors", metadata: ["reason": "\(reason)"])
             }
-            try await Task.sleep(for: .seconds(1))
+            return nil
         }
     }
 
     /// Follows a restored store, a rotated authority and the page's name, until the task is cancelled.
-    func keepOpen(at address: HostAndPort) async {
-        var hasWarned = false
-        repeat {
-            do {
-                try await announce(address)
-                let hosts = try await read(.prefix(HostKeys.gateways), .key(HostKeys.domain))
-                try await findCertifiedName(hosts.pageName)
-                try await removeGatewaysWithoutNodes(hosts.gateways)
-                hasWarned = false
-            } catch {
-                if !exchange(&hasWarned, with: true), !Task.isCancelled {
-                    logger.warning("cannot check the gateway's record for the doors", metadata: ["error": "\(error)"])
-                }
-            }
-        } while (try? await Task.sleep(for: Self.checkInterval)) != nil
+    func keepOpen(at address: HostAndPort, on controllers: ControllerBoard) async {
+        await controllers.loop(.gatewayRecord).run {
+            try await announce(address)
+            let hosts = try await read(.prefix(HostKeys.gateways), .key(HostKeys.domain))
+            try await findCertifiedName(hosts.pageName)
+            try await removeGatewaysWithoutNodes(hosts.gateways)
+            return .after(Self.checkInterval)
+        }
     }
 
     private static func address(on host: String) throws -> HostAndPort {

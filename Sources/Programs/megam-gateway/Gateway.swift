@@ -1,7 +1,9 @@
 import Accounts
 import AnalyticsClient
 import CAMP
+import Controllers
 import EtcdClient
+import Foundation
 import LaunchModel
 import LaunchRoutes
 import LocalCredentials
@@ -33,7 +35,8 @@ func serve(_ settings: Settings, _ store: StoreChoice, _ logger: Logger) async t
     var secured = settings
     secured.server.identity = (certificate.folder.keyPairFile, certificate.folder.keyPairFile)
     var parts = try await assemble(secured, client, logger)
-    parts.tasks.append { await certificate.keepRenewing(first) }
+    let controllers = parts.controllers
+    parts.tasks.append { await certificate.keepRenewing(first, on: controllers) }
     try await parts.serve(secured, logger)
 }
 
@@ -49,17 +52,22 @@ private func serveBehindDoors(_ settings: Settings, _ store: StoreChoice, _ clie
     secured.server.identity = (link.folder.keyPairFile, link.folder.keyPairFile)
     secured.server.doors = .init(authorityFile: link.folder.authorityFile) { link.certifiedName }
     var parts = try await assemble(secured, client, logger)
-    parts.tasks.append { await link.keepOpen(at: address) }
+    let controllers = parts.controllers
+    parts.tasks.append { await link.keepOpen(at: address, on: controllers) }
     try await parts.serve(secured, logger)
 }
 
 /// Puts the gateway together. It starts also while the store or the database is unreachable.
 private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logger) async throws -> Parts {
-    var parts = Parts()
+    let controllers = ControllerBoard(logger: logger)
+    var parts = Parts(controllers: controllers)
+    parts.tasks.append { await controllers.publish(as: ProcessInfo.processInfo.hostName, to: client) }
 
     // People and their credentials.
     let accounts = try await settings.openAccounts(logger, store: client)
-    if let age = settings.auditRetentionMilliseconds { parts.tasks.append { await accounts.expireAudit(after: age) } }
+    if let age = settings.auditRetentionMilliseconds {
+        parts.tasks.append { await accounts.expireAudit(after: age, on: controllers) }
+    }
     parts.add(accounts, printsLink: !settings.isBehindDoors || settings.server.publicURL != nil)
 
     // Assemblies and nodes.
@@ -67,9 +75,11 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
     parts.routes += launches.routes
     parts.probes[.store] = { PartHealth((try? await client.get(.key(Keys.cluster))) == nil ? .away : .ok) }
 
-    parts.tasks.append { await accounts.copySSHKeys(to: client) { await launches.hasClouds } }
+    parts.tasks.append { await accounts.copySSHKeys(to: client, on: controllers) { await launches.hasClouds } }
 
-    if let own = OwnHosts(settings, client: client, logger: logger) { parts.tasks.append { await own.keep() } }
+    if let own = OwnHosts(settings, client: client, logger: logger) {
+        parts.tasks.append { await own.keep(on: controllers) }
+    }
 
     // CAMP.
     let camp = CAMP(launches: launches, client: client)

@@ -1,8 +1,10 @@
+import Controllers
 import EtcdClient
 import Foundation
 import HostModel
 import LaunchModel
 import Logging
+import Waiting
 
 /// Reserves the gateway's host names for the admins. A browser would send its session to a route of such a name.
 ///
@@ -25,20 +27,18 @@ struct OwnHosts {
     }
 
     /// Renews the reservations until the task is cancelled.
-    func keep() async {
-        var pause = Duration.zero
+    func keep(on controllers: ControllerBoard) async {
         var reported: Set<String> = []
-        while (try? await Task.sleep(for: pause)) != nil {
-            do {
-                pause = .seconds(3_600)
-                for host in hosts where try await !reserve(host) {
-                    pause = .seconds(5)
-                    guard reported.insert(host).inserted else { continue }
-                    logger.warning(
-                        "an organisation has the gateway's host name, and its routes get the sessions of the page's visitors",
-                        metadata: ["host": "\(host)"])
-                }
-            } catch { pause = .seconds(2) }
+        await controllers.loop(.gatewayHosts, retries: .seconds(2) ... .seconds(5)).run {
+            var pause = Duration.seconds(3_600)
+            for host in hosts where try await !reserve(host) {
+                pause = .seconds(5)
+                guard reported.insert(host).inserted else { continue }
+                logger.warning(
+                    "an organisation has the gateway's host name, and its routes get the sessions of the page's visitors",
+                    metadata: ["host": "\(host)"])
+            }
+            return .after(pause)
         }
     }
 

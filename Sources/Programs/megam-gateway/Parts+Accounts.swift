@@ -4,6 +4,7 @@ import EtcdClient
 import Logging
 import REST
 import StandardLog
+import Waiting
 
 extension Parts {
     /// Lets the accounts check and record every call, and print the link of the first run.
@@ -14,9 +15,9 @@ extension Parts {
         auditor = accounts
         uploads = accounts
         probes[.database] = { accounts.health }
-        tasks.append { await accounts.run() }
-        tasks.append { await accounts.keepSealed() }
-        tasks.append { await accounts.writeCheckpoints() }
+        tasks.append { [controllers] in await accounts.run(on: controllers) }
+        tasks.append { [controllers] in await accounts.keepSealed(on: controllers) }
+        tasks.append { [controllers] in await accounts.writeCheckpoints(on: controllers) }
         guard printsLink else { return }
         // The link waits for the database, and the server must not wait with it.
         let (urls, listening) = AsyncStream.makeStream(of: String.self)
@@ -69,9 +70,9 @@ extension Settings {
     func waitForSharedAccounts(_ logger: Logger, store: EtcdClient) async throws {
         guard try await sharing() != nil else { return }
         let accounts = try await openAccounts(logger, store: store)
-        while accounts.health.state != .ok {
-            try await Task.sleep(for: .seconds(1))
-            if (try? await accounts.connect()) != nil { return }
+        if accounts.health.state == .ok { return }
+        try await poll(every: .seconds(1), pausingFirst: true) {
+            (try? await accounts.connect()) != nil || accounts.health.state == .ok
         }
     }
 }

@@ -1,3 +1,4 @@
+import Controllers
 import Logging
 import Prometheus
 import REST
@@ -5,6 +6,7 @@ import RESTServer
 
 /// The routes, hooks and background work that make a gateway.
 struct Parts: Sendable {
+    let controllers: ControllerBoard
     var routes: [Route] = []
     var authenticator: (any Authenticator)?
     var auditor: (any Auditor)?

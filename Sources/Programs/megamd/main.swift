@@ -2,7 +2,6 @@ import ArgumentParser
 import Caretaker
 import CertificateManager
 import ClusterBuilding
-import Dispatch
 import Engine
 import EtcdClient
 import Foundation
@@ -36,11 +35,13 @@ func runEngine(
     let engine = Engine(configuration: configuration, logger: logger) { leading in
         async let upkeep: Void = Caretaker.run(leading, engine: name, logger: logger)
         async let policies: Void = PolicyManager.run(leading, logger: logger)
-        async let clusters: Void = ClusterManager.run(leading.client, packages: packages, logger: logger)
+        async let clusters: Void = ClusterManager.run(
+            leading.client, controllers: leading.controllers, packages: packages, logger: logger)
         async let certificates: Void = CertificateManager.run(
             leading, environment: ProcessInfo.processInfo.environment, logger: logger)
         async let incidents: Void = Notifier(
-            leading, after: incidentAfter, environment: ProcessInfo.processInfo.environment, logger: logger
+            leading, engine: name, after: incidentAfter, environment: ProcessInfo.processInfo.environment,
+            logger: logger
         ).run()
         await pools.run(leading)
         _ = await (policies, clusters, certificates, upkeep, incidents)
@@ -86,10 +87,7 @@ func run(
     let pools = PoolManager(
         boot: MachineBoot(packageFolder: packages, logger: logger), environment: ProcessInfo.processInfo.environment,
         logger: logger)
-    // The log's first line says that signals are handled, so the engine starts after the handlers.
-    let (handlers, handlersAreSet) = AsyncStream.makeStream(of: Void.self)
-    let running = Task {
-        for await _ in handlers {}
+    let work: @Sendable () async throws -> Void = {
         try await search.serve(logger: logger) { store in
             var configuration = given
             configuration.endpoints = store.endpoints
@@ -103,21 +101,8 @@ func run(
                 packages: packages)
         }
     }
-    let signals = [(SIGTERM, "SIGTERM"), (SIGINT, "SIGINT")].map { number, name in
-        // The default action would end the process before the source is told.
-        signal(number, SIG_IGN)
-        let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
-        source.setEventHandler {
-            logger.info("stopping", metadata: ["signal": "\(name)"])
-            running.cancel()
-        }
-        source.resume()
-        return source
-    }
-    defer { for source in signals { source.cancel() } }
-    handlersAreSet.finish()
     do {
-        try await running.value
+        try await runUntilSignal(logger: logger, work)
         return 0
     } catch {
         StandardLog.print("megamd: \(error)")

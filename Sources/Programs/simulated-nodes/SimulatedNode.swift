@@ -83,7 +83,7 @@ final class SimulatedNode {
 
     private func apply(_ record: Mvccpb_KeyValue, isDeleted: Bool) {
         let key = Array(record.key)
-        guard case .assignment(_, let instance) = ParsedKey(key: key) else { return }
+        guard case .assignment(_, let instance) = StoreKey(key: key) else { return }
         guard !isDeleted else {
             if runs.removeValue(forKey: instance) != nil { report(nil, of: instance) }
             return

@@ -7,6 +7,7 @@ import NIOCore
 import NIOPosix
 import StandardLog
 import Trust
+import Waiting
 
 /// # simulated-nodes: many workers of a secure cluster in one process
 ///
@@ -63,20 +64,20 @@ struct SimulatedNodes: AsyncParsableCommand {
             try await loop.submit { try fleet.value.add(trust) }.flatMap { $0 }.get()
         }
         await authority.close()
-        while true { try await Task.sleep(for: .seconds(3_600)) }
+        await waitForCancellation()
     }
 
     private func join(as name: String, by url: JoinURL, at authority: EtcdClient) async throws -> MachineTrust {
         let directory = TrustDirectory(dataDirectory: "\(dataDir)/\(name)")
-        while true {
+        return try await pollForValue(every: .milliseconds(500)) {
             do {
                 return try await MachineTrust.join(
                     in: directory, name: name, hosts: [SimulatedNode.address], by: url, at: authority
                 ).trust
             } catch let refusal as TrustRefusal where refusal.isTransient {
-                try await Task.sleep(for: .milliseconds(500))
+                return nil
             } catch let error as EtcdError where error.isOutage {
-                try await Task.sleep(for: .milliseconds(500))
+                return nil
             }
         }
     }

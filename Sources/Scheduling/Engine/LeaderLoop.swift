@@ -1,4 +1,5 @@
 import AdmissionReader
+import Controllers
 import EtcdClient
 import LaunchModel
 import Logging
@@ -31,9 +32,12 @@ actor LeaderLoop {
     /// Nothing is planned before it is known whether the cluster is secure.
     private var hasAdmissions = false
     private var failure: (any Error)?
-    private let signals: AsyncStream<Void>
-    private let wake: AsyncStream<Void>.Continuation
-    private var timer: Task<Void, Never>?
+    private let wake = Wakeup()
+    /// The companions that wake when the view may have changed.
+    private var observers: [Wakeup] = []
+    let controllers: ControllerBoard
+    /// The book has a back-off for each subject, so that one refused step delays no other. So no round throws these.
+    private var stepErrors: [Step.Subject: any Error] = [:]
 
     init(
         client: EtcdClient, leadership: Leadership, configuration: EngineConfiguration, counters: CounterBoard,
@@ -54,13 +58,12 @@ actor LeaderLoop {
         planner = Planner(
             leader: configuration.name, since: .now, claim: String(decoding: leadership.key, as: UTF8.self),
             configuration: settings)
-        (signals, wake) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+        controllers = ControllerBoard(logger: logger)
     }
 
     /// - Throws: ``LeadershipLost``, `CancellationError`, or ``EtcdClient/EtcdError`` if the store refuses to be read.
     func run() async throws {
         defer {
-            timer?.cancel()
             for commit in commits.values { commit.cancel() }
             for read in reads.values { read.cancel() }
         }
@@ -80,6 +83,8 @@ actor LeaderLoop {
     /// Without the admissions a secure cluster would look open, and a worker's own labels would count.
     var snapshot: ClusterView? { isFollowing && hasAdmissions && view.isWhole ? view : nil }
 
+    func addObserver(_ wakeup: Wakeup) { observers.append(wakeup) }
+
     private func follow() async throws {
         try await follower.run { read in
             isFollowing = false
@@ -94,14 +99,14 @@ actor LeaderLoop {
             view.begin(with: fresh)
             counters.change { $0.reads += 1 }
             isFollowing = true
-            wake.yield()
+            wake.signal()
             return [.prefix(Keys.root)]
         } events: { events in
             applyToView(events)
-            wake.yield()
+            wake.signal()
         } progress: { revision in
             view.advance(to: revision)
-            wake.yield()
+            wake.signal()
         } failure: { error in
             isFollowing = false
             guard (error as? EtcdError)?.isOutage == true else { throw error }
@@ -111,7 +116,7 @@ actor LeaderLoop {
     private func adopt(_ change: Admissions.Change) {
         view.apply(change)
         hasAdmissions = true
-        wake.yield()
+        wake.signal()
     }
 
     /// Reads an old revision for the planner, however long the store takes to answer.
@@ -119,7 +124,7 @@ actor LeaderLoop {
         let answer = try? await BackOff.reachingStore.retry { try await client.get(.key(read.key)) }
         if let answer { view.supply(answer.first?.value, for: read) }
         reads[read] = nil
-        wake.yield()
+        wake.signal()
     }
 
     /// Takes an assembly's secret inputs and stored secrets out of a text.
@@ -149,24 +154,37 @@ actor LeaderLoop {
     // MARK: Planning
 
     private func planAgainAndAgain() async throws {
-        for await _ in signals {
+        let report = controllers.reporter(for: .placement)
+        await ControlLoop(to: "plan", logger: logger, wakeup: wake).run {
             // Changes come in bursts, so wait a moment and plan once for all of them.
             try await Task.sleep(for: .milliseconds(5))
-            if let failure { throw failure }
-            plan()
+            if failure != nil { return .stop }
+            let wakeAt = plan()
+            report(healthOfSteps())
+            return .after(wakeAt.map { Duration.milliseconds($0 - uptime) }, gap: .zero)
         }
-        throw CancellationError()
+        throw failure ?? CancellationError()
+    }
+
+    /// Forgets the error of a subject that needs no step any more.
+    private func healthOfSteps() -> ControlLoop.Health {
+        guard !stepErrors.isEmpty else { return .fine }
+        let busy = book.busy
+        stepErrors = stepErrors.filter { busy.contains($0.key) }
+        guard let first = stepErrors.min(by: { $0.key.description < $1.key.description }) else { return .fine }
+        return .failing(first.value)
     }
 
     private var uptime: Int64 { (ContinuousClock.now - start).milliseconds }
 
-    private func plan() {
-        guard isFollowing, hasAdmissions else { return }
+    /// Returns the uptime at which to plan again without a change.
+    private func plan() -> Int64? {
+        guard isFollowing, hasAdmissions else { return nil }
         guard view.isWhole else {
             follower.requestProgress()
-            setTimer(start + .milliseconds(uptime + 100))
-            return
+            return uptime + 100
         }
+        for observer in observers { observer.signal() }
         counters.change { $0.plans += 1 }
         book.release(toldUpTo: view.revision, at: uptime)
         let plan = planner.plan(
@@ -181,18 +199,7 @@ actor LeaderLoop {
             follower.requestProgress()
             next.append(uptime + 100)
         }
-        setTimer(next.compactMap(\.self).min().map { start + .milliseconds($0) })
-    }
-
-    private func setTimer(_ moment: ContinuousClock.Instant?) {
-        timer?.cancel()
-        timer = moment.map { moment in
-            let wake = wake
-            return Task {
-                try? await Task.sleep(until: moment, clock: .continuous)
-                if !Task.isCancelled { wake.yield() }
-            }
-        }
+        return next.compactMap(\.self).min()
     }
 
     // MARK: Committing
@@ -202,6 +209,7 @@ actor LeaderLoop {
         commits[step.subject] = Task {
             do {
                 let result = try await send(step)
+                stepErrors[step.subject] = nil
                 recordResult(result, of: step)
                 if result.succeeded {
                     book.succeeded(step, at: result.header.revision)
@@ -212,14 +220,14 @@ actor LeaderLoop {
                 if !Task.isCancelled { failed(step, error) }
             }
             commits[step.subject] = nil
-            wake.yield()
+            wake.signal()
         }
     }
 
     func commitForCompanion(_ step: Step) async throws -> Bool {
         let result = try await send(step)
         recordResult(result, of: step)
-        wake.yield()
+        wake.signal()
         return result.succeeded
     }
 
@@ -270,6 +278,7 @@ actor LeaderLoop {
 
     private func failed(_ step: Step, _ error: any Error) {
         counters.change { $0.failedCommits += 1 }
+        stepErrors[step.subject] = error
         let remedy = (error as? EtcdError)?.remedy
         let failure = remedy == nil ? book.notAnswered(step, at: uptime) : book.refused(step, at: uptime)
         guard failure.isWorthTelling else { return }

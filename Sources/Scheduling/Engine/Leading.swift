@@ -1,5 +1,7 @@
+import Controllers
 import EtcdClient
 import Planning
+import Waiting
 
 /// Gives a companion of the engine, such as the policy manager, access to one leadership.
 public struct Leading: Sendable {
@@ -9,6 +11,16 @@ public struct Leading: Sendable {
 
     /// Holds while this engine leads. A companion's own transactions must compare it.
     package var condition: Transaction.Compare { loop.leadership.condition }
+
+    /// Makes the companions' loops, and knows which of them keep failing.
+    package var controllers: ControllerBoard { loop.controllers }
+
+    /// Returns a new wakeup that gets a signal whenever ``snapshot()`` may have changed.
+    package func viewChanges() async -> Wakeup {
+        let wakeup = Wakeup()
+        await loop.addObserver(wakeup)
+        return wakeup
+    }
 
     /// Returns the engine's view of the store; nil while the engine reads it again.
     ///

@@ -98,7 +98,7 @@ struct NodesNow: Sendable {
     /// While the brake holds, the absent nodes that have not come back at once.
     var heldByBrake: Set<String>
     var draining: Set<String>
-    var records: [String: Stored<NodeRecord>]
+    var records: [String: StoreEntry<NodeRecord>]
     /// Whether a pool is making a machine.
     var awaitsMachines = false
     /// The revision of the routes that each live door serves.

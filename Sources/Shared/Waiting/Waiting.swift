@@ -1,4 +1,7 @@
-// # Waiting: timeouts, retries, and a thread's timed wait
+// # Waiting: loops, locks, timeouts and retries
+//
+// `ControlLoop` runs a controller's rounds, and a `Wakeup` tells it of changes. `KeyedLock` lets tasks take turns. `poll` waits
+// for a condition that sends no signal, and `Ticks` paces work that cannot fail.
 //
 // `within` gives work a time limit. `BackOff.retry` repeats a call that has failed, and `BackOff.sleep` makes a loop's pause.
 // `Retry` computes those pauses without a clock, for pure state machines.

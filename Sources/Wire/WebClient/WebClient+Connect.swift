@@ -1,3 +1,4 @@
+import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -45,12 +46,23 @@ extension WebClient {
         }
     }
 
-    private func dial(_ peer: Peer) -> EventLoopFuture<any Channel> {
-        let bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(connectTimeout)
+    /// Whether a port accepts a TCP connection. It uses no proxy, and sends nothing.
+    package func canConnect(toHost host: String, port: Int) async -> Bool {
+        guard let channel = try? await dial(.tcp(host: host, port: port)).get() else { return false }
+        channel.close(promise: nil)
+        return true
+    }
+
+    func dial(_ peer: Peer) -> EventLoopFuture<any Channel> {
+        var bootstrap = ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton).connectTimeout(connectTimeout)
             .channelInitializer { [isClosed] channel in
                 isClosed.map { channel.pipeline.addHandler(AddressCheck(isClosed: $0)) }
                     ?? channel.eventLoop.makeSucceededVoidFuture()
             }
+        if let packetMark {
+            let option = ChannelOptions.Types.SocketOption(level: .socket, name: NIOBSDSocket.Option(rawValue: SO_MARK))
+            bootstrap = bootstrap.channelOption(option, value: .init(truncatingIfNeeded: packetMark))
+        }
         return switch peer {
         case .unix(let path): bootstrap.connect(unixDomainSocketPath: path)
         case .tcp(let host, let port): bootstrap.connect(host: host, port: port)

@@ -10,7 +10,7 @@ import TLS
 /// ``ProxyRules`` name one. A request to a ``Peer`` always goes straight to that socket.
 ///
 /// `request` reads an answer of at most 4 MiB, and follows at most five redirects, never from `https` to `http`.
-/// `stream` passes on an answer of any length, and follows no redirect.
+/// `stream` passes on an answer of any length, and follows no redirect. `KeptConnections` is for many requests to one server.
 public struct WebClient: Sendable {
     /// A complete answer of any status.
     public struct Answer: Sendable {
@@ -29,10 +29,12 @@ public struct WebClient: Sendable {
         case unacceptable(String)
     }
 
-    private static let largestBodyBytes = 4 << 20
+    private static let largestBodyMebibytes = 4
 
     /// Says to which IP addresses no connection is opened. It sees them after a name has been resolved.
     package var isClosed: (@Sendable (_ address: String) -> Bool)?
+    /// The mark by which the packet filter knows its connections. Setting one needs CAP_NET_ADMIN.
+    package var packetMark: UInt32?
     let proxies: ProxyRules
     let connectTimeout: TimeAmount
     let tls: @Sendable () throws -> TLSClient
@@ -68,22 +70,11 @@ public struct WebClient: Sendable {
         var headers: HTTPHeaders = ["User-Agent": "gulp"]
         if let login = url.authorization { headers.add(name: "Authorization", value: login) }
         if form != nil { headers.add(name: "Content-Type", value: "application/x-www-form-urlencoded") }
-        var answer = Answer(status: 0, headers: [:], body: [])
+        var answer = Answer.empty
         try await exchange(
             form == nil ? .GET : .PUT, url, headers, Array((form ?? "").utf8), Timeout(timeout, of: .wholeAnswer),
             onConnection: {},
-            receive: { piece in
-                switch piece {
-                case .head(let status, let headers):
-                    answer.status = status
-                    answer.headers = headers
-                case .body(let bytes):
-                    guard answer.body.count + bytes.readableBytes <= Self.largestBodyBytes else {
-                        throw Failure.unacceptable("the answer is longer than 4 MiB")
-                    }
-                    answer.body += Array(buffer: bytes)
-                }
-            })
+            receive: { try answer.append($0, limitMebibytes: Self.largestBodyMebibytes) })
         return answer
     }
 

@@ -153,6 +153,35 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         #expect(symptoms() == ["node-lost \(node) planned"])
     }
 
+    @Test mutating func aControllerIsOneSymptomOnAllLiveNodes() throws {
+        for name in ["n1", "n2", "n3"] {
+            var node: NodeRecord = try #require(cluster.store.value(Keys.node(name)))
+            node.failingControllers = [ControllerKind.names, .images, .rollout, .other].map { .init($0, reason: "no") }
+            cluster.store.put(Keys.node(name), node)
+        }
+        around.gateways["1"] = ControllerReport(host: "g", failures: [.init(.sealing, reason: nil)])
+        #expect(symptoms() == ["images slow", "names brief", "sealing brief"].map { "controller-failing \($0)" })
+        cluster.store.delete([Keys.alive("n1")])
+        let all = Symptoms(cluster.store.readAll(), around, IncidentBook(), at: at(0), unit: 1) { _ in .utc }.all
+        #expect(all["controller/names"]?.finding.cause.text == "gulpd on n2, n3 cannot install the names: no")
+    }
+
+    @Test mutating func aNewLeaderKeepsAControllersIncidentUntilARoundSucceeds() throws {
+        var book = IncidentBook()
+        func found() -> [String: Symptom] {
+            Symptoms(cluster.store.readAll(), around, book, at: at(0), unit: 20_000) { _ in .utc }.all
+        }
+        around.engine = ControllerReport(host: "e", failures: [.init(.rollout, reason: nil)])
+        let (subject, symptom) = try #require(found().first)
+        let incident = Incident(number: 1, subject: subject, finding: symptom.finding, openedAt: at(0))
+        book.apply(IncidentKeys.incident(1), incident.json, created: 1, modified: 1)
+        around.engine = nil
+        around.startingControllers = [.rollout, .pools]
+        #expect(found().mapValues(\.patience) == [subject: .endless])
+        around.startingControllers = [.pools]
+        #expect(found().isEmpty)
+    }
+
     @Test mutating func aBrokenTunnelIsOneSymptomWhileItsPeerLives() throws {
         cluster = SimulatedCluster.calm(nodes: 4, [part("web")])
         for (name, peer) in [("n1", "n2"), ("n2", "n1"), ("n3", "gone")] {

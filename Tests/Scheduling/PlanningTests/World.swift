@@ -64,7 +64,7 @@ struct World {
         failures: Int? = nil
     ) {
         for (key, assignment) in assignments() {
-            guard case .assignment(let place, let instance) = ParsedKey(key: Array(key.utf8)),
+            guard case .assignment(let place, let instance) = StoreKey(key),
                 store.entries[Keys.alive(place)] != nil, only == nil || only == "\(instance)",
                 node == nil || node == place, assignment.run || state == .stopped
             else { continue }
@@ -94,7 +94,7 @@ struct World {
         where store.entries[Keys.alive(node)] != nil {
             store.delete(
                 store.keys(Keys.reports(node)).filter { key in
-                    guard case .report(_, let instance) = ParsedKey(key: Array(key.utf8)) else { return false }
+                    guard case .report(_, let instance) = StoreKey(key) else { return false }
                     return store.entries[Keys.assignment(node, instance)] == nil
                 })
             store.delete(store.keys(Keys.deletions(node)))
@@ -105,7 +105,7 @@ struct World {
     /// `NODE: SUBJECT` of every order to delete.
     var orders: [String] {
         store.keys(Keys.agents).compactMap { key in
-            guard case .deletion(let node, let subject) = ParsedKey(key: Array(key.utf8)) else { return nil }
+            guard case .deletion(let node, let subject) = StoreKey(key) else { return nil }
             return "\(node): \(subject)"
         }
     }
@@ -119,7 +119,7 @@ struct World {
     /// `INSTANCE on NODE`, with a star where it is to run.
     var places: [String] {
         assignments().compactMap { key, value in
-            guard case .assignment(let node, let instance) = ParsedKey(key: Array(key.utf8)) else { return nil }
+            guard case .assignment(let node, let instance) = StoreKey(key) else { return nil }
             return "\(instance) on \(node)" + (value.run ? "*" : "")
         }.sorted()
     }

@@ -3,6 +3,7 @@ import Foundation
 import GRPC
 import Logging
 import NIOCore
+import Waiting
 
 /// Lists proxies in place of the members, as etcd's grpc-proxy does, so that a client that follows the member list
 /// does not leave the proxy and its namespace.
@@ -76,13 +77,11 @@ struct ProxyDirectory: Sendable {
     func register(logger: Logger, by call: @escaping OwnCall) -> Task<Void, Never>? {
         guard let prefix else { return nil }
         return Task {
-            var lastProblem = ""
-            while !Task.isCancelled {
-                do { try await hold(prefix + own.address, call) } catch {
-                    if "\(error)" != lastProblem { logger.warning("cannot register the proxy: \(error)") }
-                    lastProblem = "\(error)"
-                }
-                try? await Task.sleep(for: .seconds(1))
+            let loop = ControlLoop(
+                to: "register the proxy", logger: logger, retries: .seconds(1) ... .seconds(2), quietFailures: 0)
+            await loop.run {
+                try await hold(prefix + own.address, call)
+                return .after(.seconds(1))
             }
         }
     }

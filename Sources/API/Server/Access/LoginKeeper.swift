@@ -1,6 +1,7 @@
 import EtcdClient
 import Logging
 import Trust
+import Waiting
 
 /// Switches logins on in a secure cluster: when it is founded or closed, and after a restore without users.
 ///
@@ -16,14 +17,12 @@ final class LoginKeeper: Sendable {
         self.trust = trust
         self.board = board
         task = Task {
-            while !Task.isCancelled {
-                let isDue = Self.isDue(trust, board)
-                do {
-                    if isDue { try await Self.switchOn(by: client) }
-                } catch {
-                    logger.debug("cannot switch logins on yet", metadata: ["error": "\(error)"])
-                }
-                try? await Task.sleep(for: isDue ? .milliseconds(100) : .seconds(1))
+            // A cluster that is being founded has no leader at first, so only the time makes a failure worth a warning.
+            let pause = Duration.milliseconds(100)
+            await ControlLoop(to: "switch logins on", logger: logger, retries: pause...pause, quietFailures: .max).run {
+                guard Self.isDue(trust, board) else { return .after(.seconds(1)) }
+                try await Self.switchOn(by: client)
+                return .after(pause)
             }
         }
     }

@@ -1,11 +1,12 @@
 import EtcdClient
+import Waiting
 
 extension EtcdClient {
     /// Tells `gulpctl secure` that this engine outlasts the closing of the ports. It tries until the store has answered.
     package func reportCredentials(ofEngine name: String) async {
-        repeat {
-            if (try? await putWhileSecuring(SecuringKeys.engines + name, [])) != nil { return }
-        } while (try? await Task.sleep(for: .seconds(1))) != nil
+        _ = try? await poll(every: .seconds(1)) {
+            (try? await putWhileSecuring(SecuringKeys.engines + name, [])) != nil
+        }
     }
 
     /// Writes a key unless the order is gone, so that nothing is left behind after the command's end.

@@ -1,5 +1,6 @@
 import ClusterPlanning
 import MachineBoot
+import Waiting
 
 /// Installs a cluster on a person's own servers, and removes it again. Each step may be repeated.
 ///
@@ -192,11 +193,11 @@ package struct ServerBuilder: Sendable {
         -> GrowthReport
     {
         let deadline = SuspendingClock.now + .seconds(seconds)
-        while true {
+        return try await pollForValue(every: .seconds(1)) {
             let report = try await patiently { () throws(BuildProblem) in try await voter.report() }
             guard let missing = lack(report) else { return report }
             guard .now < deadline else { throw Self.lateness(missing) }
-            try await Task.sleep(for: .seconds(1))
+            return nil
         }
     }
 

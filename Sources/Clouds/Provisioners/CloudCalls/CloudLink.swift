@@ -35,7 +35,7 @@ package struct CloudLink: Sendable {
         }
     }
 
-    private static let largestAnswerBytes = 32 << 20
+    private static let largestAnswerMebibytes = 32
 
     /// Sends one request. It follows no redirect, because the request carries credentials.
     package var send: @Sendable (Request) async throws(CloudError) -> Answer
@@ -72,26 +72,17 @@ package struct CloudLink: Sendable {
         guard let url = WebURL(request.url) else { throw CloudError(.unreachable, detail: "its address is no URL") }
         var headers = HTTPHeaders(request.headers.map { ($0.key, $0.value) })
         headers.add(name: "user-agent", value: "megam")
-        var answer = Answer(status: 0)
+        var answer = WebClient.Answer.empty
         var wasConnected = false
         func receive(_ piece: WebClient.Piece) throws {
-            switch piece {
-            case .head(let status, let fields):
-                answer.status = status
-                for field in fields { answer.headers[field.name.lowercased()] = field.value }
-            case .body(let bytes):
-                answer.body += bytes.readableBytesView
-                guard answer.body.count <= largestAnswerBytes else {
-                    throw WebClient.Failure.unacceptable("the answer is longer than 32 MiB")
-                }
-            }
+            try answer.append(piece, limitMebibytes: largestAnswerMebibytes)
         }
         do {
             try await client.stream(
                 HTTPMethod(rawValue: request.method), url, headers: headers, body: request.body,
                 patience: .seconds(60), onConnection: { wasConnected = true }, receive: receive)
         } catch { throw failure(error, at: String(request.url.prefix { $0 != "?" }), wasConnected: wasConnected) }
-        return answer
+        return Answer(status: answer.status, headers: answer.headersByName, body: answer.body)
     }
 
     private static func failure(_ error: any Error, at url: String, wasConnected: Bool) -> CloudError {

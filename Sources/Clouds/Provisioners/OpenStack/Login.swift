@@ -1,4 +1,5 @@
 import CloudModel
+import LaunchRecords
 
 /// A token from Keystone, with the addresses of the services.
 struct Login: Sendable {
@@ -31,7 +32,7 @@ struct Login: Sendable {
     let hasVolumes: Bool
     private(set) var urls: [Service: String] = [:]
 
-    init(token: String, _ body: JSON, settings: DriverSettings) throws(CloudError) {
+    init(token: String, _ body: JSONTree, settings: DriverSettings) throws(CloudError) {
         self.token = token
         projectID = body["project"].id
         guard !projectID.isEmpty else { throw CloudError(.setting, "project", detail: "the token is for no project") }
@@ -79,7 +80,7 @@ struct Login: Sendable {
             }
             // The credential has its project, and Keystone refuses a scope beside it.
             let identity: [String: Any] = ["methods": ["application_credential"], "application_credential": credential]
-            return JSON.bytes(of: ["auth": ["identity": identity]])
+            return jsonBody(of: ["auth": ["identity": identity]])
         }
         guard let password = settings["password"] else {
             throw CloudError(
@@ -90,10 +91,10 @@ struct Login: Sendable {
         user["password"] = password
         let project = try reference(id: "project-id", name: "project", in: projectDomain ?? userDomain)
         let identity: [String: Any] = ["methods": ["password"], "password": ["user": user]]
-        return JSON.bytes(of: ["auth": ["identity": identity, "scope": ["project": project]]])
+        return jsonBody(of: ["auth": ["identity": identity, "scope": ["project": project]]])
     }
 
-    private static func url(of service: Service, in catalog: JSON, settings: DriverSettings) throws(CloudError)
+    private static func url(of service: Service, in catalog: JSONTree, settings: DriverSettings) throws(CloudError)
         -> String
     {
         if let own = settings["\(service.rawValue)-endpoint"] { return own }
@@ -108,7 +109,7 @@ struct Login: Sendable {
                 .setting, all.isEmpty ? "\(service.rawValue)-endpoint" : "interface",
                 detail: "the catalogue has no \(interface) endpoint of the \(service.rawValue) service")
         }
-        func region(_ endpoint: JSON) -> String { endpoint["region_id"].text ?? endpoint["region"].text ?? "" }
+        func region(_ endpoint: JSONTree) -> String { endpoint["region_id"].text ?? endpoint["region"].text ?? "" }
         let regions = Set(offered.map(region)).sorted()
         let wanted = settings["region"] ?? (regions.count == 1 ? regions[0] : nil)
         guard let url = offered.first(where: { region($0) == wanted })?["url"].text else {

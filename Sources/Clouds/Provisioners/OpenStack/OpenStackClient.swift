@@ -1,4 +1,5 @@
 import CloudModel
+import LaunchRecords
 
 /// Calls OpenStack's services with a token, which it renews every ten minutes and whenever a service refuses it.
 /// So it never compares its clock with Keystone's.
@@ -39,10 +40,10 @@ struct OpenStackClient: Sendable {
     func call(
         _ method: String, _ service: Login.Service, _ path: [String], query: [String: String] = [:],
         body: [String: Any]? = nil, effect: Attempts.Effect? = nil, tolerating tolerated: [Int] = []
-    ) async throws(CloudError) -> JSON? {
+    ) async throws(CloudError) -> JSONTree? {
         let route = path.map { "/" + Endpoint.escape($0) }.joined()
         let target = query.isEmpty ? route : "\(route)?\(Endpoint.form(query))"
-        let bytes = body.map(JSON.bytes(of:)) ?? []
+        let bytes = body.map(jsonBody(of:)) ?? []
         var headers = ["accept": "application/json"]
         headers["content-type"] = body == nil ? nil : "application/json"
         // This version is the first that takes tags at creation.
@@ -59,7 +60,7 @@ struct OpenStackClient: Sendable {
                 try await attempts.pause(after: error)
                 continue
             }
-            if answer.status / 100 == 2 { return JSON(parsing: answer.body) }
+            if answer.status / 100 == 2 { return JSONTree(parsing: answer.body) }
             let error = CloudError.openStack(answer, to: "\(method) \(route)", secrets: [login.token])
             if tolerated.contains(answer.status), error.kind != .quota, error.kind != .busy { return nil }
             let renews = error.kind == .credentials && !hasRenewed
@@ -74,12 +75,12 @@ struct OpenStackClient: Sendable {
     /// Returns the members of a collection from all pages. A service ignores a filter that it does not know, so the
     /// caller checks each member itself.
     func list(_ service: Login.Service, _ path: [String], _ filters: [String: String] = [:])
-        async throws(CloudError) -> [JSON]
+        async throws(CloudError) -> [JSONTree]
     {
         let key = path[0].split(separator: "-").joined(separator: "_")
         var query = filters
         query["limit"] = "200"
-        var members: [JSON] = []
+        var members: [JSONTree] = []
         for _ in 0..<Self.mostPages {
             // Nova and Neutron refuse a marker that has been deleted meanwhile.
             let page = try await call(
@@ -105,7 +106,7 @@ struct OpenStackClient: Sendable {
     func create(
         _ service: Login.Service, _ noun: String, in collection: String? = nil, _ fields: [String: Any],
         beside others: [String: Any] = [:]
-    ) async throws(CloudError) -> JSON {
+    ) async throws(CloudError) -> JSONTree {
         let collection = collection ?? noun.split(separator: "_").joined(separator: "-") + "s"
         let body = others.merging([noun: fields]) { $1 }
         guard let made = try await call("POST", service, [collection], body: body)?[noun], !made.id.isEmpty
@@ -129,12 +130,12 @@ struct OpenStackClient: Sendable {
                 continue
             }
             if answer.status / 100 == 2, let token = answer.headers["x-subject-token"] {
-                return try Login(token: token, JSON(parsing: answer.body)["token"], settings: settings)
+                return try Login(token: token, JSONTree(parsing: answer.body)["token"], settings: settings)
             }
             let secret = settings["application-credential-secret"]
             var error = CloudError.openStack(answer, to: "the login", secrets: [settings["password"], secret])
             // Keystone answers 404 for an application credential that it does not know.
-            let isKeystone = JSON(parsing: answer.body)["error"]["code"].number != nil
+            let isKeystone = JSONTree(parsing: answer.body)["error"]["code"].integer != nil
             if error.kind == .credentials || (answer.status == 404 && isKeystone && secret != nil) {
                 let parts =
                     secret == nil ? "user, password, project and domains" : "application credential and its expiry"

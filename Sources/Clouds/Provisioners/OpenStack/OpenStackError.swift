@@ -1,12 +1,13 @@
 import CloudModel
 import Foundation
+import LaunchRecords
 
 // Neutron gives its errors a type. Nova gives only a status and a sentence, so this file has to read those.
 extension CloudError {
     /// - Parameter call: the method and the path, for people.
     static func openStack(_ answer: CloudLink.Answer, to call: String, secrets: [String?]) -> CloudError {
         // Each service wraps its error in an object of another name. Glance may send plain text or HTML.
-        let body = JSON(parsing: answer.body)
+        let body = JSONTree(parsing: answer.body)
         let problem = body.fields.first { $0.value["message"].text != nil }?.value ?? body
         let message = (problem["message"].text ?? "").hiding(secrets)
         let detail = "HTTP \(answer.status)" + (message.isEmpty ? "" : ": \(message)")

@@ -1,4 +1,5 @@
 import CloudModel
+import LaunchRecords
 
 /// The cluster's floating IP. Neutron keeps it when the port to which it leads is deleted.
 extension OpenStackProvisioner {
@@ -39,11 +40,11 @@ extension OpenStackProvisioner {
             "PUT", .network, ["floatingips", floatingIP.id], body: ["floatingip": ["port_id": port.id]])
     }
 
-    private func clusterFloatingIP() async throws(CloudError) -> JSON? {
+    private func clusterFloatingIP() async throws(CloudError) -> JSONTree? {
         Self.oldest(of: try await own("floatingips", ["description": addressTag]))
     }
 
-    private func address(of floatingIP: JSON) async throws(CloudError) -> CloudAddress {
+    private func address(of floatingIP: JSONTree) async throws(CloudError) -> CloudAddress {
         guard let ip = floatingIP["floating_ip_address"].text else { throw client.strangeAnswer(of: .network) }
         guard let port = floatingIP["port_id"].text else { return CloudAddress(ip: ip) }
         let answer = try await client.call("GET", .network, ["ports", port], tolerating: [404])

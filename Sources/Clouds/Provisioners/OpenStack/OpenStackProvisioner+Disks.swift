@@ -1,4 +1,5 @@
 import CloudModel
+import LaunchRecords
 
 /// The choice between a flavor's own disk and a volume.
 extension OpenStackProvisioner {
@@ -10,10 +11,12 @@ extension OpenStackProvisioner {
         case volume(gibibytes: Int, obstacle: CloudError?)
     }
 
-    func bootDisk(bytes: Int64?, flavor: JSON, image: JSON, machines: Int = 1) async throws(CloudError) -> BootDisk {
-        let imageBytes = image["virtual_size"].number ?? image["size"].number ?? 0
-        let least = max(Int(image["min_disk"].number ?? 0), imageBytes.wholeGibibytes, 1)
-        let own = Int(flavor["disk"].number ?? 0)
+    func bootDisk(bytes: Int64?, flavor: JSONTree, image: JSONTree, machines: Int = 1) async throws(CloudError)
+        -> BootDisk
+    {
+        let imageBytes = image["virtual_size"].integer ?? image["size"].integer ?? 0
+        let least = max(Int(image["min_disk"].integer ?? 0), imageBytes.wholeGibibytes, 1)
+        let own = Int(flavor["disk"].integer ?? 0)
         // A pool of 0.3 stays on the flavor's disk. A volume may be billed, or fail in a way that no call foresees.
         if bytes == nil, own >= least { return .flavors }
         let wanted = max(least, (bytes ?? MachineTemplate.standardDiskBytes).wholeGibibytes)

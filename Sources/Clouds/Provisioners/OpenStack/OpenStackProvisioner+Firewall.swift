@@ -1,4 +1,5 @@
 import CloudModel
+import LaunchRecords
 
 /// The security groups that the driver makes, and their rules.
 extension OpenStackProvisioner {
@@ -47,7 +48,7 @@ extension OpenStackProvisioner {
         try await findOrCreate("security_group", where: "name", is: name, ["name": name, "description": tag]).id
     }
 
-    private func rules(of group: String) async throws(CloudError) -> [JSON] {
+    private func rules(of group: String) async throws(CloudError) -> [JSONTree] {
         try await members("security-group-rules", ["security_group_id": group, "direction": "ingress"])
     }
 
@@ -99,10 +100,10 @@ private struct IngressRule: Hashable {
 }
 
 extension IngressRule {
-    init(_ listed: JSON) {
+    init(_ listed: JSONTree) {
         self.init(
             ethertype: listed["ethertype"].text, ipProtocol: listed["protocol"].text,
-            firstPort: listed["port_range_min"].number, lastPort: listed["port_range_max"].number,
+            firstPort: listed["port_range_min"].integer, lastPort: listed["port_range_max"].integer,
             range: listed["remote_ip_prefix"].text, remoteGroup: listed["remote_group_id"].text)
     }
 }

@@ -11,8 +11,8 @@ extension OpenStackProvisioner {
 
     func capacity(ofSize size: String) async throws(CloudError) -> Resources {
         let flavor = try await flavor(size)
-        let cores = Int32(clamping: flavor["vcpus"].number ?? 0)
-        let mebibytes = Int32(clamping: flavor["ram"].number ?? 0)
+        let cores = Int32(clamping: flavor["vcpus"].integer ?? 0)
+        let mebibytes = Int32(clamping: flavor["ram"].integer ?? 0)
         return Resources(millicores: Int64(cores) * 1000, memoryBytes: Int64(mebibytes) << 20)
     }
 
@@ -43,7 +43,7 @@ extension OpenStackProvisioner {
     }
 
     /// It is never cached, because the cloud may withdraw an image at any time.
-    func image(withID id: String) async throws(CloudError) -> JSON {
+    func image(withID id: String) async throws(CloudError) -> JSONTree {
         guard Self.isID(id), let image = try await client.call("GET", .image, ["images", id], tolerating: [404]) else {
             throw CloudError(.unknownImage, id)
         }
@@ -60,7 +60,7 @@ extension OpenStackProvisioner {
         return named.subtracting([nil]) == ["amd64"] ? "amd64" : nil
     }
 
-    func flavor(_ size: String) async throws(CloudError) -> JSON {
+    func flavor(_ size: String) async throws(CloudError) -> JSONTree {
         let flavors = try await flavors()
         if let flavor = flavors.first(where: { $0.name == size }) ?? flavors.first(where: { $0.id == size }) {
             return flavor
@@ -71,30 +71,30 @@ extension OpenStackProvisioner {
 
     /// Returns the smallest flavor with two cores and about 4 GB.
     func defaultSize() async throws(CloudError) -> String? {
-        func measures(_ flavor: JSON) -> (cores: Int64, mebibytes: Int64, name: String) {
-            (flavor["vcpus"].number ?? 0, flavor["ram"].number ?? 0, flavor.name)
+        func measures(_ flavor: JSONTree) -> (cores: Int64, mebibytes: Int64, name: String) {
+            (flavor["vcpus"].integer ?? 0, flavor["ram"].integer ?? 0, flavor.name)
         }
         return try await flavors().map(measures).filter { $0.cores >= 2 && $0.mebibytes >= 3800 }.min(by: <)?.name
     }
 
-    private func flavors() async throws(CloudError) -> [JSON] {
+    private func flavors() async throws(CloudError) -> [JSONTree] {
         try await knownLists.value(for: "flavors") { try await client.list(.compute, ["flavors", "detail"]) }
     }
 
     /// The list leaves out the images that strangers offer, until the project has accepted them.
-    private func activeImages() async throws(CloudError) -> [JSON] {
+    private func activeImages() async throws(CloudError) -> [JSONTree] {
         try await client.list(.image, ["images"], ["status": "active"]).filter { $0["status"].text == "active" }
     }
 
     /// A flavor has no architecture, but a cloud with several names it among the extra specs.
-    private func statedArchitecture(of flavor: JSON) async throws(CloudError) -> String? {
+    private func statedArchitecture(of flavor: JSONTree) async throws(CloudError) -> String? {
         let answer = try await client.call(
             "GET", .compute, ["flavors", flavor.id, "os-extra_specs"], tolerating: [403, 404])
         let specs = (answer?["extra_specs"].fields ?? []).filter { $0.value.text != "forbidden" }
         return Self.architecture(namedIn: specs.map { "\($0.name) \($0.value.text ?? "")" }.joined(separator: " "))
     }
 
-    private static func release(of image: JSON) -> DebianRelease? {
+    private static func release(of image: JSONTree) -> DebianRelease? {
         let words = words(in: image.name)
         // A snapshot inherits its image's properties, and Debian's nocloud image has no cloud-init.
         guard !["snapshot", "backup"].contains(image["image_type"].text), !words.contains("nocloud") else {
@@ -108,7 +108,7 @@ extension OpenStackProvisioner {
         return version.flatMap(DebianRelease.init(named:)) ?? codeNames.compactMap(DebianRelease.init(named:)).first
     }
 
-    private static func architecture(of image: JSON) -> String? {
+    private static func architecture(of image: JSONTree) -> String? {
         architecture(namedIn: image["architecture"].text ?? image["hw_architecture"].text ?? image.name)
     }
 
@@ -120,7 +120,7 @@ extension OpenStackProvisioner {
     }
 
     /// The operator's images come first, then the plainest, then the latest release, then the newest.
-    private static func merit(of image: JSON) -> (Int, Int, Int, String) {
+    private static func merit(of image: JSONTree) -> (Int, Int, Int, String) {
         let oddWords = words(in: image.name).count { $0.first?.isLetter == true && !plainWords.contains($0) }
         return (
             image["visibility"].text == "public" ? 1 : 0, -oddWords, release(of: image)?.rawValue ?? 0,

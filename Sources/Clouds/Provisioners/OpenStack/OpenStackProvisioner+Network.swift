@@ -1,4 +1,5 @@
 import CloudModel
+import LaunchRecords
 
 extension OpenStackProvisioner {
     /// The ids that the settings stand for.
@@ -78,13 +79,13 @@ extension OpenStackProvisioner {
     }
 
     /// Deletes the floating IP that was made for a machine's port, and never the cluster's.
-    func deleteOwnFloatingIPs(of port: JSON) async throws(CloudError) {
+    func deleteOwnFloatingIPs(of port: JSONTree) async throws(CloudError) {
         for address in try await own("floatingips", ["port_id": port.id]) {
             try await delete(address, from: "floatingips")
         }
     }
 
-    private func usersGroups(in network: JSON, project: String) async throws(CloudError) -> [String]? {
+    private func usersGroups(in network: JSONTree, project: String) async throws(CloudError) -> [String]? {
         let names = settings.list("security-groups")
         if names == ["none"] { return [] }
         guard network["port_security_enabled"].flag != false else {
@@ -102,36 +103,38 @@ extension OpenStackProvisioner {
 
     /// Neutron permits two of one name. Every caller takes the oldest, so all machines meet in one group.
     func findOrCreate(_ noun: String, where field: String, is value: String, _ fields: [String: Any])
-        async throws(CloudError) -> JSON
+        async throws(CloudError) -> JSONTree
     {
         let found = try await own(noun.split(separator: "_").joined(separator: "-") + "s", [field: value])
         if let oldest = Self.oldest(of: found) { return oldest }
         do { return try await client.create(.network, noun, fields) } catch { throw error.beforeAnyServer }
     }
 
-    static func oldest(of members: [JSON]) -> JSON? {
-        func age(_ member: JSON) -> (String, String) { (member["created_at"].text ?? "", member.id) }
+    static func oldest(of members: [JSONTree]) -> JSONTree? {
+        func age(_ member: JSONTree) -> (String, String) { (member["created_at"].text ?? "", member.id) }
         return members.min { age($0) < age($1) }
     }
 
     /// Returns the members of a collection that this cluster has made.
-    func own(_ collection: String, _ filters: [String: String] = [:]) async throws(CloudError) -> [JSON] {
+    func own(_ collection: String, _ filters: [String: String] = [:]) async throws(CloudError) -> [JSONTree] {
         let marks = ["description": tag, "project_id": try await client.login().projectID]
         return try await members(collection, marks.merging(filters) { $1 })
     }
 
     /// Returns the members of one of Neutron's collections whose fields have these values.
-    func members(_ collection: String, _ filters: [String: String]) async throws(CloudError) -> [JSON] {
+    func members(_ collection: String, _ filters: [String: String]) async throws(CloudError) -> [JSONTree] {
         let members = try await client.list(.network, [collection], filters)
         return members.filter { member in filters.allSatisfy { member[$0.key].text == $0.value } }
     }
 
-    func delete(_ member: JSON, from collection: String) async throws(CloudError) {
+    func delete(_ member: JSONTree, from collection: String) async throws(CloudError) {
         try await client.call("DELETE", .network, [collection, member.id], tolerating: [404])
     }
 
     /// Returns the only member with this name or id; for nil, the only member.
-    private static func choose(_ name: String?, among members: [JSON], setting: String) throws(CloudError) -> JSON {
+    private static func choose(_ name: String?, among members: [JSONTree], setting: String) throws(CloudError)
+        -> JSONTree
+    {
         let matches = members.filter { name == nil || $0.id == name || $0.name == name }
         if matches.count == 1 { return matches[0] }
         let choices = (matches.isEmpty ? members : matches).map { "\($0.name) \($0.id)" }.joined(separator: ", ")

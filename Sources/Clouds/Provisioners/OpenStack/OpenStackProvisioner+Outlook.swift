@@ -1,4 +1,5 @@
 import CloudModel
+import LaunchRecords
 
 /// The questions that come before a cluster's first machine. A fact that the cloud does not show refuses nothing.
 extension OpenStackProvisioner {
@@ -32,7 +33,7 @@ extension OpenStackProvisioner {
                 "machines get only the flavor's disk of \(gibibytes) GiB (\(cause.detail)); "
                     + "--size names a flavor with more")
         case .volume(let gibibytes, nil):
-            guard let own = flavor["disk"].number, own > 0 else { break }
+            guard let own = flavor["disk"].integer, own > 0 else { break }
             outlook.warnings.append(
                 "machines boot from volumes of \(gibibytes) GiB, which may be billed; "
                     + "--disk \(own)GiB asks only for the flavor's disk")
@@ -57,15 +58,15 @@ extension OpenStackProvisioner {
     }
 
     /// Returns the limits of Nova or Cinder with their use, or nil if the cloud does not show them.
-    func limits(of service: Login.Service) async -> JSON? {
+    func limits(of service: Login.Service) async -> JSONTree? {
         try? await client.call("GET", service, ["limits"])?["limits"]["absolute"]
     }
 
-    private static func shortages(in limits: JSON?, for machines: Int, of flavor: JSON) -> [String] {
+    private static func shortages(in limits: JSONTree?, for machines: Int, of flavor: JSONTree) -> [String] {
         let demands: [(unit: String, limit: String, used: String, amount: Int64?)] = [
             ("instances", "maxTotalInstances", "totalInstancesUsed", 1),
-            ("cores", "maxTotalCores", "totalCoresUsed", flavor["vcpus"].number),
-            ("MiB of RAM", "maxTotalRAMSize", "totalRAMUsed", flavor["ram"].number),
+            ("cores", "maxTotalCores", "totalCoresUsed", flavor["vcpus"].integer),
+            ("MiB of RAM", "maxTotalRAMSize", "totalRAMUsed", flavor["ram"].integer),
         ]
         return demands.compactMap { demand in
             let quota = Quota(demand.unit, limit: limits?[demand.limit], used: limits?[demand.used])

@@ -1,5 +1,6 @@
 import CloudModel
 import Foundation
+import LaunchRecords
 
 /// The servers of one cluster in one project and region.
 struct OpenStackProvisioner: Provisioner {
@@ -12,7 +13,7 @@ struct OpenStackProvisioner: Provisioner {
     let sourceRanges: [String]
     let doorRanges: FirewallGroup.DoorRanges
     let spreadsVoters: Bool
-    let knownLists: Lookups<[JSON]>
+    let knownLists: Lookups<[JSONTree]>
     let knownNetworks: Lookups<Networks>
     let knownGroups: Lookups<String>
 
@@ -161,7 +162,7 @@ struct OpenStackProvisioner: Provisioner {
         return servers.filter(isOurs).map(Self.machine(of:))
     }
 
-    private func server(_ id: String) async throws(CloudError) -> JSON? {
+    private func server(_ id: String) async throws(CloudError) -> JSONTree? {
         guard Self.isID(id), let answer = try await client.call("GET", .compute, ["servers", id], tolerating: [404])
         else {
             return nil
@@ -173,14 +174,14 @@ struct OpenStackProvisioner: Provisioner {
     /// Any other text could name another route, such as `detail`.
     static func isID(_ text: String) -> Bool { UUID(uuidString: text) != nil }
 
-    private func isOurs(_ server: JSON) -> Bool {
+    private func isOurs(_ server: JSONTree) -> Bool {
         if server["tags"].items.contains(where: { $0.text == tag }) { return true }
         // Nova stores the tags only when it has scheduled the server. The metadata is there from the start.
         return server["metadata"]["megam-cluster"].text == owner.id
             && ["BUILD", "ERROR"].contains(server["status"].text)
     }
 
-    private static func machine(of server: JSON) -> CloudMachine {
+    private static func machine(of server: JSONTree) -> CloudMachine {
         let state: CloudMachine.State =
             switch server["status"].text {
             case "DELETED", "SOFT_DELETED": .gone
@@ -194,7 +195,7 @@ struct OpenStackProvisioner: Provisioner {
         let addresses = server["addresses"].fields.flatMap(\.value.items)
         func address(floating: Bool) -> String? {
             let fitting = addresses.filter { ($0["OS-EXT-IPS:type"].text == "floating") == floating }
-            return (fitting.first { $0["version"].number == 4 } ?? fitting.first)?["addr"].text
+            return (fitting.first { $0["version"].integer == 4 } ?? fitting.first)?["addr"].text
         }
         let zone = server["OS-EXT-AZ:availability_zone"].text
         var machine = CloudMachine(

@@ -1,3 +1,5 @@
+import LaunchRecords
+
 /// One of a project's limits, with the part of it that is used.
 struct Quota {
     private let unit: String
@@ -5,10 +7,10 @@ struct Quota {
     private let used: Int64
 
     /// A limit that is missing or negative allows everything.
-    init(_ unit: String, limit: JSON?, used: JSON?) {
+    init(_ unit: String, limit: JSONTree?, used: JSONTree?) {
         self.unit = unit
-        self.limit = limit?.number
-        self.used = max(used?.number ?? 0, 0)
+        self.limit = limit?.integer
+        self.used = max(used?.integer ?? 0, 0)
     }
 
     /// Returns a sentence if `count` times `each` is more than is free.

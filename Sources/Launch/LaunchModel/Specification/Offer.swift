@@ -11,6 +11,9 @@ public struct Offer: Record {
     public static let longestClientName = 63
     /// The limit of a client's password. All of them share one variable.
     public static let longestPasswordBytes = 256
+    /// The least length of the password of another organisation's client. It is hidden in the provider's logs, where a short one
+    /// would blank an ordinary word.
+    public static let shortestForeignPassword = 16
     /// The output in which the component lists the clients that it has set up.
     public static let readyClientsOutput = "CLIENTS"
     /// The sources that its values may refer to.

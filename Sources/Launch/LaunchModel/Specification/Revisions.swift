@@ -32,6 +32,8 @@ public struct RevisionNote: Record {
     public var keepsChanges: Bool?
     /// This update only restarts these components.
     public var restarts: [String]?
+    /// Release 0.4 had made routes' passwords from placeholders, and the engine has corrected this revision.
+    public var passwordRepair: PasswordRepair?
 
     public init(
         number: Int, cause: Cause, time: Timestamp, by: String? = nil, restores: Int? = nil, reason: String? = nil
@@ -42,6 +44,18 @@ public struct RevisionNote: Record {
         self.by = by
         self.restores = restores
         self.reason = reason
+    }
+}
+
+/// Says which routes of a revision had a password that anybody could compute, and until when.
+public struct PasswordRepair: Record {
+    public var time: Timestamp
+    /// The addresses of the first ten routes.
+    public var routes: [String]
+
+    public init(time: Timestamp, routes: [String]) {
+        self.time = time
+        self.routes = Array(routes.prefix(10))
     }
 }
 

@@ -62,6 +62,7 @@ extension Cause {
         case failed
         case unhealthy
         case failsCheck = "fails-check"
+        case foreignListener = "foreign-listener"
         case crashLoop = "crash-loop"
         case failing
         case hasFailed = "has-failed"
@@ -274,6 +275,7 @@ extension Cause {
         // Doors. A wait names them in `names`; a route's cause has its address in `name` and its assembly in `names`.
         case waitsForDoors = "waits-for-doors"
         case doorsPassedOver = "doors-passed-over"
+        case routePasswordRepaired = "route-password-repaired"
         case noDoor = "no-door"
         case doorFailed = "door-failed"
         case routeRefused = "route-refused"
@@ -307,6 +309,7 @@ extension Cause {
         case routeWithoutInstances = "route-without-instances"
         case backupOverdue = "backup-overdue"
         case offsiteFailed = "offsite-failed"
+        case controllerFailing = "controller-failing"
         case diskFilling = "disk-filling"
         case storeNearQuota = "store-near-quota"
         case noSpareVoter = "no-spare-voter"

@@ -29,6 +29,15 @@ extension Cause {
         ]
     }
 
+    /// Let's Encrypt counts by registered domain, so strangers can use up the limit of a public wildcard DNS service.
+    private var rateLimitSteps: [NextStep] {
+        for (service, other) in [("sslip.io", "nip.io"), ("nip.io", "sslip.io")] {
+            guard name?.hasSuffix("." + service) == true else { continue }
+            return [NextStep(.useOwnDomain, name: service), NextStep(.changeWildcardService, name: other)]
+        }
+        return [NextStep(.awaitRateLimit)]
+    }
+
     private var ownSteps: [NextStep] {
         let logs = lastLines?.isEmpty == true ? [] : [NextStep(.readLogs, instance: instance)]
         let update = NextStep(.update, assembly: instance?.assembly)
@@ -49,6 +58,7 @@ extension Cause {
         case .runFailed, .runTimedOut, .notHandedOver: logs
         case .noHandshake: [NextStep(.openTunnelPort, node: node, port: NetworkSettings.port)]
         case .networkFault: [NextStep(.readAgentLog, node: node)]
+        case .foreignListener: [NextStep(.useAutomaticPort, port: port), update]
         case .portUnreachable: [NextStep(.listen, instance: instance, name: name)]
         case .loopbackAddress: [NextStep(.advertiseAddress, node: node)]
         case .waitsForVolumes: [NextStep(.restoreNode, node: node), NextStep(.moveWithoutData, instance: instance)]
@@ -90,13 +100,19 @@ extension Cause {
         case .routeTaken, .hostOfPage: [NextStep(.changeRoute)]
         case .hostPointsElsewhere, .hostPointsNowhere: [NextStep(.setDNS, name: name)]
         case .entranceFailed: [NextStep(.showDomain)]
-        case .certificateFailed: first(.acmeRateLimited) == nil ? [NextStep(.renewCertificate, name: name)] : []
+        case .certificateFailed:
+            first(.acmeRateLimited) == nil ? [NextStep(.renewCertificate, name: name)] : rateLimitSteps
         case .certificateMissing, .certificateExpiring, .certificateExpired: [NextStep(.addCertificate)]
         case .challengeFailed: [NextStep(.pointHost, name: name)]
         case .acmeNotSetUp: [NextStep(.setUpAcme)]
         case .routeWithoutInstances: [NextStep(.explain, assembly: names?.first)]
         case .backupOverdue: [instance == nil ? NextStep(.backUpCluster) : NextStep(.backUp, instance: instance)]
         case .offsiteFailed: [NextStep(.backUpCluster)]
+        case .controllerFailing:
+            [
+                NextStep(
+                    .readProgramLog, node: names?.first, name: ControllerKind(rawValue: name ?? "")?.program?.rawValue)
+            ]
         case .diskFilling: [NextStep(.freeDisk, node: node), NextStep(.limitRevisions)]
         case .storeNearQuota: [NextStep(.reclaimStore)]
         case .noSpareVoter: [NextStep(.listNodes)]

@@ -11,6 +11,13 @@ extension Cause {
     /// Describes the cause alone. The page shows this, and draws the log and the next steps itself.
     public var fact: String { text ?? wording }
 
+    private var controllerFailure: String {
+        let controller = ControllerKind(rawValue: named) ?? .other
+        let listed = names?.count ?? 0
+        let rest = number > listed ? " and \(number - listed) more" : ""
+        return "\(controller.program?.rawValue ?? "a program") on \(list)\(rest) cannot \(controller.task)\(details)"
+    }
+
     private var machineWait: String {
         guard let count else { return "it waits while the pools make machines" }
         return "it waits for \(count) new machine\(count == 1 ? "" : "s") of pool \(list)"
@@ -83,6 +90,8 @@ extension Cause {
         case .ended: "\(subject) \(detail ?? "has ended")"
         case .failed: "\(subject) failed: \(detail ?? "its agent gives no reason")"
         case .unhealthy: "\(subject) is unhealthy\(details)"
+        case .foreignListener:
+            "\(subject) names port \(port ?? 0), which a program outside its organisation holds; no route leads there"
         case .failsCheck:
             "\(subject) fails its check" + (count.map { " (threshold \($0), every \(duration))" } ?? "") + details
         case .crashLoop:
@@ -312,6 +321,8 @@ extension Cause {
         // Doors
         case .waitsForDoors: "\(subject) runs on until the door on \(list) has dropped it, for at most \(duration)"
         case .doorsPassedOver: "\(subject) ends although the door on \(list) has not dropped it within \(duration)"
+        case .routePasswordRepaired:
+            "release 0.4 gave \(list) a password that anybody could compute; \(newRevision) now has the generated one, so check for visits by strangers"
         case .noDoor: "no door is up to serve its routes; give a node the label door=true (gulp-join --door)"
         case .doorFailed: "the door on \(place) has failed\(details)"
         case .routeRefused: "the door on \(place) does not serve \(named) of \(list)\(because)"
@@ -348,6 +359,7 @@ extension Cause {
         case .backupOverdue:
             "the backup of \(instance?.description ?? "the cluster") was due at \(when), and is not done"
         case .offsiteFailed: "the cluster's backup has failed on \(place)\(details)"
+        case .controllerFailing: controllerFailure
         case .diskFilling: "\(place) is running out of \(named) at \(detail ?? "")"
         case .storeNearQuota:
             "the store uses \((used ?? 0) >> 20) of \((capacity ?? 0) >> 20) MiB, and takes no writes when it is full"

@@ -7,6 +7,7 @@ public struct NextStep: Record {
         case wait, update, start, resume, destroy, move
         case readLogs = "read-logs"
         case readAgentLog = "read-agent-log"
+        case readProgramLog = "read-program-log"
         case followEvents = "follow-events"
         case correctFile = "correct-file"
         case cancelUpdate = "cancel-update"
@@ -41,6 +42,9 @@ public struct NextStep: Record {
         case setUpAcme = "set-up-acme"
         case addCertificate = "add-certificate"
         case renewCertificate = "renew-certificate"
+        case useOwnDomain = "use-own-domain"
+        case changeWildcardService = "change-wildcard-service"
+        case awaitRateLimit = "await-rate-limit"
         case limitRevisions = "limit-revisions"
         case explain
         case backUpCluster = "back-up-cluster"
@@ -109,6 +113,7 @@ public struct NextStep: Record {
         case .destroy: "megam destroy \(assembly) removes the assembly"
         case .move: "megam move \(subject) starts it again elsewhere"
         case .readLogs: "read megam logs \(instance == nil ? "\(assembly).\(name)" : subject)"
+        case .readProgramLog: "read the warnings in \(name)'s log on \(node ?? "its machine"), and fix their reason"
         case .readAgentLog: "read gulpd's log on \(node ?? "its node") if this lasts"
         case .followEvents: "megam events \(assembly) -w follows it"
         case .correctFile: "read megam events \(assembly), correct the file, and megam update FILE"
@@ -148,6 +153,10 @@ public struct NextStep: Record {
         case .setUpAcme: "an admin sets one up with megam certificates acme set"
         case .addCertificate: "add a valid one with megam certificates add"
         case .renewCertificate: "megam certificates renew \(name) tries sooner"
+        case .useOwnDomain:
+            "all users of \(name) share one limit, so use a domain of your own (an admin runs megam domain set DOMAIN) and update the assembly"
+        case .changeWildcardService: "without a domain, an admin can try megam domain set --wildcard-service \(name)"
+        case .awaitRateLimit: "wait for the next try, or add a certificate of your own with megam certificates add"
         case .limitRevisions: "`keep-revisions: 10` in an assembly's file lets the nodes delete older images and files"
         case .explain: "megam why \(assembly) has all findings"
         case .backUpCluster: "fix the cause, and try again with megam offsite run"

@@ -19,7 +19,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
     // Upkeep
     case rollout, recovery, offsite, offsiteTurn
     // Incidents
-    case incident, channel, channelStatus, delivery
+    case incident, channel, channelStatus, delivery, gatewayFailures
 
     package struct Row: Sendable {
         /// A part in capitals stands for a name, and `…` for all that follows.
@@ -139,6 +139,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .channel: Row("/megam/incidents/channels/OWNER/CHANNEL", "Channel", by: .user)
         case .channelStatus: Row("/megam/incidents/statuses/OWNER/CHANNEL", "ChannelStatus", by: .engine)
         case .delivery: Row("/megam/incidents/outbox/OWNER/CHANNEL/ID", "Delivery", by: .engine, .user)
+        case .gatewayFailures: Row("/megam/incidents/gateways/LEASE", "ControllerReport", by: .user)
         case .sshKeys: Row("/megam/cloud/ssh-keys/ORGANISATION", "AuthorizedKeys", by: .user)
         }
     }

@@ -1,6 +1,8 @@
 /// A key under ``Keys/root``, parsed into its kind and the names in it.
 ///
-/// A new case would break the switches of its users, so it knows only these keys. `StoreKey` knows all.
+/// It remains for other packages, which got it with the library `EventStream`. A new case would break their switches.
+/// Code of this package uses `StoreKey`.
+@available(*, deprecated, message: "it knows only some of the keys; compare a key with those that Keys builds")
 public enum ParsedKey: Hashable, Sendable {
     case engineCandidate
     case engineStatus

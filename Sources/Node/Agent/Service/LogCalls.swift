@@ -126,9 +126,10 @@ final class LogCalls: Sendable {
             call.send { $0.writeBytes(message) }
             return (call.isOpen, call.bufferedBytes)
         }.get()
-        while isOpen, waiting > Self.mostBufferedBytes {
-            try await Task.sleep(for: .milliseconds(20))
+        guard isOpen, waiting > Self.mostBufferedBytes else { return isOpen }
+        try await poll(every: .milliseconds(20), pausingFirst: true) {
             (isOpen, waiting) = try await call.eventLoop.submit { (call.isOpen, call.bufferedBytes) }.get()
+            return !isOpen || waiting <= Self.mostBufferedBytes
         }
         return isOpen
     }

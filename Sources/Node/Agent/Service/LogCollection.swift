@@ -62,7 +62,7 @@ final class LogCollection: AgentPart {
     }
 
     func run() async {
-        while !Task.isCancelled { try? await Task.sleep(for: .seconds(86_400)) }
+        await waitForCancellation()
         // The agent's server would wait for the open call before it stops.
         close()
     }

@@ -72,7 +72,7 @@ struct ClusterCheck: Sendable {
         }
         // An earlier release saved no cluster ID. Trust the store only if it has an assignment that is used here.
         let isKnown = assigned.contains { kv in
-            guard case .assignment(_, let instance) = ParsedKey(key: kv.key) else { return false }
+            guard case .assignment(_, let instance) = StoreKey(key: kv.key) else { return false }
             return here[instance] == .some(kv.createRevision)
         }
         return isKnown ? nil : "this node has \(count), and the store has assigned none of them to it; \(remedy)"

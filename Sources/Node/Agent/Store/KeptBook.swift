@@ -70,13 +70,13 @@ struct KeptBook: Sendable {
         removedOrders = [:]
         for write in writes {
             let key = Array(write.key.utf8)
-            if case .deletion(_, let subject) = ParsedKey(key: key) { removedOrders[subject] = write.knownRevision }
+            if case .deletion(_, let subject) = StoreKey(key: key) { removedOrders[subject] = write.knownRevision }
             enter(key, write.value, revision: revision)
         }
     }
 
     private mutating func enter(_ key: [UInt8], _ value: [UInt8]?, revision: Int64) {
-        switch ParsedKey(key: key) {
+        switch StoreKey(key: key) {
         case .kept(node, let id): written[id] = value.map { (try? KeptDirectory(json: $0), revision) }
         case .volume(node, let id):
             volumes[id] = value.map {

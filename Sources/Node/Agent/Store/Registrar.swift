@@ -4,6 +4,7 @@ import Glibc
 import LaunchModel
 import Logging
 import NodeKit
+import Waiting
 
 /// A time in which the node is registered: its `alive` key is there, under a lease that is kept.
 struct Registration: Sendable {
@@ -227,15 +228,22 @@ struct Registrar: Sendable {
     private func keepCurrent(_ registered: NodeRecord, _ registration: Registration) async throws {
         // It is nil after a failed write, which the store may have executed.
         var stored: NodeRecord? = registered
-        while true {
-            try await Task.sleep(for: Self.recordInterval)
+        let pause = Self.recordInterval
+        // This record carries the failures of the other loops, so its own can only be logged.
+        await ControlLoop(to: "update the node's record", logger: logger, retries: pause...pause).run(
+            first: .after(pause)
+        ) {
             var record = registered
             await refresh(&record)
-            guard record != stored else { continue }
+            guard record != stored else { return .after(pause) }
             let write = registration.condition.and([.isAbsent(retirementKey)])
                 .then(.put(Keys.node(configuration.nodeName), record.json))
-            stored = (try? await client.commit(write, mayRepeat: true)) == nil ? nil : record
+            stored = nil
+            _ = try await client.commit(write, mayRepeat: true)
+            stored = record
+            return .after(pause)
         }
+        throw CancellationError()
     }
 
     // MARK: The assignments

@@ -14,7 +14,7 @@ struct StoredReport: Hashable, Sendable {
     static func read(_ kvs: [KeyValue], lease: LeaseID) -> [InstanceID: StoredReport] {
         var stored: [InstanceID: StoredReport] = [:]
         for kv in kvs {
-            guard case .report(_, let instance) = ParsedKey(key: kv.key) else { continue }
+            guard case .report(_, let instance) = StoreKey(key: kv.key) else { continue }
             let read = kv.lease == lease || kv.lease == nil ? try? Report(json: kv.value) : nil
             let report = kv.lease == nil && read?.isFinal == false ? nil : read
             stored[instance] = StoredReport(report: report, revision: kv.modRevision)
@@ -90,6 +90,7 @@ struct ReportBook: Sendable {
                     (last.state, last.token, last.generation) != (report.state, report.token, report.generation)
                     || (last.revision, last.restart) != (report.revision, report.restart)
                     || last.boundVersion != report.boundVersion || (last.unhealthy == nil) != (report.unhealthy == nil)
+                    || last.closedPorts != report.closedPorts
                 let allowed = present.at + present.interval
                 if !isChangeOfState, allowed > now {
                     askAgain = min(askAgain ?? allowed, allowed)

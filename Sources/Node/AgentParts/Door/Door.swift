@@ -6,6 +6,7 @@ import Isolation
 import LaunchModel
 import Logging
 import NodeKit
+import Waiting
 
 /// # Door: the controller of a node's HAProxy
 ///
@@ -44,7 +45,7 @@ package final class Door: AgentPart {
             group.addTask { await link.follow() }
             group.addTask { await link.report() }
             group.addTask {
-                while (try? await Task.sleep(for: .seconds(1))) != nil { link.ring() }
+                for await _ in Ticks(every: .seconds(1)) { link.ring() }
             }
             var controller = Controller(context, settings: settings, proxy: proxy, logs: logs)
             link.ring()

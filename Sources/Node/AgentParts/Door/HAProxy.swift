@@ -66,11 +66,11 @@ struct HAProxy: Sendable {
 
     private func awaitProcesses(until isReady: (Processes) -> Bool) async throws -> Processes {
         let deadline = ContinuousClock.now + Self.patience
-        while ContinuousClock.now < deadline {
+        return try await pollForValue(every: .milliseconds(10)) {
+            guard ContinuousClock.now < deadline else { throw AgentError("HAProxy does not answer") }
             if let found = try? await processes(), isReady(found) { return found }
-            try await Task.sleep(for: .milliseconds(10))
+            return nil
         }
-        throw AgentError("HAProxy does not answer")
     }
 
     private func runHAProxy(_ options: [String]) async throws {

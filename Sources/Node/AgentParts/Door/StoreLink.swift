@@ -1,4 +1,5 @@
 import Certificates
+import Controllers
 import DoorCore
 import EtcdClient
 import Glibc
@@ -8,6 +9,7 @@ import Logging
 import NodeKit
 import Synchronization
 import Trust
+import Waiting
 
 /// Follows the keys that a door serves, and writes its status. No call to the store holds up the controller.
 final class StoreLink: Sendable {
@@ -28,7 +30,7 @@ final class StoreLink: Sendable {
     /// Yields when the controller should take a turn.
     let bell: AsyncStream<Void>
     private let bellRope: AsyncStream<Void>.Continuation
-    private let reports = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let reports = Wakeup()
     private let state = Mutex(State())
     private let context: NodeContext
     private let node: String
@@ -84,7 +86,7 @@ final class StoreLink: Sendable {
             change { $0 = wishes }
         }
         state.withLock { $0.presence = presence }
-        reports.continuation.yield()
+        reports.signal()
         return [alive] + (presence == nil ? [] : served)
     }
 
@@ -128,26 +130,24 @@ final class StoreLink: Sendable {
     // MARK: Writing
 
     func publish(_ status: DoorStatus) {
-        if state.withLock({ exchange(&$0.status, with: status) }) != status { reports.continuation.yield() }
+        if state.withLock({ exchange(&$0.status, with: status) }) != status { reports.signal() }
     }
 
     /// Writes each new status until the task is cancelled.
     func report() async {
         var written: (status: DoorStatus, presence: KeyValue)?
-        for await _ in reports.stream {
+        let loop = context.controllers.loop(.doorStatus, wakeup: reports, retries: .milliseconds(500) ... .seconds(2))
+        await loop.run {
             let (status, presence) = state.withLock { ($0.status, $0.presence) }
             if presence == nil { written = nil }
-            guard let status, let presence, written?.status != status || written?.presence != presence else { continue }
-            do {
-                let write = Transaction.if(.modRevision(.key(presence.key), .equal, presence.modRevision))
-                    .then([.put(Keys.door(node), status.json, lease: presence.lease)])
-                // If the comparison fails, the watch of the presence brings the next attempt.
-                if try await context.client.commit(write, mayRepeat: true).succeeded { written = (status, presence) }
-            } catch {
-                context.logger.debug("the door cannot report", metadata: ["error": "\(error)"])
-                try? await Task.sleep(for: .milliseconds(500))
-                reports.continuation.yield()
+            guard let status, let presence, written?.status != status || written?.presence != presence else {
+                return .atChange
             }
+            let write = Transaction.if(.modRevision(.key(presence.key), .equal, presence.modRevision))
+                .then([.put(Keys.door(node), status.json, lease: presence.lease)])
+            // If the comparison fails, the watch of the presence brings the next attempt.
+            if try await context.client.commit(write, mayRepeat: true).succeeded { written = (status, presence) }
+            return .atChange
         }
     }
 }

@@ -1,6 +1,7 @@
 import Containers
 import LaunchModel
 import Shares
+import Waiting
 
 /// Runs a node's builds, two of an organisation at a time, and keeps each result until its caller has asked again.
 ///
@@ -66,18 +67,18 @@ actor BuildQueue {
         let longest = Duration.milliseconds(BuildOrder.longestWaitMilliseconds)
         // With each call the caller has the context checked or sent again, so a large one is answered less often.
         let shortest = Duration.seconds(1 + min(max(0, order.recipe.context.bytes) >> 22, 60))
-        while let job = jobs[order], job.result == nil, .now - start < longest {
-            if job.newLines >= (.now - start < shortest ? BuildLog.mostLines / 2 : 1) { return }
-            try? await Task.sleep(for: .milliseconds(50))
+        _ = try? await poll(every: .milliseconds(50), atMost: longest) {
+            guard let job = jobs[order], job.result == nil else { return true }
+            return job.newLines >= (.now - start < shortest ? BuildLog.mostLines / 2 : 1)
         }
     }
 
     private func run(_ order: BuildOrder, log: BuildLog) async {
         var turn = turns.take(for: order.shareholder)
         if turn == nil { log.add("waiting for other builds\n") }
-        while turn == nil {
-            try? await Task.sleep(for: .milliseconds(200))
-            turn = turns.take(for: order.shareholder)
+        _ = try? await poll(every: .milliseconds(200)) {
+            if turn == nil { turn = turns.take(for: order.shareholder) }
+            return turn != nil
         }
         defer { turn?.hold() }
         let work = Task.detached { [build] in try await build(order, log) }

@@ -1,6 +1,8 @@
 import Containers
+import Controllers
 import LaunchModel
 import NodeKit
+import Waiting
 
 /// Deletes the images that this agent has pulled, built or loaded, once nothing has needed them for `--agent-keep`.
 ///
@@ -8,12 +10,14 @@ import NodeKit
 /// and steps of its build. A worker of a secure cluster cannot read revisions, and goes by the rest. It gets a deleted image
 /// again as a new node would: from the holders of bundles, or from the registry by its digest.
 actor ImageCollector {
+    private enum Turn { case removal }
+
     private let context: NodeContext
     private let engine: ContainerEngine
     private let own: OwnImages
     private var retention = Retention()
     private var runningBuilds = 0
-    private var isRemoving = false
+    private let turns = KeyedLock<Turn>()
 
     init(_ context: NodeContext, engine: ContainerEngine) {
         self.context = context
@@ -25,7 +29,8 @@ actor ImageCollector {
     func sparing(_ build: @Sendable () async throws -> String) async throws -> String {
         runningBuilds += 1
         defer { runningBuilds -= 1 }
-        while isRemoving { try await Task.sleep(for: .milliseconds(50)) }
+        // A removal that is under way must end first.
+        try await turns.withLock([.removal]) {}
         let id = try await build()
         let key = OwnImages.key(id)
         for each in [key] + (own.all()[key]?.parts ?? []) { retention.promise(each, at: .now) }
@@ -35,17 +40,11 @@ actor ImageCollector {
     /// Works until the task is cancelled.
     func run() async {
         let grace = max(context.configuration.keep, .seconds(1))
-        var isFailing = false
-        while (try? await Task.sleep(for: isFailing ? min(grace, .seconds(60)) : max(grace / 4, .seconds(1)))) != nil {
-            do {
-                try await collect(after: grace)
-                isFailing = false
-            } catch {
-                context.logger.log(
-                    level: isFailing || Task.isCancelled ? .debug : .warning,
-                    "cannot collect unused images; trying again", metadata: ["error": "\(error)"])
-                isFailing = true
-            }
+        let next = ControlLoop.Next.after(max(grace / 4, .seconds(1)))
+        let retry = min(grace, .seconds(60))
+        await context.controllers.loop(.images, retries: retry...(retry * 4)).run(first: next) {
+            try await collect(after: grace)
+            return next
         }
     }
 
@@ -82,16 +81,15 @@ actor ImageCollector {
         var needs = ImageNeeds()
         for component in try await orderedComponents() { needs.add(component) }
         let key = OwnImages.key(image.id)
-        guard try await !needs.keys(among: [image], on: engine).contains(key), runningBuilds == 0,
-            !retention.isPromised(key)
-        else { return false }
-        isRemoving = true
-        defer { isRemoving = false }
-        do { try await engine.remove(image) } catch DockerError.refused { return false }
-        guard try await engine.inspect(ImageName("sha256:\(key)")) == nil else { return false }
-        own.forget(key)
-        context.logger.info("deleted an image that nothing needs", metadata: ["id": "\(key)"])
-        return true
+        guard try await !needs.keys(among: [image], on: engine).contains(key) else { return false }
+        return try await turns.withLock([.removal]) { () async throws -> Bool in
+            guard runningBuilds == 0, !retention.isPromised(key) else { return false }
+            do { try await engine.remove(image) } catch DockerError.refused { return false }
+            guard try await engine.inspect(ImageName("sha256:\(key)")) == nil else { return false }
+            own.forget(key)
+            context.logger.info("deleted an image that nothing needs", metadata: ["id": "\(key)"])
+            return true
+        }
     }
 
     /// Returns nil if the store cannot say which images are needed.

@@ -2,13 +2,14 @@ import Bundles
 import Containers
 import LaunchModel
 import NodeKit
+import Waiting
 
 /// Loads a built image into the node's engine, unless the engine has it.
 actor ImageLoader {
     private let engine: ContainerEngine
     private let files: NodeFiles
     private let own: OwnImages
-    private var busy: Set<String> = []
+    private let turns = KeyedLock<String>()
 
     init(engine: ContainerEngine, files: NodeFiles, own: OwnImages) {
         self.engine = engine
@@ -19,11 +20,11 @@ actor ImageLoader {
     /// Instances that need the same image take turns, so it is loaded once.
     func provide(_ container: ContainerSpecification?, progress: PreparedRun.Progress) async throws {
         guard let id = container?.imageId, let archive = container?.imageBuild?.archive else { return }
-        while !busy.insert(id).inserted { try await Task.sleep(for: .milliseconds(50)) }
-        defer { busy.remove(id) }
-        guard try await engine.inspect(ImageName(id)) == nil else { return }
-        progress("fetching its built image")
-        try await load(archive, as: id)
+        try await turns.withLock([id]) {
+            guard try await engine.inspect(ImageName(id)) == nil else { return }
+            progress("fetching its built image")
+            try await load(archive, as: id)
+        }
     }
 
     private nonisolated func load(_ archive: [FileBundle], as id: String) async throws {

@@ -1,8 +1,10 @@
+import Controllers
 import EtcdClient
 import Foundation
 import GRPC
 import LaunchModel
 import NodeKit
+import Waiting
 
 /// # Maintenance: the agent's part in upgrades and reboots
 ///
@@ -38,27 +40,23 @@ package struct Maintenance: AgentPart {
     package func run() async {
         let key = Keys.maintenance(context.configuration.nodeName)
         var surveyed = InstalledSystem.fingerprint
-        while !Task.isCancelled {
-            do {
-                let read = try await context.client.get(.key(key))
-                var outcome = context.system?.outcome
-                // An order of a later release may not be readable. The engine then reports this node as silent.
-                if let order = read.first.flatMap({ try? MaintenanceOrder(json: $0.value) }), order.id != outcome?.order
-                {
-                    outcome = MaintenanceOutcome(order: order.id, failure: try await job.perform(order))
-                }
-                if outcome != context.system?.outcome || surveyed != InstalledSystem.fingerprint {
-                    surveyed = InstalledSystem.fingerprint
-                    var system = await InstalledSystem.survey(runningBuild: job.build)
-                    system.outcome = outcome
-                    context.system = system
-                }
-                try await context.client.waitForChange(
-                    in: [.key(key)], after: read.header.revision, atMost: Self.surveyPause)
-            } catch {
-                context.logger.debug("cannot follow the maintenance", metadata: ["error": "\(error)"])
-                try? await Task.sleep(for: .seconds(1))
+        let changes = Wakeup()
+        let follower = StoreFollower(context.client, of: "the maintenance", logger: context.logger)
+        async let _: Void = follower.signal(changes, atChangesIn: .key(key))
+        await context.controllers.loop(.maintenance, wakeup: changes).run {
+            let read = try await context.client.get(.key(key))
+            var outcome = context.system?.outcome
+            // An order of a later release may not be readable. The engine then reports this node as silent.
+            if let order = read.first.flatMap({ try? MaintenanceOrder(json: $0.value) }), order.id != outcome?.order {
+                outcome = MaintenanceOutcome(order: order.id, failure: try await job.perform(order))
             }
+            if outcome != context.system?.outcome || surveyed != InstalledSystem.fingerprint {
+                surveyed = InstalledSystem.fingerprint
+                var system = await InstalledSystem.survey(runningBuild: job.build)
+                system.outcome = outcome
+                context.system = system
+            }
+            return .after(Self.surveyPause)
         }
     }
 }

@@ -7,6 +7,7 @@ import LaunchModel
 import NIOCore
 import NodeKit
 import Offsite
+import Waiting
 import WebClient
 
 /// Carries out one ``MaintenanceOrder``. The process may end at any point, and the next one goes on from the files.
@@ -35,7 +36,7 @@ struct MaintenanceJob: Sendable {
             let noted = try text(at: "\(Self.folder)/order")?.split(separator: " ").map(String.init) ?? []
             if noted.first != order.id {
                 // The script of an order that the engine has given up must end first.
-                while await isScriptRunning { try await Task.sleep(for: .seconds(1)) }
+                try await poll(every: .seconds(1)) { await !isScriptRunning }
                 for name in ["result", "started"] { try removeIfPresent("\(Self.folder)/\(name)") }
                 try replaceFile("\(Self.folder)/order", Array("\(order.id) \(boot)".utf8), isDurable: true)
                 context.logger.info("maintenance begins", metadata: ["job": "\(order.job.rawValue)"])
@@ -85,17 +86,19 @@ struct MaintenanceJob: Sendable {
         }
         // systemctl fails for a moment while systemd reloads, so one look does not prove the script's end.
         var absences = 0
-        while absences < 5 {
-            if let result = try text(at: "\(Self.folder)/result") {
-                let verdict = String(result.prefix { $0 != " " })
-                if verdict == "ok" { return nil }
-                let reason = result.dropFirst(verdict.count + 1).printable(limit: 600)
-                return MaintenanceFailure(.init(rawValue: verdict) ?? .broken, reason)
-            }
-            absences = await isScriptRunning ? 0 : absences + 1
-            try await Task.sleep(for: .seconds(1))
+        var answer: String?
+        try await poll(every: .seconds(1)) {
+            answer = try text(at: "\(Self.folder)/result")
+            if answer == nil { absences = await isScriptRunning ? 0 : absences + 1 }
+            return answer != nil || absences == 5
         }
-        return MaintenanceFailure(.broken, "the installation has ended without a result")
+        guard let result = answer else {
+            return MaintenanceFailure(.broken, "the installation has ended without a result")
+        }
+        let verdict = String(result.prefix { $0 != " " })
+        if verdict == "ok" { return nil }
+        let reason = result.dropFirst(verdict.count + 1).printable(limit: 600)
+        return MaintenanceFailure(.init(rawValue: verdict) ?? .broken, reason)
     }
 
     /// Fills `packages/` with checked files. A machine with services takes all, because an engine serves them to new machines.

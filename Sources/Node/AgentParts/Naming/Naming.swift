@@ -1,3 +1,5 @@
+import LaunchModel
+
 /// # Naming: components reach each other as `db` and `db.ASSEMBLY`
 ///
 /// ```
@@ -19,8 +21,8 @@
 ///
 /// docs/decisions/077-names.md gives the reasons.
 package enum Naming {
-    /// The first byte of all virtual addresses. 240.0.0.0/4 is reserved, so no network routes it.
-    static let network: UInt8 = 242
+    /// The first byte of all virtual addresses.
+    static let network = NameRecord.network
     static let range = "\(network).0.0.0/8"
 }
 

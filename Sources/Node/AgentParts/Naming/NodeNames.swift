@@ -1,4 +1,5 @@
 import AgentCore
+import Controllers
 import Dispatch
 import EtcdClient
 import Glibc
@@ -21,6 +22,8 @@ package final class NodeNames: AgentPart {
         var absent: Set<InstanceID> = []
         /// Until then, a container that has not started is looked for often.
         var expectsStartUntil = ContinuousClock.now + .seconds(60)
+        /// Another program may have deleted the rules, so they are to be loaded although they have not changed.
+        var isReloadDue = false
     }
 
     /// Whether this agent can give names: it needs root, mount namespaces and nftables.
@@ -33,7 +36,7 @@ package final class NodeNames: AgentPart {
     private let knowledge: Mutex<Knowledge>
     private let installer: Mutex<NameInstaller>
     private let queue = DispatchQueue(label: "agent.names")
-    private let changes = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    private let changes = Wakeup()
 
     /// - Parameter locate: finds a run's container. It must answer at once.
     package init(_ context: NodeContext, locate: @escaping Locator) {
@@ -59,7 +62,7 @@ package final class NodeNames: AgentPart {
             $0.state.members[instance] = member
             $0.absent.remove(instance)
         }
-        changes.continuation.yield()
+        changes.signal()
         try await awaitRecord(of: instance.assembly)
         try await install()
         if let path = run.hostsFile, try readSmallFile(path)?.isEmpty != false {
@@ -83,7 +86,7 @@ package final class NodeNames: AgentPart {
             known.state.members[instance] = member
             known.absent.remove(instance)
             known.expectsStartUntil = .now + .seconds(300)
-            changes.continuation.yield()
+            changes.signal()
         }
     }
 
@@ -92,16 +95,16 @@ package final class NodeNames: AgentPart {
         let stored = try? await context.client.get(.key(Keys.names(assembly)), timeout: .seconds(2))
         let revision = stored?.first?.modRevision ?? 0
         let deadline = ContinuousClock.now + .seconds(10)
-        while true {
+        try await poll(every: .milliseconds(20)) {
             let (isKnown, isCurrent) = knowledge.withLock {
                 ($0.state.records[assembly] != nil, $0.revision >= revision)
             }
             let isLate = ContinuousClock.now > deadline
-            if isKnown, isCurrent || isLate { return }
+            if isKnown, isCurrent || isLate { return true }
             if isLate {
                 throw AgentError("the names of \(assembly) have not reached this node; check the store and megamd")
             }
-            try await Task.sleep(for: .milliseconds(20))
+            return false
         }
     }
 
@@ -109,25 +112,20 @@ package final class NodeNames: AgentPart {
 
     package func run() async {
         var following: Task<Void, Never>?
-        var hasFailed = false
-        if knowledge.withLock({ !$0.state.members.isEmpty }) { changes.continuation.yield() }
-        for await _ in changes.stream {
+        if knowledge.withLock({ !$0.state.members.isEmpty }) { changes.signal() }
+        let loop = context.controllers.loop(.names, wakeup: changes, retries: .seconds(2) ... .seconds(8))
+        await loop.run(first: .after(nil, gap: .zero)) {
             if knowledge.withLock({ $0.state.members.isEmpty }) {
                 await stop(following.take())
             } else if following == nil {
                 following = Task { await self.follow() }
             }
-            do {
-                let awaitsContainer = try await install()
-                hasFailed = false
-                if awaitsContainer, knowledge.withLock({ $0.expectsStartUntil > .now }) { changes.continuation.yield() }
-            } catch {
-                if !hasFailed { context.logger.error("cannot install the names", metadata: ["error": "\(error)"]) }
-                hasFailed = true
-                changes.continuation.yield()
-            }
+            let reloads = knowledge.withLock { $0.isReloadDue }
+            let awaitsContainer = try await install(again: reloads)
+            if reloads { knowledge.withLock { $0.isReloadDue = false } }
+            if awaitsContainer, knowledge.withLock({ $0.expectsStartUntil > .now }) { changes.signal() }
             // Changes that come meanwhile are installed together.
-            try? await Task.sleep(for: hasFailed ? .seconds(2) : .milliseconds(100))
+            return .after(nil, gap: .milliseconds(100))
         }
         await stop(following)
     }
@@ -141,8 +139,8 @@ package final class NodeNames: AgentPart {
         async let reading: Void = NameFollower(context: context).run { self.receive($0) }
         while (try? await Task.sleep(for: Self.checkInterval)) != nil {
             dropAbsentMembers()
-            _ = try? await install(again: true)
-            changes.continuation.yield()
+            knowledge.withLock { $0.isReloadDue = true }
+            changes.signal()
         }
         await reading
     }
@@ -153,7 +151,7 @@ package final class NodeNames: AgentPart {
             for (assembly, record) in news.records { known.state.receive(record, of: assembly) }
             known.revision = news.revision
         }
-        changes.continuation.yield()
+        changes.signal()
     }
 
     /// A member goes when two checks in a row find neither a run nor an assignment. Between its runs an instance keeps

@@ -3,6 +3,7 @@ import AgentCalls
 import Bundles
 import GRPC
 import NodeKit
+import Waiting
 
 /// Gets bundles from peers: at once for a run, and in the background for copies that this node is to keep.
 actor BundleFetcher {
@@ -10,7 +11,7 @@ actor BundleFetcher {
 
     private let context: NodeContext
     private let shelf: BundleShelf
-    private var busy: Set<String> = []
+    private let turns = KeyedLock<String>()
     private var wished: Set<String> = []
     private var failed: Set<String> = []
     private let wishes = AsyncStream<String>.makeStream()
@@ -22,11 +23,11 @@ actor BundleFetcher {
 
     /// Returns an intact copy. Instances that need the same bundle take turns, so it travels once.
     func obtain(_ digest: String, onFetch: @Sendable () -> Void = {}) async throws -> PackedBundle {
-        while !busy.insert(digest).inserted { try await Task.sleep(for: .milliseconds(50)) }
-        defer { busy.remove(digest) }
-        if let packed = try await blocking({ [shelf] in try shelf.verified(digest) }) { return packed }
-        onFetch()
-        return try await fetch(digest)
+        try await turns.withLock([digest]) { () async throws -> PackedBundle in
+            if let packed = try await blocking({ [shelf] in try shelf.verified(digest) }) { return packed }
+            onFetch()
+            return try await fetch(digest)
+        }
     }
 
     /// Queues bundles for the background, and returns those that can be expected to arrive.

@@ -33,7 +33,7 @@ package struct BundleNeeds {
     /// Returns the components of the node's assignments and preflights.
     func components() async throws -> [ComponentSpecification] {
         try await client.get(.prefix(Keys.agent(node))).kvs.compactMap { stored in
-            if case .assignment = ParsedKey(key: stored.key) { return try? Assignment(json: stored.value).component }
+            if case .assignment = StoreKey(key: stored.key) { return try? Assignment(json: stored.value).component }
             guard Preflight.ID(key: String(decoding: stored.key, as: UTF8.self)) != nil else { return nil }
             return try? Preflight(json: stored.value).component
         }
@@ -44,7 +44,7 @@ package struct BundleNeeds {
         var assigned: Set<String> = []
         var preflights: [String: Set<String>] = [:]
         for stored in try await client.get(.prefix(Keys.agent(node))).kvs {
-            if case .assignment = ParsedKey(key: stored.key) {
+            if case .assignment = StoreKey(key: stored.key) {
                 let bundles = (try? Assignment(json: stored.value).component.neededBundles) ?? []
                 assigned.formUnion(bundles.map(\.digest))
             } else if stored.keyText == Keys.maintenance(node) {

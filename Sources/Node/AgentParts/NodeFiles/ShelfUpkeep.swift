@@ -1,7 +1,9 @@
 import AgentAPI
 import AgentCalls
+import Controllers
 import LaunchModel
 import NodeKit
+import Waiting
 
 /// Sees to it that each bundle of this node has three intact copies while a revision names it, and none afterwards.
 ///
@@ -35,17 +37,11 @@ struct ShelfUpkeep {
 
     /// Works until the task is cancelled.
     mutating func run() async {
-        var isFailing = false
-        while (try? await Task.sleep(for: pause)) != nil {
-            do {
-                try await makeRound()
-                isFailing = false
-            } catch {
-                context.logger.log(
-                    level: isFailing || Task.isCancelled ? .debug : .warning,
-                    "cannot maintain the packed files; trying again", metadata: ["error": "\(error)"])
-                isFailing = true
-            }
+        let retry = context.configuration.leaseTTL / 2
+        let loop = context.controllers.loop(.bundles, retries: retry...(retry * 4))
+        await loop.run(first: .after(pause)) {
+            try await makeRound()
+            return .after(pause)
         }
     }
 

@@ -75,7 +75,7 @@ struct UseSurvey {
         let pages = client.pages(of: .prefix(Keys.assemblies), size: 10_000, revision: revision, keysOnly: true)
         for try await page in pages {
             for key in page.kvs.map(\.key) {
-                switch ParsedKey(key: key) {
+                switch StoreKey(key: key) {
                 case .specification, .revision: break
                 default: continue
                 }

@@ -1,5 +1,6 @@
 import AgentCore
 import Certificates
+import Controllers
 import Digests
 import GRPC
 import HostPort
@@ -11,6 +12,7 @@ import NodeKit
 import Shares
 import Synchronization
 import Trust
+import Waiting
 
 /// Serves `queues`, `events` and `lifecycle` under `/KEY/ASSEMBLY/` to the node's components.
 ///
@@ -71,19 +73,19 @@ final class ComponentPort: Sendable {
         var open: Set<Int> = []
         var saved = Self.read(path)
         var wasTold = false
-        while !Task.isCancelled {
-            var failure = await listen(server, security, open: &open)
+        await context.controllers.loop(.queues, retries: .seconds(1) ... .seconds(2)).run {
+            let failure = await listen(server, security, open: &open)
             let current = note.withLock { $0 }
-            do {
-                if saved != current { try replaceFile(path, current.json, isDurable: true) }
-                saved = current
-            } catch { failure = "\(error)" }
-            if let failure, !wasTold {
-                wasTold = true
+            if saved != current { try replaceFile(path, current.json, isDurable: true) }
+            saved = current
+            guard let failure else { return .after(.seconds(86_400)) }
+            if open.isEmpty { throw AgentError(failure) }
+            // Another program may keep an earlier port for good. New runs get the open one, so that is no incident.
+            if !exchange(&wasTold, with: true) {
                 context.logger.warning(
                     "components may not reach their queues; trying again", metadata: ["error": "\(failure)"])
             }
-            try? await Task.sleep(for: .seconds(failure == nil ? 86_400 : 1))
+            return .after(.seconds(1))
         }
         // Long polls would hold up the end, and every request can be repeated.
         await server.shutdown(deadline: .milliseconds(100))
@@ -126,7 +128,7 @@ final class ComponentPort: Sendable {
         return try await withThrowingTaskGroup(of: WebReply.self) { group in
             group.addTask { try await self.answer(request, for: holder, launch: launch) }
             group.addTask { [context] in
-                repeat { try await Task.sleep(for: .seconds(1)) } while context.openRuns[instance] == token
+                try await poll(every: .seconds(1), pausingFirst: true) { context.openRuns[instance] != token }
                 throw refusal
             }
             defer { group.cancelAll() }

@@ -5,6 +5,7 @@ import LaunchModel
 import Logging
 import NodeKit
 import Timetable
+import Waiting
 
 /// Backs up the volumes of one assignment, until its task is cancelled.
 struct BackupWorker: Sendable {
@@ -194,8 +195,8 @@ struct BackupWorker: Sendable {
     private func runBefore() async throws {
         guard let command = backup.before else { return }
         func ready() -> RunKey? { node.context.liveRuns.first { $0.key.instance == instance && $0.isReady }?.key }
-        for _ in 0..<Self.readinessSeconds where assignment.run && ready() == nil {
-            try await Task.sleep(for: .seconds(1))
+        try await poll(every: .seconds(1), atMost: .seconds(Self.readinessSeconds)) {
+            !assignment.run || ready() != nil
         }
         var complaint: String? = "cannot run, because the instance is not running"
         do {

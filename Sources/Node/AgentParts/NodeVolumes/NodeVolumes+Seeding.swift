@@ -5,6 +5,7 @@ import Glibc
 import Isolation
 import LaunchModel
 import NodeKit
+import Waiting
 
 extension NodeVolumes {
     /// Gives volumes the content that their assignment names, unless they have it. No run of the instance is alive.
@@ -15,7 +16,7 @@ extension NodeVolumes {
     /// - Parameter owner: the user of the run.
     package func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws {
         guard let seed = order.seed else { return }
-        try await VolumeTurns.shared.take(order.volumes.map(store.path)) {
+        try await volumeTurns.withLock(order.volumes.map(store.path)) {
             try await fill(order, from: seed, owner: owner, progress: progress)
         }
     }
@@ -37,7 +38,8 @@ extension NodeVolumes {
                 let folder = source.upload.map { store.importFolder(key, $0) } ?? store.stage(key, VolumeStore.partial)
                 staged.append((key, folder, source))
                 let callsOut = source.isBackup && backup?.callsOut == true
-                let limits = try await limits(for: owner, granted: order.permissions ?? [], callsOut: callsOut)
+                let limits = try await limits(
+                    for: owner, granted: order.permissions ?? [], callsOut: callsOut)
                 if try await !gather(source, backup, for: key, in: folder, under: limits, progress) {
                     staged.removeLast()
                     try await blocking { try removeIfPresent(folder) }

@@ -1,3 +1,4 @@
+import Controllers
 import EtcdClient
 import Foundation
 import Isolation
@@ -5,6 +6,7 @@ import LaunchModel
 import Logging
 import NodeKit
 import SecretHiding
+import Waiting
 
 /// Copies the newest of a member's scheduled backups to S3, by `--backup-to`.
 struct StoreUploader: Sendable {
@@ -18,28 +20,20 @@ struct StoreUploader: Sendable {
     /// Uploads each new file until the task is cancelled.
     func run() async {
         var uploaded: String?
-        var failures = 0
-        while !Task.isCancelled {
-            if let newest = try? await blocking(newestFile), newest.name != uploaded {
-                do {
-                    try await upload(newest.name, of: newest.time)
-                    node.context.logger.info("uploaded a backup", metadata: ["file": "\(newest.name)"])
-                    uploaded = newest.name
-                    failures = 0
-                } catch {
-                    if Task.isCancelled { return }
-                    let reason = (error as? BackupStatus.Failure).map { "\($0.step): \($0.detail)" } ?? "\(error)"
-                    node.context.logger.error("a backup was not uploaded", metadata: ["error": "\(reason)"])
-                    failures += 1
-                }
+        let pause = Duration.seconds(max(1, min(settings.intervalSeconds, Self.longestPauseSeconds)))
+        await node.context.controllers.loop(.storeUploads, retries: (pause * 2)...(pause * 16)).run {
+            if let newest = try await blocking(newestFile), newest.name != uploaded {
+                try await upload(newest.name, of: newest.time)
+                node.context.logger.info("uploaded a backup", metadata: ["file": "\(newest.name)"])
+                uploaded = newest.name
             }
-            let pause = min(settings.intervalSeconds, Self.longestPauseSeconds) << min(failures, 4)
-            try? await Task.sleep(for: .seconds(pause))
+            return .after(pause)
         }
     }
 
     /// A file gets such a name only when it is complete and checked.
     @Sendable private func newestFile() throws -> (name: String, time: Timestamp)? {
+        if access(settings.directory, F_OK) != 0, errno == ENOENT { return nil }
         let names = try FileManager.default.contentsOfDirectory(atPath: settings.directory)
         let files: [(name: String, time: Timestamp)] = names.compactMap { name in
             var status = stat()

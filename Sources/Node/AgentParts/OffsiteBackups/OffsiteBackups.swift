@@ -1,8 +1,10 @@
 import CloudModel
+import Controllers
 import EtcdClient
 import LaunchModel
 import NodeKit
 import Offsite
+import Waiting
 
 /// # OffsiteBackups: a voter's part in the backups of the whole cluster
 ///
@@ -22,23 +24,16 @@ package struct OffsiteBackups: AgentPart {
     }
 
     package func run() async {
-        while !Task.isCancelled {
-            do {
-                let read = try await context.client.get(.key(OffsiteStatus.key))
-                let pause = try read.first.map { try OffsiteStatus(json: $0.value).millisecondsUntilDue(at: .now) }
-                if pause == 0, try await awaitsHandover() {
-                    try await Task.sleep(for: .seconds(5))
-                } else if pause == 0 {
-                    try await takeTurn()
-                } else {
-                    try await context.client.waitForChange(
-                        in: [.key(OffsiteStatus.key)], after: read.header.revision,
-                        atMost: pause.map { .milliseconds(min($0, Self.longestSleepMilliseconds)) })
-                }
-            } catch {
-                context.logger.debug("cannot look after the backups off site", metadata: ["error": "\(error)"])
-                try? await Task.sleep(for: .seconds(5))
-            }
+        let changes = Wakeup()
+        let follower = StoreFollower(context.client, of: "the off-site backups", logger: context.logger)
+        async let _: Void = follower.signal(changes, atChangesIn: .key(OffsiteStatus.key))
+        await context.controllers.loop(.offsiteBackups, wakeup: changes, retries: .seconds(5) ... .seconds(30)).run {
+            guard let stored = try await context.client.get(.key(OffsiteStatus.key)).first else { return .atChange }
+            let pause = try OffsiteStatus(json: stored.value).millisecondsUntilDue(at: .now)
+            guard pause == 0 else { return .after(.milliseconds(min(pause, Self.longestSleepMilliseconds))) }
+            if try await awaitsHandover() { return .after(.seconds(5)) }
+            try await takeTurn()
+            return .after(.seconds(1))
         }
     }
 

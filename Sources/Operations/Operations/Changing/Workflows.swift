@@ -4,6 +4,7 @@ import LaunchModel
 import Lifecycle
 import SecretHiding
 import TOSCAModel
+import Waiting
 
 /// Starts, reads and cancels the runs of a template's workflows. The hosts' runners do the work.
 extension LaunchStore {
@@ -47,9 +48,11 @@ extension LaunchStore {
     public func runWorkflow(_ title: String, of name: String, inputs: [String: String]) async throws -> WorkflowRun {
         var last = try await lastRun(of: name)
         // A runner's record may reach the store just after its agent has reported it as running.
-        for _ in 0..<25 where last.isBehind {
-            try await Task.sleep(for: .milliseconds(200))
-            last = try await lastRun(of: name)
+        if last.isBehind {
+            try await poll(every: .milliseconds(200), atMost: .seconds(5), pausingFirst: true) {
+                last = try await lastRun(of: name)
+                return !last.isBehind
+            }
         }
         let workflow = try last.assembly.specification.requireWorkflow(title)
         if let refusal = workflow.refusal {

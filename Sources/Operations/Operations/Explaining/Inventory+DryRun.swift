@@ -16,15 +16,12 @@ extension Inventory {
     /// The records in the form that the planner reads.
     package var clusterView: ClusterView {
         var assemblies: [String: AssemblyView] = [:]
-        func copy<Value>(_ stored: Stored<Value>) -> Planning.Stored<Value> {
-            .init(sharing: stored.$value, createRevision: stored.createRevision, modRevision: stored.modRevision)
-        }
         for (name, stored) in specifications {
             var assembly = AssemblyView()
-            assembly.specification = copy(stored)
-            assembly.wanted = wanted[name].map(copy)
-            assembly.record = states[name].map(copy)
-            assembly.steering = steerings[name].map(copy)
+            assembly.specification = .readable(stored)
+            assembly.wanted = wanted[name].map(StoreEntry.readable)
+            assembly.record = states[name].map(StoreEntry.readable)
+            assembly.steering = steerings[name].map(StoreEntry.readable)
             assemblies[name] = assembly
         }
         for (name, organisation) in organisations {
@@ -36,7 +33,7 @@ extension Inventory {
         }
         for (slot, stored) in assignments {
             assemblies[slot.instance.assembly, default: .init()].assignments.set(
-                slot.instance, slot.node, to: copy(stored))
+                slot.instance, slot.node, to: .readable(stored))
         }
         for (slot, report) in reports {
             assemblies[slot.instance.assembly, default: .init()].reports.set(
@@ -48,8 +45,8 @@ extension Inventory {
             }
         }
         var view = ClusterView(
-            revision: revision, nodes: nodes.mapValues(copy), alive: presences.mapValues { .init($0) },
-            drains: Set(drains.keys), assemblies: assemblies, rules: rules.mapValues(copy))
+            revision: revision, nodes: nodes.mapValues(StoreEntry.readable), alive: presences.mapValues { .init($0) },
+            drains: Set(drains.keys), assemblies: assemblies, rules: rules.mapValues(StoreEntry.readable))
         view.admissions = admissions
         return view
     }

@@ -24,7 +24,7 @@ public struct AssemblyProgress: Codable, Sendable {
     init(launch: Int64, position: Int64, keys: [KeyValue], isGone: Bool) {
         (self.launch, self.position, self.isGone) = (launch, position, isGone)
         for kv in keys {
-            switch ParsedKey(key: kv.key) {
+            switch StoreKey(key: kv.key) {
             case .state: if let new = try? AssemblyRecord(json: kv.value), new.launch == launch { record = new }
             case .event(_, let sequence):
                 guard let event = try? AssemblyEvent(json: kv.value) else { continue }
@@ -70,5 +70,5 @@ extension LaunchStore {
 
 extension KeyValue {
     /// The engine writes an event once. A rotation of the sealing key writes it again.
-    fileprivate var repeatsEvent: Bool { if case .event = ParsedKey(key: key) { version > 1 } else { false } }
+    fileprivate var repeatsEvent: Bool { if case .event = StoreKey(key: key) { version > 1 } else { false } }
 }

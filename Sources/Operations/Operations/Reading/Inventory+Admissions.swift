@@ -85,7 +85,7 @@ extension LaunchStore {
             Transaction().then(.get(.prefix(Keys.agents), options: keysOnly), .get(.prefix(Keys.formerAssignments))))
         var tokens: [Slot: Int64] = [:]
         for kv in read.get(0)?.kvs ?? [] {
-            guard case .assignment(let node, let instance) = ParsedKey(key: kv.key) else { continue }
+            guard case .assignment(let node, let instance) = StoreKey(key: kv.key) else { continue }
             tokens[Slot(instance: instance, node: node)] = kv.createRevision
         }
         var inventory = inventory

@@ -4,16 +4,6 @@ import LaunchModel
 import Planning
 import PoolPlanning
 
-/// A record with its revisions.
-public struct Stored<Value: Record>: Sendable {
-    /// The copies of an inventory, and the planner's views of it, share the value.
-    @Boxed public var value: Value
-    public var createRevision: Int64
-    public var modRevision: Int64
-    /// The value as it is stored, with the fields of newer releases. It is empty for an assignment, which no user rewrites.
-    var bytes: [UInt8] = []
-}
-
 /// Where an instance is, or was.
 public struct Slot: Codable, Hashable, Comparable, Sendable {
     public var instance: InstanceID
@@ -170,9 +160,7 @@ public struct Inventory: Sendable {
     }
 
     private func stored<Value: Record>(_ kv: KeyValue) throws(RecordError) -> Stored<Value> {
-        Stored(
-            value: try Value(json: kv.value), createRevision: kv.createRevision, modRevision: kv.modRevision,
-            bytes: kv.value)
+        try Stored(json: kv.value, createRevision: kv.createRevision, modRevision: kv.modRevision)
     }
 
     /// The places of an assembly's instances: what is assigned, and what is reported and not assigned any more.

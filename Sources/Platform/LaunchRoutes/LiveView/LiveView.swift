@@ -3,6 +3,7 @@ import EtcdClient
 import LaunchModel
 import Logging
 import Planning
+import Waiting
 
 /// # LiveView: a gateway's one copy of `/megam/`, and what people are shown of it
 ///
@@ -128,10 +129,9 @@ public actor LiveView {
             }
             group.addTask {
                 // A watch is silent about outages, so the view also asks when nobody else does.
-                while true {
-                    wakeUp.yield()
-                    try await Task.sleep(for: .seconds(1))
-                }
+                wakeUp.yield()
+                for await _ in Ticks(every: .seconds(1)) { wakeUp.yield() }
+                throw CancellationError()
             }
             defer { group.cancelAll() }
             try await group.next()
@@ -161,12 +161,13 @@ public actor LiveView {
             Transaction().then(keys.map { .get(.key($0), options: options) }), timeout: Self.patience)
         guard answer.header.revision >= known else { throw StoreFollower.Signal.readAgain }
         var turns = 0
-        while snapshot.revision < answer.header.revision {
+        try await poll(every: .milliseconds(2)) {
+            if snapshot.revision >= answer.header.revision { return true }
             guard turns < 2_500 else { throw EtcdError(.deadlineExceeded, "its changes do not arrive") }
             // Writes outside the watched keys bring no event. The request may get lost.
             if turns % 50 == 0 { follower.requestProgress() }
             turns += 1
-            try await Task.sleep(for: .milliseconds(2))
+            return false
         }
         // A witness that has changed during the question stays for the next one.
         for (index, told) in asked.enumerated() where witnesses[told.key]?.modRevision == told.modRevision {

@@ -59,7 +59,7 @@ public struct TimelineEntry: Codable, Hashable, Sendable {
         case .unhealthy, .healthSummary: (.health, .bad)
         case .launched, .updated, .scaled, .policiesChanged, .rolledBack, .updateCancelled: (.revision, .act)
         case .restartOrdered: (.revision, .act)
-        case .updateFailed: (.revision, .bad)
+        case .updateFailed, .routePasswordRepaired: (.revision, .bad)
         case .policyDecision, .policyScales, .policyRestarts, .policyReplaces, .policyGivesUp, .policyHealed,
             .policyWaits:
             (.decision, .act)

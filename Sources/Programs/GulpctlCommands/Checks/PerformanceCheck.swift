@@ -1,4 +1,5 @@
 import Foundation
+import Waiting
 
 /// `gulpctl check perf`.
 enum PerformanceCheck {
@@ -31,10 +32,7 @@ enum PerformanceCheck {
         let seconds = ProgressMeter(of: Int(duration / .seconds(1)), invocation.console)
         let outcome = await seconds.shown {
             let counting = Task {
-                while !Task.isCancelled {
-                    try await Task.sleep(for: .seconds(1))
-                    seconds.add()
-                }
+                for await _ in Ticks(every: .seconds(1)) { seconds.add() }
             }
             defer { counting.cancel() }
             return await load.run(check.clients, WriteLoad.Pace(perSecond: writesPerSecond, for: duration))

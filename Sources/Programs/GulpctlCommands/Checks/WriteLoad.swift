@@ -2,6 +2,7 @@ import EtcdClient
 import Foundation
 import Synchronization
 import TextForms
+import Waiting
 
 /// Many clients that put new keys of one size under a prefix, each one at a time over a connection of its own.
 struct WriteLoad: Sendable {
@@ -116,10 +117,8 @@ final class ProgressMeter: Sendable {
     /// Shows it while `body` runs, and then that it is done.
     func shown<Value: Sendable>(while body: () async -> Value) async -> Value {
         let showing = Task {
-            while !Task.isCancelled {
-                show()
-                try? await Task.sleep(for: .milliseconds(200))
-            }
+            show()
+            for await _ in Ticks(every: .milliseconds(200)) { show() }
         }
         let value = await body()
         showing.cancel()

@@ -2,6 +2,7 @@ import EtcdAPI
 import EtcdClient
 import GRPC
 import TextForms
+import Waiting
 
 /// `gulpctl lease …`.
 enum LeaseCommands {
@@ -98,14 +99,17 @@ enum LeaseCommands {
         _ request: Etcdserverpb_LeaseKeepAliveRequest, _ connection: any EtcdConnection,
         until end: ContinuousClock.Instant
     ) async throws -> Etcdserverpb_LeaseKeepAliveResponse? {
-        while ContinuousClock.now < end {
+        var answer: Etcdserverpb_LeaseKeepAliveResponse?
+        try await poll(every: .milliseconds(100)) {
+            guard ContinuousClock.now < end else { return true }
             do {
-                return try await connection.call(.leaseKeepAlive, request)
+                answer = try await connection.call(.leaseKeepAlive, request)
+                return true
             } catch let error as RPCError where error.code == .unavailable || error.code == .deadlineExceeded {
-                try await Task.sleep(for: .milliseconds(100))
+                return false
             }
         }
-        return nil
+        return answer
     }
 
     private static func lease(_ invocation: Invocation, else complaint: String) throws(CommandFailure) -> Int64 {

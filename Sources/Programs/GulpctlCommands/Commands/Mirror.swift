@@ -1,5 +1,6 @@
 import EtcdClient
 import Synchronization
+import Waiting
 
 /// Copies the keys of one cluster below a prefix to another cluster, and every change of them as it happens. The changes of
 /// one revision become one transaction there, if it is not too large.
@@ -107,14 +108,14 @@ final class Mirror: Sendable {
 
     private func writeUntilAnswered(_ transaction: Transaction) async throws {
         var hasWarned = false
-        while true {
+        try await poll(every: .milliseconds(100)) {
             do {
                 _ = try await destination.commit(transaction, mayRepeat: true)
-                return
+                return true
             } catch let error as EtcdError where error.isOutage {
                 if !hasWarned { warn("the destination takes no writes: \(error.message)") }
                 hasWarned = true
-                try await Task.sleep(for: .milliseconds(100))
+                return false
             }
         }
     }

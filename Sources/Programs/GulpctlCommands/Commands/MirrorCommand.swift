@@ -1,4 +1,5 @@
 import EtcdClient
+import Waiting
 
 /// `gulpctl make-mirror`.
 enum MirrorCommand {
@@ -52,10 +53,10 @@ enum MirrorCommand {
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await mirror.run(from: revision) }
             group.addTask {
-                while true {
-                    try await Task.sleep(for: .seconds(30))
+                for await _ in Ticks(every: .seconds(30)) {
                     invocation.console.write("\(mirror.count)\n")
                 }
+                throw CancellationError()
             }
             defer { group.cancelAll() }
             try await group.next()

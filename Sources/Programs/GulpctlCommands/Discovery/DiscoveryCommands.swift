@@ -3,6 +3,7 @@ import EtcdAPI
 import Foundation
 import MemberIdentity
 import Trust
+import Waiting
 import WebClient
 
 /// `gulpctl discovery …`: makes tokens in a running cluster, by which other clusters are founded.
@@ -65,14 +66,14 @@ enum DiscoveryCommands {
 
     /// Returns the answering member's URLs, and then the voters'. A new cluster lists none until it has a leader, so this waits.
     private static func clientURLs(_ connection: any EtcdConnection, within time: Duration) async throws -> [String] {
-        let deadline = ContinuousClock.now + time
-        repeat {
+        var urls: [String] = []
+        try await poll(every: .milliseconds(100), atMost: time) {
             let list = try await connection.call(.memberList, Etcdserverpb_MemberListRequest())
             let members = list.members.filter { $0.id == list.header.memberID } + list.members.filter { !$0.isLearner }
-            let urls = members.flatMap(\.clientUrls)
-            if !urls.isEmpty { return urls }
-            try await Task.sleep(for: .milliseconds(100))
-        } while .now < deadline
+            urls = members.flatMap(\.clientUrls)
+            return !urls.isEmpty
+        }
+        if !urls.isEmpty { return urls }
         throw CommandFailure(
             "the cluster has not formed within --command-timeout; start its other founders, or wait longer", .error)
     }

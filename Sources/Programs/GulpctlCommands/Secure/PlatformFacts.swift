@@ -17,7 +17,7 @@ struct PlatformFacts {
         options.keysOnly = true
         self = PlatformFacts()
         for stored in try await client.get(.prefix(Keys.assemblies), options: options).kvs {
-            guard case .specification(let name) = ParsedKey(key: stored.key),
+            guard case .specification(let name) = StoreKey(key: stored.key),
                 let specification: AssemblySpecification = try await record(Keys.specification(name))
             else { continue }
             let ownership: Ownership? = try await record(Keys.organisation(name))
@@ -57,7 +57,7 @@ struct PlatformFacts {
     {
         var nodes: [String: ClusterSurvey.Node] = [:]
         for stored in records {
-            guard case .node(let name) = ParsedKey(key: stored.key), let record = try? NodeRecord(json: stored.value)
+            guard case .node(let name) = StoreKey(key: stored.key), let record = try? NodeRecord(json: stored.value)
             else { continue }
             var node = ClusterSurvey.Node()
             node.isAlive = false
@@ -67,7 +67,7 @@ struct PlatformFacts {
         }
         var latest: [String: Report] = [:]
         for stored in reports {
-            guard case .report(let node, let instance) = ParsedKey(key: stored.key),
+            guard case .report(let node, let instance) = StoreKey(key: stored.key),
                 let report = try? Report(json: stored.value)
             else { continue }
             latest[stored.keyText] = report
@@ -76,7 +76,7 @@ struct PlatformFacts {
             if isLive, report.isOpenRun != false { nodes[node]?.openRuns.append("\(instance)") }
         }
         for stored in agents {
-            switch ParsedKey(key: stored.key) {
+            switch StoreKey(key: stored.key) {
             case .alive(let node): nodes[node]?.isAlive = true
             case .assignment(let node, let instance):
                 let report = latest[Keys.report(node, instance)]

@@ -3,6 +3,7 @@ import EtcdClient
 import Foundation
 import TextForms
 import Trust
+import Waiting
 
 /// `authority`: shows and rotates the certificate authority of a secure cluster.
 enum AuthorityCommands {
@@ -62,10 +63,9 @@ enum AuthorityCommands {
     private static func waitForMachines(_ client: EtcdClient, _ invocation: Invocation) async throws -> AuthorityStatus
     {
         let deadline = ContinuousClock.now + invocation.flags.duration("wait-timeout")
-        var status = try await AuthorityStatus(reading: client)
-        while !status.machinesBehind.isEmpty, ContinuousClock.now < deadline {
-            try await Task.sleep(for: .milliseconds(250))
-            status = try await AuthorityStatus(reading: client)
+        let status: AuthorityStatus = try await pollForValue(every: .milliseconds(250)) {
+            let found = try await AuthorityStatus(reading: client)
+            return found.machinesBehind.isEmpty || ContinuousClock.now >= deadline ? found : nil
         }
         guard status.machinesBehind.isEmpty || invocation.flags.bool("force") else {
             throw CommandFailure(

@@ -6,6 +6,7 @@ import EtcdClient
 import EventStream
 import LaunchModel
 import Operations
+import Waiting
 
 /// The direct way. Operations has the other methods already.
 extension LaunchStore: Cluster {
@@ -78,11 +79,11 @@ extension LaunchStore: Cluster {
 
     public func nextEvents(of name: String?, from position: EventPosition) async throws -> EventPage {
         let stream = EventStream(client, assembly: name)
-        while true {
+        return try await pollForValue(every: .milliseconds(200)) {
             do { return try await stream.read(from: position, wait: .seconds(60)) } catch let error as EtcdError
                 where error.isOutage || error.reason == .compacted
             {
-                try await Task.sleep(for: .milliseconds(200))
+                return nil
             }
         }
     }

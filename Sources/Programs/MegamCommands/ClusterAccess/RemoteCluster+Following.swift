@@ -3,6 +3,7 @@ import GatewayClient
 import LaunchModel
 import LaunchRequests
 import Operations
+import Waiting
 
 /// The client keeps the position of each stream, so that any gateway can go on with it.
 extension RemoteCluster {
@@ -101,13 +102,13 @@ extension RemoteCluster {
         async throws -> Value
     {
         var lastComplaint: String?
-        while true {
-            do { if let value = try await call() { return value } } catch let error as GatewayError {
+        return try await pollForValue(every: .milliseconds(250)) {
+            do { return try await call() } catch let error as GatewayError {
                 guard error.isOutage, mayWait() else { throw error }
                 if error.description != lastComplaint { tell("\(error); waiting for it") }
                 lastComplaint = error.description
             }
-            try await Task.sleep(for: .milliseconds(250))
+            return nil
         }
     }
 }

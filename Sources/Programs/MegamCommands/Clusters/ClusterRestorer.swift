@@ -8,6 +8,7 @@ import GatewayClient
 import LaunchModel
 import Offsite
 import Release
+import Waiting
 
 /// Carries out `megam clusters restore`: a creation whose first machine restores the store, and then the restores of the volumes.
 struct ClusterRestorer {
@@ -188,9 +189,9 @@ struct ClusterRestorer {
             desk.finder(for: order.name, of: laptop).target(nil), desk.shell(of: order.name))
         let deadline = ContinuousClock.now + .seconds(order.patienceSeconds)
         var told: [InstanceID] = []
-        while true {
+        return try await pollForValue(every: .seconds(3)) {
             let report: RefillReport
-            do { report = try await remote.refill() } catch {
+            do throws(BuildProblem) { report = try await remote.refill() } catch {
                 throw CommandFailure(
                     .failed,
                     "the cluster is back; repeat the command to restore its volumes: \(error.detail)")
@@ -200,7 +201,7 @@ struct ClusterRestorer {
                 desk.tell("restoring the volumes of \(some(report.pending.map(\.description)))")
             }
             told = report.pending
-            try await Task.sleep(for: .seconds(3))
+            return nil
         }
     }
 

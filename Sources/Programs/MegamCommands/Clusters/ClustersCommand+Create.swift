@@ -3,6 +3,7 @@ import AssemblyFile
 import CloudModel
 import CloudOperations
 import ClusterPlanning
+import HostModel
 
 extension ClustersCommand {
     struct Create: ClustersSubcommand {
@@ -41,7 +42,7 @@ extension ClustersCommand {
         @Flag(help: "Agree to the terms of the ACME service, which then gives public certificates.") var agree = false
         @Option(help: "That service, as for megam certificates acme set (default: letsencrypt).") var acme: String?
         @Option(help: "The PEM file of the authority of a private ACME service.") var acmeTrust: String?
-        @Option(help: "An email address for the ACME service.") var contact: String?
+        @Option(help: "An email address for the ACME service. Let's Encrypt sends no mail.") var contact: String?
         @Flag(help: "Open no port for routes, and take no address for the cluster.") var noDoors = false
         @Flag(help: "Do not ask before the cluster gets a copy of your cloud credentials.") var yes = false
 
@@ -99,7 +100,9 @@ extension ClustersCommand {
                     order.agree = true
                 }
             }
-            _ = try order.acmeSettings()
+            for warning in try DomainSettings(domain: order.domain).sharedLimitWarnings(with: order.acmeSettings()) {
+                desk.console.complain("warning: \(warning)")
+            }
             return order
         }
     }

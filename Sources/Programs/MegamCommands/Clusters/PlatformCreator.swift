@@ -2,6 +2,7 @@ import CloudModel
 import CloudOperations
 import ClusterPlanning
 import GatewayClient
+import Waiting
 
 /// Orders clusters from a platform, and follows the work of its engine.
 struct PlatformCreator: ClusterCreator {
@@ -71,20 +72,26 @@ struct PlatformCreator: ClusterCreator {
 
     /// Shows the steps until the work ends. Returns nil if the cluster is gone.
     private func follow(_ first: ClusterSummary) async throws -> ClusterSummary? {
-        var cluster = first
         var told = ""
-        while [.creating, .destroying].contains(cluster.state) {
+        /// Returns whether there is more to wait for.
+        func showStep(of cluster: ClusterSummary?) throws -> Bool {
+            guard let cluster, [.creating, .destroying].contains(cluster.state) else { return false }
             if let blocker = cluster.blocker {
                 throw CommandFailure(blocker, outcome: "The platform keeps trying; see megam clusters list --platform.")
             }
             if cluster.doing != told { desk.tell(cluster.doing) }
             told = cluster.doing
-            try await Task.sleep(for: .seconds(1))
-            do { cluster = try await gateway.get(["clusters", first.name]) } catch let error as GatewayError {
-                if error.status == 404 { return nil }
-                throw error
-            }
+            return true
         }
-        return cluster
+        var latest: ClusterSummary? = first
+        guard try showStep(of: first) else { return first }
+        try await poll(every: .seconds(1), pausingFirst: true) {
+            do {
+                let found: ClusterSummary = try await gateway.get(["clusters", first.name])
+                latest = found
+            } catch let error as GatewayError where error.status == 404 { latest = nil }
+            return try !showStep(of: latest)
+        }
+        return latest
     }
 }

@@ -136,13 +136,13 @@ extension Session {
     fileprivate func awaitTest(of tested: TestedChannel) async throws {
         let channel = tested.channel
         if await cluster.engineWarning() != nil { warn(["no megamd leads, so the test message waits"]) }
-        let status = try await within(.seconds(75)) {
-            while true {
-                try await Task.sleep(for: .milliseconds(300))
+        let status = try await within(.seconds(75)) { () async throws -> ChannelStatus in
+            try await pollForValue(every: .milliseconds(300)) { () async throws -> ChannelStatus? in
                 let now = try await incidents.channels().first {
                     $0.name == channel.name && $0.organisation == channel.organisation
                 }
                 if let status = now?.status, status.test == tested.test { return status }
+                return nil
             }
         }
         guard let status else {

@@ -2,6 +2,7 @@ import ArgumentParser
 import CloudOperations
 import LaunchModel
 import Operations
+import Waiting
 
 extension NetworkSettings.Mode: ExpressibleByArgument {}
 
@@ -32,9 +33,10 @@ struct NetworkCommand: ParsableCommand {
         {
             let deadline = ContinuousClock.now + (waitTimeout ?? .seconds(60))
             var status = try await session.network.setNetwork(order)
-            while !isDone(status), .now < deadline {
-                try await Task.sleep(for: .seconds(1))
+            if isDone(status) { return status }
+            try await poll(every: .seconds(1), atMost: deadline - .now, pausingFirst: true) {
                 status = try await session.network.network()
+                return isDone(status)
             }
             return status
         }

@@ -3,6 +3,7 @@ import Feedback
 import LaunchModel
 import Operations
 import Policy
+import Waiting
 
 struct TopCommand: StoreCommand {
     static let configuration = CommandConfiguration(
@@ -32,9 +33,11 @@ struct TopCommand: StoreCommand {
         var isFirst = true
         var shownUntil: [String: Int64] = [:]
         var past = since?.milliseconds ?? Recording.freshMilliseconds
+        var asked = ContinuousClock.now
         let showsAll = since != nil || (watch && session.format != .table)
-        while true {
-            let asked = ContinuousClock.now
+        try await poll(every: .seconds(2)) {
+            if !isFirst { past = Recording.freshMilliseconds + (showsAll ? asked.duration(to: .now).milliseconds : 0) }
+            asked = .now
             let recording = try await session.cluster.feedback(of: name, lastMilliseconds: past, isRepeated: !isFirst)
             isFirst = false
             var shown: [Shown] = []
@@ -46,10 +49,12 @@ struct TopCommand: StoreCommand {
                 if let last = frames.last { shownUntil[node] = last.time + 500 }
             }
             try print(shown.sorted { ($0.frame.time, $0.node) < ($1.frame.time, $1.node) }, session)
-            guard watch else { return try Recording.requireWhole(gaps: recording.gaps) }
+            guard watch else {
+                try Recording.requireWhole(gaps: recording.gaps)
+                return true
+            }
             for gap in recording.gaps { session.console.complain(gap) }
-            try await Task.sleep(for: .seconds(2))
-            past = Recording.freshMilliseconds + (showsAll ? asked.duration(to: .now).milliseconds : 0)
+            return false
         }
     }
 

@@ -23,7 +23,8 @@ struct AcmeCommand: ParsableCommand {
 
         @Argument(help: "letsencrypt, letsencrypt-staging, or the URL of a directory.") var directory: String
         @Flag(help: "Agree to the service's terms.") var agree = false
-        @Option(help: "An email address at which the service can reach you.") var contact: String?
+        @Option(help: "An email address for the service. Let's Encrypt sends no mail; megam notify add does.")
+        var contact: String?
         @Option(help: "The PEM file of the authority that signs a private service's own certificate.") var trust:
             String?
         @Option(name: .customLong("external-id"), help: "The key id of an external account.") var externalID: String?

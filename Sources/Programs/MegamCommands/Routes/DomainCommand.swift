@@ -14,6 +14,7 @@ struct DomainCommand: ParsableCommand {
         func run(in session: Session) async throws {
             let status = try await session.routing.domain()
             try session.print(status) { status.text }
+            session.warn(status.warnings ?? [])
         }
     }
 

@@ -77,11 +77,10 @@ struct OffsiteCommand: ParsableCommand {
 
         func finish(_ first: OffsiteNews, _ session: Session) async throws {
             let asked = first.status?.asked ?? 0
-            let ended = try await within(waitTimeout) {
-                while true {
-                    try await Task.sleep(for: .seconds(1))
+            let ended = try await within(waitTimeout) { () async throws -> OffsiteNews in
+                try await pollForValue(every: .seconds(1)) {
                     let news = try await session.upkeep.offsite()
-                    if news.status?.answered ?? asked >= asked { return news }
+                    return news.status?.answered ?? asked >= asked ? news : nil
                 }
             }
             guard var news = ended else {

@@ -5,6 +5,7 @@ import CloudOperations
 import Foundation
 import LaunchModel
 import MachineBoot
+import Waiting
 
 struct UpgradeCommand: StoreCommand {
     static let configuration = CommandConfiguration(
@@ -109,16 +110,24 @@ struct RolloutFollowing: ParsableArguments {
     func follow(_ first: RolloutNews, _ session: Session) async throws {
         session.warn(first.warnings)
         var (news, told, heardAt) = (first, "", ContinuousClock.now)
-        while !detach, news.rollout?.state == .running, news.rollout?.id == first.rollout?.id {
+        /// Returns whether there is more to wait for.
+        func showProgress() -> Bool {
+            guard !detach, news.rollout?.state == .running, news.rollout?.id == first.rollout?.id else { return false }
             if news.message != told { session.progress(printable(news.message)) }
             told = news.message
-            try await Task.sleep(for: .seconds(1))
-            do {
-                news = try await session.upkeep.rollout()
-                heardAt = .now
-            } catch
-                where CommandFailure(known: error)?.status == .storeUnreachable && .now - heardAt < Self.longestOutage
-            {}
+            return true
+        }
+        if showProgress() {
+            try await poll(every: .seconds(1), pausingFirst: true) {
+                do {
+                    news = try await session.upkeep.rollout()
+                    heardAt = .now
+                } catch
+                    where CommandFailure(known: error)?.status == .storeUnreachable
+                    && .now - heardAt < Self.longestOutage
+                {}
+                return !showProgress()
+            }
         }
         switch news.rollout?.state {
         case .failed: throw CommandFailure(.assemblyError, printable(news.message))

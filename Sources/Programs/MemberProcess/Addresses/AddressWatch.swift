@@ -1,5 +1,6 @@
 import GulpdFlags
 import HostPort
+import Waiting
 
 /// Notices that the machine has changed its address while gulpd runs, as at the end of a DHCP lease.
 struct AddressWatch {
@@ -17,7 +18,8 @@ struct AddressWatch {
     /// down does not count: the agent must go on restarting its components.
     /// - Returns: the address that is gone; nil if there is none to watch, or the task is cancelled.
     func waitForChange() async -> String? {
-        while !listened.isEmpty, (try? await Task.sleep(for: .seconds(2))) != nil {
+        if listened.isEmpty { return nil }
+        for await _ in Ticks(every: .seconds(2)) {
             let now = Self.machineAddresses()
             if let lost = listened.subtracting(now).min(), !now.isSubset(of: atStart) { return lost }
         }

@@ -2,6 +2,7 @@ import EtcdClient
 import HostPort
 import Replica
 import Transport
+import Waiting
 
 import struct EtcdClient.ClusterMember
 import struct MemberIdentity.MemberURL
@@ -17,7 +18,7 @@ extension StoreRoles {
     }
 
     private func keepLookingForPeers(of member: Member, _ survey: PeerSurvey) async {
-        while (try? await Task.sleep(for: .seconds(2))) != nil {
+        for await _ in Ticks(every: .seconds(2)) {
             guard !survey.reachesLeader else { continue }
             let others = member.overview.members.filter { $0.id != member.id }
             // A host name in a client URL may lead to a member whose peer URL has an address that it has left.
@@ -63,11 +64,10 @@ extension StoreRoles {
 
         var move = Move(
             notice: MoveNotice(clusterID: member.clusterID.rawValue, formerURLs: own(), newURLs: advertisedPeerURLs))
-        while true {
+        try await poll(every: .milliseconds(500)) {
             // A member that others have moved here learns it from its log.
-            if Set(own()) == Set(advertisedPeerURLs) { break }
-            guard await performNextStep(of: &move, member, survey) else { break }
-            try await Task.sleep(for: .milliseconds(500))
+            if Set(own()) == Set(advertisedPeerURLs) { return true }
+            return await !performNextStep(of: &move, member, survey)
         }
     }
 

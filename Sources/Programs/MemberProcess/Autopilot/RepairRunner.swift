@@ -1,6 +1,7 @@
 import EtcdClient
 import Logging
 import Voters
+import Waiting
 
 /// Performs the planner's steps while this member leads.
 package struct RepairRunner {
@@ -52,13 +53,19 @@ package struct RepairRunner {
         self.leadership = leadership
     }
 
-    /// Runs until it is cancelled. Every member records its zone first, so that any leader knows all zones.
+    /// Runs until it is cancelled. Every member records its zone, so that any leader knows all zones.
     package mutating func run(as member: HexID, in zone: String?) async {
-        var unpublished = zone
-        while (try? await Task.sleep(for: .seconds(1))) != nil {
-            if let zone = unpublished, (try? await RepairRecords(client).publish(zone: zone, of: member)) != nil {
-                unpublished = nil
+        let publishing = Task { [client, logger] in
+            guard let zone else { return }
+            let loop = ControlLoop(
+                to: "record this member's zone", logger: logger, retries: .seconds(1) ... .seconds(2))
+            await loop.run(first: .after(.seconds(1))) {
+                try await RepairRecords(client).publish(zone: zone, of: member)
+                return .stop
             }
+        }
+        defer { publishing.cancel() }
+        for await _ in Ticks(every: .seconds(1)) {
             do {
                 while let view = leadership(), isWorthReading(view), try await performNextStep(view.epoch) {
                     report(nil)

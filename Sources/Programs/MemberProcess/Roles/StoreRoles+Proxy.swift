@@ -1,6 +1,7 @@
 import EtcdClient
 import Proxy
 import Storage
+import Waiting
 
 import struct EtcdClient.ClusterMember
 import struct MemberIdentity.InitialCluster
@@ -48,11 +49,13 @@ extension StoreRoles {
         guard mayVote else { return false }
         guard let former = note.formerMember else { return true }
         var asked = note
-        repeat {
+        var answer: Bool?
+        _ = try? await poll(every: .seconds(2)) {
             asked.endpoints = note.endpoints + ((try? await endpoints(beside: proxy, note)) ?? [])
-            if let wasDismissed = try? await wasDismissed(former, asked) { return wasDismissed }
-        } while (try? await Task.sleep(for: .seconds(2))) != nil
-        return false
+            answer = try? await wasDismissed(former, asked)
+            return answer != nil
+        }
+        return answer ?? false
     }
 
     /// Gives the proxy the addresses that `--join` and the discovery service lead to, while it reaches no quorum.
@@ -190,11 +193,11 @@ extension StoreRoles {
         await withTaskGroup { group in
             group.addTask { _ = await member.whenEnded() }
             group.addTask {
-                while !member.overview.members.contains(where: {
-                    $0.id == member.id && !$0.isLearner && !$0.clientURLs.isEmpty
-                }),
-                    (try? await Task.sleep(for: .milliseconds(100))) != nil
-                {}
+                _ = try? await poll(every: .milliseconds(100)) {
+                    member.overview.members.contains {
+                        $0.id == member.id && !$0.isLearner && !$0.clientURLs.isEmpty
+                    }
+                }
             }
             await group.next()
             group.cancelAll()

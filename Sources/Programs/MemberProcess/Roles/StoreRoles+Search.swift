@@ -2,6 +2,7 @@ import EtcdClient
 import NIOPosix
 import Transport
 import Trust
+import Waiting
 
 import struct MemberIdentity.MemberURL
 
@@ -81,7 +82,7 @@ extension StoreRoles {
         -> Sighting
     {
         var warnAt: ContinuousClock.Instant? = .now + Self.patienceWithSilence
-        while true {
+        return try await pollForValue(every: .milliseconds(500)) {
             let found = try await look()
             if let found, isUsable(found) { return found }
             if found == nil, let due = warnAt, due <= .now {
@@ -92,7 +93,7 @@ extension StoreRoles {
                     : "this machine's clock"
                 logger.warning("no member answers; check the addresses, and \(advice)")
             }
-            try await Task.sleep(for: .milliseconds(500))
+            return nil
         }
     }
 

@@ -4,6 +4,7 @@ import Proxy
 import Storage
 import Transport
 import Trust
+import Waiting
 
 /// Runs this gulpd's part of the store, and switches between its two roles.
 ///
@@ -135,20 +136,17 @@ struct StoreRoles: Sendable {
     func keepDoing(
         _ subject: String, every pause: Duration, while isNeeded: () -> Bool = { true }, _ work: () async throws -> Void
     ) async {
-        var lastError: String?
-        repeat {
-            guard isNeeded() else { return }
-            do {
-                try await work()
-                lastError = nil
-            } catch {
-                if !Task.isCancelled, lastError != "\(error)" {
-                    logger.warning("cannot \(subject); trying again", metadata: ["reason": "\(error)"])
-                }
-                lastError = "\(error)"
-                if error.isRefusalOfAccess { try? await Task.sleep(for: Self.pauseAfterRefusal) }
+        var wasRefused = false
+        // The pause does not grow, because some work holds a watch for days, and ends only by an error.
+        await ControlLoop(to: subject, logger: logger, retries: pause...pause, quietFailures: 0).run {
+            if exchange(&wasRefused, with: false) { try await Task.sleep(for: Self.pauseAfterRefusal) }
+            guard isNeeded() else { return .stop }
+            do { try await work() } catch {
+                wasRefused = error.isRefusalOfAccess
+                throw error
             }
-        } while (try? await Task.sleep(for: pause)) != nil
+            return .after(pause)
+        }
     }
 
     func announceReadiness(_ metadata: Logger.Metadata) {

@@ -5,6 +5,7 @@ import Foundation
 import Logging
 import Storage
 import Trust
+import Waiting
 
 import struct EtcdClient.KeyValue
 
@@ -94,7 +95,8 @@ struct SecuringParticipant: Sendable {
         }
         logger.info("starting again for gulpctl secure", metadata: ["key": "\(progress.key.id)"])
         restart()
-        while true { try await Task.sleep(for: .seconds(60)) }
+        await waitForCancellation()
+        throw CancellationError()
     }
 
     private func found() throws {

@@ -1,6 +1,8 @@
+import Controllers
 import LaunchModel
 import Logging
 import Planning
+import Waiting
 
 /// # PolicyManager: policies at work in the leading engine
 ///
@@ -21,37 +23,31 @@ public enum PolicyManager {
         let start = ContinuousClock.now
         let subscriptions = Subscriptions(as: leading.client, logger: logger)
         defer { subscriptions.follow([:]) }
-        // An engine whose policies follow no feedback wakes half as often.
-        var isFollowing = true
-        repeat {
-            var steps: [Step] = []
-            if let view = await leading.snapshot() {
-                let now = Timestamp.now
-                // Pilots measure by the wall clock how long a condition has held. After a jump they would act too early, or
-                // not until the clock has caught up.
-                if clock.wasSet(wall: now, uptime: start.duration(to: .now)) { pilots = Pilots() }
-                let round = pilots.decide(view, feedback: subscriptions.windows, now: now)
-                subscriptions.follow(round.needs)
-                isFollowing = !round.needs.isEmpty
-                steps = round.steps
-            }
-            await commit(steps, leading, logger)
-        } while (try? await Task.sleep(for: .seconds(isFollowing ? 1 : 2))) != nil
+        // The pauses stay short, because one assembly's failed write must not stop the policies of the others.
+        await leading.controllers.loop(.policies, retries: .seconds(1) ... .seconds(2)).run {
+            guard let view = await leading.snapshot() else { return .notReady(retryAfter: .seconds(1)) }
+            let now = Timestamp.now
+            // Pilots measure by the wall clock how long a condition has held. After a jump they would act too early, or
+            // not until the clock has caught up.
+            if clock.wasSet(wall: now, uptime: start.duration(to: .now)) { pilots = Pilots() }
+            let round = pilots.decide(view, feedback: subscriptions.windows, now: now)
+            subscriptions.follow(round.needs)
+            try await commit(round.steps, leading)
+            // An engine whose policies follow no feedback wakes half as often.
+            return .after(.seconds(round.needs.isEmpty ? 2 : 1))
+        }
     }
 
-    private static func commit(_ steps: [Step], _ leading: Leading, _ logger: Logger) async {
-        await withTaskGroup(of: Void.self) { group in
+    /// Tries all steps, and then throws if one has failed.
+    private static func commit(_ steps: [Step], _ leading: Leading) async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            var failure: (any Error)?
             for (index, step) in steps.enumerated() {
-                if index >= commitsAtOnce { await group.next() }
-                _ = group.addTaskUnlessCancelled {
-                    do { _ = try await leading.commit(step) } catch {
-                        guard !Task.isCancelled else { return }
-                        logger.warning(
-                            "cannot write a policy's decision",
-                            metadata: ["assembly": "\(step.subject)", "error": "\(error)"])
-                    }
-                }
+                if index >= commitsAtOnce, case .failure(let error)? = await group.nextResult() { failure = error }
+                _ = group.addTaskUnlessCancelled { _ = try await leading.commit(step) }
             }
+            try await group.waitForAll()
+            if let failure { throw failure }
         }
     }
 }

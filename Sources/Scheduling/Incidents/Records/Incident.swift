@@ -10,6 +10,7 @@ package struct Incident: Record {
         case crashLoop = "crash-loop"
         case rolledBack = "rolled-back"
         case routeWithoutInstances = "route-without-instances"
+        case routePassword = "route-password"
         case jobFailed = "job-failed"
         case backupFailed = "backup-failed"
         case backupOverdue = "backup-overdue"
@@ -22,6 +23,7 @@ package struct Incident: Record {
         case noSpareVoter = "no-spare-voter"
         case poolBlocked = "pool-blocked"
         case cloudCredentials = "cloud-credentials"
+        case controllerFailing = "controller-failing"
         case other
 
         /// A later release may add kinds.
@@ -41,7 +43,7 @@ package struct Incident: Record {
     /// The fault, and the organisation whose business it is.
     package struct Finding: Record {
         package var kind: Kind
-        /// The assembly, node, host name, pool or cloud, as the kind says; nil for the store, the network and the cluster's backup.
+        /// The assembly, node, host name, pool, cloud or controller, as the kind says; nil for the store, the network and the cluster's backup.
         package var name: String?
         /// nil for a fault of the cluster.
         package var organisation: String?

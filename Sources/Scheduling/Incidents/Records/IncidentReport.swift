@@ -69,6 +69,7 @@ extension IncidentReport {
         case .degraded: "the lack of instances in \(subject)"
         case .crashLoop: "the crash loop of \(subject)"
         case .rolledBack: "the failed update of \(subject)"
+        case .routePassword: "the public password of a route of \(subject)"
         case .jobFailed: "the failure of the job \(cause.instance?.component ?? "") of \(subject)"
         case .backupFailed, .backupOverdue: "the gap in the backups of \(subject)"
         case .certificate: "the trouble with the certificate of \(subject)"
@@ -80,6 +81,7 @@ extension IncidentReport {
         case .noSpareVoter: "the lack of a spare voter"
         case .poolBlocked: "the trouble of the pool \(subject)"
         case .cloudCredentials: "the trouble with the credentials for the cloud \(subject)"
+        case .controllerFailing: "the failure of the \(subject) controller"
         case .other: "the fault of \(subject)"
         }
     }
@@ -94,6 +96,7 @@ extension Incident.Finding {
         case .crashLoop: "\(subject) keeps crashing"
         case .rolledBack: "the update of \(subject) was rolled back"
         case .routeWithoutInstances: "a route of \(subject) has no instance"
+        case .routePassword: "a route of \(subject) had a public password"
         case .jobFailed: "the job \(cause.instance?.component ?? "") of \(subject) has not succeeded"
         case .backupFailed: "the backup of \(subject) has failed"
         case .backupOverdue: "the backup of \(subject) is overdue"
@@ -106,6 +109,7 @@ extension Incident.Finding {
         case .noSpareVoter: "the store has no spare voter"
         case .poolBlocked: "the pool \(subject) cannot make machines"
         case .cloudCredentials: "the credentials for the cloud \(subject) fail"
+        case .controllerFailing: "the \(subject) controller keeps failing"
         case .other: "\(subject) has a fault"
         }
     }

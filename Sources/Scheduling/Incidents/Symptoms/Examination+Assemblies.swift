@@ -27,8 +27,8 @@ extension Examination {
 
     /// This many crashes within this many units are a loop, although the instance runs between them.
     private static let loop = (crashes: 3, units: Int64(30))
-    /// Nobody may ever make another revision, so a rollback is no fault after this time.
-    private static let rollbackMilliseconds: Int64 = 3_600_000
+    /// Nobody may ever make another revision, so a rollback or a repair is no fault after this time.
+    private static let noticeMilliseconds: Int64 = 3_600_000
     /// A backup is overdue this many units after its time.
     static let backupGraceUnits: Int64 = 180
 
@@ -42,6 +42,7 @@ extension Examination {
             holdings: holdings)
         examineRuns(of: launch, stranded: noteStranded(of: launch))
         examineLastUpdate(of: launch)
+        examinePasswords(of: launch)
         examineJobs(of: launch)
         examineBackups(of: launch)
     }
@@ -164,12 +165,24 @@ extension Examination {
     /// Each failed release is an incident of its own.
     private mutating func examineLastUpdate(of launch: Launch) {
         guard let note = launch.specification.revision, note.cause == .failure,
-            age(of: note.time) < Self.rollbackMilliseconds
+            age(of: note.time) < Self.noticeMilliseconds
         else { return }
         let cause = Cause.lastUpdateFailed(earlierRevision: note.restores ?? 1, because: note.failureCause)
         var finding = launch.finding(.rolledBack, cause)
         finding.steps = [NextStep(.correctFile, assembly: launch.name)]
         add(launch.subject("update") + "/\(note.number)", finding, .immediate, assembly: launch.name)
+    }
+
+    /// The fault is over, but only the owner can judge what strangers may have done.
+    private mutating func examinePasswords(of launch: Launch) {
+        let notes = launch.view.history.notes + [launch.specification.revision].compactMap(\.self)
+        guard let note = notes.last(where: { $0.passwordRepair != nil }), let repair = note.passwordRepair,
+            age(of: repair.time) < Self.noticeMilliseconds
+        else { return }
+        let cause = Cause.routePasswordRepaired(routes: repair.routes, revision: note.number)
+        var finding = launch.finding(.routePassword, cause)
+        finding.steps = []
+        add(launch.subject("password"), finding, .immediate, assembly: launch.name)
     }
 
     private mutating func examineJobs(of launch: Launch) {

@@ -46,6 +46,11 @@ package struct Surroundings: Sendable {
     package var clouds = CloudView()
     package var offsite: OffsiteStatus?
     package var store = Store()
+    /// The failing controllers of the leading engine, and those of the gateways by their keys.
+    package var engine: ControllerReport?
+    package var gateways: [String: ControllerReport] = [:]
+    /// The leading engine's controllers that have not shown yet whether they work.
+    package var startingControllers: Set<ControllerKind> = []
 
     package init() {}
 }

@@ -19,6 +19,7 @@ package struct Symptoms: Sendable {
         }
         for name in view.assemblies.keys.sorted() { examination.examineAssembly(name) }
         examination.examineCluster()
+        examination.examineControllers()
         all = examination.found
     }
 }

@@ -1,4 +1,5 @@
 import LaunchModel
+import SecretHiding
 
 /// Publishes an assembly's routes, and holds an old run until the doors have dropped it.
 extension AssemblyPlanning {
@@ -23,7 +24,7 @@ extension AssemblyPlanning {
     }
 
     private func targets(of component: ComponentSpecification) -> [PublishedRoutes.Target] {
-        guard let routes = component.routes else { return [] }
+        guard let routes = component.routes?.map(withoutPlaceholder) else { return [] }
         let instances = roster.holdings.keys.filter { $0.component == component.name }.sorted()
         let roles = Roles(instances.map { roster[$0] })
         // A run without a report keeps its place in the routes, unless another one is the primary.
@@ -44,6 +45,16 @@ extension AssemblyPlanning {
         }
     }
 
+    /// A megam of release 0.4 may store a placeholder's hash at any time. The doors must not get it before it is repaired.
+    private func withoutPlaceholder(_ route: RouteSpecification) -> RouteSpecification {
+        guard let password = route.password else { return route }
+        var safe = route
+        // Each input costs a hash in every round.
+        safe.password = password.replacingPlaceholder(
+            among: goal.specification.declaredSecretInputs.prefix(SecretBudget.maximumCount))
+        return safe
+    }
+
     /// - Parameter orFirst: an old run without a port of this name serves at its first one.
     private func server(among runs: [Holding], port: String, orFirst: Bool) -> PublishedRoutes.Server? {
         guard let instance = runs.first?.instance else { return nil }
@@ -55,9 +66,11 @@ extension AssemblyPlanning {
                 return former?.servers.first { $0.instance == instance && $0.token == holding.token }
             }
         }
-        let ports = holding.component.routablePorts
+        // An old run may have the name for UDP, and anybody may hold that number for TCP.
+        let ports = holding.component.routablePorts.filter { $0.isUDP != true }
         guard let own = ports.first(where: { $0.name == port }) ?? (orFirst ? ports.first : nil),
-            let number = holding.runReport?.ports?[own.name] ?? own.number, let host = nodes.address(holding.node)
+            let number = holding.runReport?.ports?[own.name] ?? own.number, let host = nodes.address(holding.node),
+            holding.runReport?.closedPorts?.contains(number) != true
         else { return nil }
         return PublishedRoutes.Server(instance: instance, token: holding.token, host: host, port: number)
     }
@@ -72,6 +85,7 @@ extension AssemblyPlanning {
                 if holding.isUnreported { return holding.component.onDisconnect == .keep }
                 return holding.isServing && (holding.component.primary == nil || holding.claimsPrimary)
                     && holding.runReport?.ports?.values.contains(server.port) == true
+                    && holding.runReport?.closedPorts?.contains(server.port) != true
             }
         }
     }

@@ -11,6 +11,18 @@ extension AssemblyPlanning {
         }
     }
 
+    /// The revisions of one repair have the same time, so they make one event.
+    mutating func emitPasswordRepair() {
+        guard let note = goal.notes.last(where: { $0.passwordRepair != nil }), let repair = note.passwordRepair else {
+            return
+        }
+        if let told = draft.notes.toldPasswordRepair, repair.time <= told { return }
+        var edit = Edit(nil)
+        edit.emit(Cause.routePasswordRepaired(routes: repair.routes, revision: note.number), nil)
+        edit.amendments = [.toldPasswordRepair(repair.time)]
+        draft.edits.append(edit)
+    }
+
     mutating func emitDecisions() {
         let decisions = (view.currentSteering?.decisions ?? []).filter { $0.sequence > draft.record.lastDecision ?? 0 }
         for decision in decisions.sorted(by: { $0.sequence < $1.sequence }) {

@@ -78,6 +78,7 @@ struct AssemblyPlanning {
     /// Adds the edits to the draft, and returns the state that follows.
     mutating func plan() -> Outcome {
         emitRevisions()
+        emitPasswordRepair()
         emitDecisions()
         var outcome = goal.wanted.state == .stopped ? stop() : run()
         publishRoutes()

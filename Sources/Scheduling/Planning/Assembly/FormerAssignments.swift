@@ -5,7 +5,7 @@ extension AssemblyView {
     /// Returns a note for each assignment among the keys that a step deletes.
     func notes(onDeleting keys: [String]) -> [Step.Put] {
         keys.compactMap { key in
-            guard case .assignment(let node, let instance) = ParsedKey(key: Array(key.utf8)),
+            guard case .assignment(let node, let instance) = StoreKey(key),
                 let token = assignments[instance]?[node]?.createRevision
             else { return nil }
             return Step.Put(

@@ -30,7 +30,7 @@ struct Partners {
     /// The secrets of other assemblies that this one gets.
     private(set) var secrets: Set<String> = []
     /// The values that are hidden for this assembly so far.
-    let hidden: Stored<FormerSecrets>?
+    let hidden: StoreEntry<FormerSecrets>?
     let organisation: String
 
     init(
@@ -137,7 +137,7 @@ extension ClusterView {
         guard let names = graph.clients[name], let provider = assemblies[name],
             let specification = provider.specification?.value
         else { return [:] }
-        func secret(_ client: String, _ target: ForeignComponent) -> Stored<SecretRecord>? {
+        func secret(_ client: String, _ target: ForeignComponent) -> StoreEntry<SecretRecord>? {
             SecretID(assembly: client, name: target.description).flatMap { bindingSecrets[$0] }
         }
         // A binding's secret is as old as the binding, so a new client never takes the place of one that is served.

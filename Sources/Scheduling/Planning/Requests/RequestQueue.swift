@@ -27,7 +27,7 @@ struct RequestQueue {
 
     /// Returns the edits for the first request that goes on, and for all before it.
     func edits(
-        for requests: [String: Stored<Request>], _ clocks: inout Clocks, judge: (Request, _ place: Int64) -> Verdict
+        for requests: [String: StoreEntry<Request>], _ clocks: inout Clocks, judge: (Request, _ place: Int64) -> Verdict
     )
         -> [Edit]
     {

@@ -99,7 +99,7 @@ extension AssemblyView {
                     continue
                 }
                 // The highest token marks the newest data, and draws the instance to its node.
-                if volume.value?.token ?? 0 > limit { view.volumes[id]?[node]?.value?.token = limit }
+                if volume.value?.token ?? 0 > limit { view.volumes[id]?[node]?.modify { $0.token = limit } }
             }
         }
         return view

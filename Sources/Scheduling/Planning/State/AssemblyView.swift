@@ -2,32 +2,32 @@ import LaunchModel
 
 /// All keys that concern one assembly.
 public struct AssemblyView: Sendable, Hashable {
-    public var specification: Stored<AssemblySpecification>?
-    public var wanted: Stored<Wanted>?
-    public var record: Stored<AssemblyRecord>?
-    public var steering: Stored<Steering>?
-    package var ownership: Stored<Ownership>?
-    package var routes: Stored<PublishedRoutes>?
+    public var specification: StoreEntry<AssemblySpecification>?
+    public var wanted: StoreEntry<Wanted>?
+    public var record: StoreEntry<AssemblyRecord>?
+    public var steering: StoreEntry<Steering>?
+    package var ownership: StoreEntry<Ownership>?
+    package var routes: StoreEntry<PublishedRoutes>?
     /// Sequence numbers of the events that are kept.
     public var events: Set<Int> = []
     /// The assignments, by instance and node.
-    public var assignments: [InstanceID: [String: Stored<Assignment>]] = [:]
-    public var reports: [InstanceID: [String: Stored<Report>]] = [:]
+    public var assignments: [InstanceID: [String: StoreEntry<Assignment>]] = [:]
+    public var reports: [InstanceID: [String: StoreEntry<Report>]] = [:]
     /// In a secure cluster, the instances that nodes have had, by instance and node.
-    package var formerAssignments: [InstanceID: [String: Stored<FormerAssignment>]] = [:]
+    package var formerAssignments: [InstanceID: [String: StoreEntry<FormerAssignment>]] = [:]
     /// The preflights, by instance and node.
-    var preflights: [InstanceID: [String: Stored<Preflight>]] = [:]
+    var preflights: [InstanceID: [String: StoreEntry<Preflight>]] = [:]
     /// The directories of this assembly that each node keeps.
     public var keepers: [String: Set<KeptDirectory.ID>] = [:]
     /// The volumes, by their ids and nodes.
-    package var volumes: [VolumeRecord.ID: [String: Stored<VolumeRecord>]] = [:]
+    package var volumes: [VolumeRecord.ID: [String: StoreEntry<VolumeRecord>]] = [:]
     /// The revisions of the pending orders to delete volumes, by subject and node.
     var volumeOrders: [Deletion.Subject: [String: Int64]] = [:]
     /// The requests that have not ended, by id.
-    package var requests: [String: Stored<Request>] = [:]
+    package var requests: [String: StoreEntry<Request>] = [:]
     package var history = History()
     /// The old revisions that were read for the present specification, by number.
-    package var supplied: [Int: Stored<AssemblySpecification>] = [:]
+    package var supplied: [Int: StoreEntry<AssemblySpecification>] = [:]
 
     package init() {}
 

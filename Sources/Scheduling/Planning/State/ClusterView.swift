@@ -8,33 +8,33 @@ import SecretHiding
 /// soon as they are acknowledged. A change is ignored unless its revision is newer than the key's, so it does no harm
 /// that the watch delivers those commits again.
 public struct ClusterView: Sendable {
-    public private(set) var nodes: [String: Stored<NodeRecord>] = [:]
+    public private(set) var nodes: [String: StoreEntry<NodeRecord>] = [:]
     /// The nodes whose agents are registered.
-    public private(set) var alive: [String: Stored<NodePresence>] = [:]
+    public private(set) var alive: [String: StoreEntry<NodePresence>] = [:]
     public private(set) var assemblies: [String: AssemblyView] = [:]
-    public private(set) var status: Stored<EngineStatus>?
+    public private(set) var status: StoreEntry<EngineStatus>?
     /// The view contains all changes up to this revision.
     public private(set) var revision: Int64
     package private(set) var drains: Set<String> = []
     /// The drained nodes whose instances take their volumes along.
     package private(set) var drainsWithData: Set<String> = []
-    package private(set) var rollout: Stored<Rollout>?
+    package private(set) var rollout: StoreEntry<Rollout>?
     /// The doors' own reports, by node. ``doorNodes`` says which of them count.
-    package private(set) var doors: [String: Stored<DoorStatus>] = [:]
+    package private(set) var doors: [String: StoreEntry<DoorStatus>] = [:]
     /// A dry run has none, and waits for no door.
     var hasDoorReports = true
     /// A dry run lacks the other assemblies and their secrets, and takes every binding to them as met.
     var hasPartners = true
     /// The stored secrets that are named like a binding to another assembly.
-    private(set) var bindingSecrets: [SecretID: Stored<SecretRecord>] = [:]
+    private(set) var bindingSecrets: [SecretID: StoreEntry<SecretRecord>] = [:]
     /// By assembly.
-    private(set) var hiddenSecrets: [String: Stored<FormerSecrets>] = [:]
+    private(set) var hiddenSecrets: [String: StoreEntry<FormerSecrets>] = [:]
     /// The machines of pools that were asked for and have not joined yet.
     private(set) var comingMachines: Set<String> = []
     /// By organisation.
-    package private(set) var rules: [String: Stored<OrganisationRules>] = [:]
+    package private(set) var rules: [String: StoreEntry<OrganisationRules>] = [:]
     /// By organisation. A view that is made for a dry run has none.
-    private(set) var registries: [String: Stored<RegistryLogins>] = [:]
+    private(set) var registries: [String: StoreEntry<RegistryLogins>] = [:]
     /// They come from other keys, by a watch of their own.
     package var admissions: Admissions {
         get { admitted }
@@ -49,10 +49,10 @@ public struct ClusterView: Sendable {
     /// The instances that each node reports as live.
     package private(set) var liveRuns: [String: Set<InstanceID>] = [:]
     /// The requests to drain that have not ended, by node and id.
-    package private(set) var drainRequests: [String: [String: Stored<Request>]] = [:]
+    package private(set) var drainRequests: [String: [String: StoreEntry<Request>]] = [:]
     /// The mod revisions of the requests that have ended, by id.
     package private(set) var endedRequests: [String: Int64] = [:]
-    private var openRequests: [String: Stored<Request>] = [:]
+    private var openRequests: [String: StoreEntry<Request>] = [:]
 
     /// The parts of the view that have changed since the planner last asked.
     package struct Changes: Sendable {
@@ -76,8 +76,8 @@ public struct ClusterView: Sendable {
 
     /// Makes a view of records that were read already, for a ``DryRun``.
     package init(
-        revision: Int64, nodes: [String: Stored<NodeRecord>], alive: [String: Stored<NodePresence>],
-        drains: Set<String>, assemblies: [String: AssemblyView], rules: [String: Stored<OrganisationRules>] = [:]
+        revision: Int64, nodes: [String: StoreEntry<NodeRecord>], alive: [String: StoreEntry<NodePresence>],
+        drains: Set<String>, assemblies: [String: AssemblyView], rules: [String: StoreEntry<OrganisationRules>] = [:]
     ) {
         self.rules = rules
         hasDoorReports = false
@@ -121,9 +121,9 @@ public struct ClusterView: Sendable {
         guard modRevision > (revisions[key] ?? 0), let parsed = StoreKey(key) else { return }
         revisions[key] = modRevision
         let exists = change != .delete
-        func stored<Value>() -> Stored<Value>? {
+        func stored<Value>() -> StoreEntry<Value>? {
             guard case .put(let json, let createRevision) = change else { return nil }
-            return Stored(json: json, createRevision: createRevision, modRevision: modRevision)
+            return StoreEntry(json: json, createRevision: createRevision, modRevision: modRevision)
         }
         switch parsed {
         case .preflight(let node, let instance):
@@ -140,7 +140,7 @@ public struct ClusterView: Sendable {
             registries[organisation] = stored()
             changes.concernAll = true
         case .cloud(.machine, let name):
-            let machine: Stored<PoolMachine>? = stored()
+            let machine: StoreEntry<PoolMachine>? = stored()
             let isComing = [.requested, .booting].contains(machine?.value?.state)
             let wasEmpty = comingMachines.isEmpty
             if isComing { comingMachines.insert(name) } else { comingMachines.remove(name) }
@@ -151,7 +151,7 @@ public struct ClusterView: Sendable {
         case .alive(let node):
             changeNode(node) { $0.alive[node] = stored() }
         case .drain(let node):
-            let drain: Stored<Drain>? = stored()
+            let drain: StoreEntry<Drain>? = stored()
             if drain?.value?.withData == true { drainsWithData.insert(node) } else { drainsWithData.remove(node) }
             changeNode(node) { if exists { $0.drains.insert(node) } else { $0.drains.remove(node) } }
         case .other(.rollout): rollout = stored()
@@ -160,13 +160,16 @@ public struct ClusterView: Sendable {
             bindingSecrets[id] = stored()
             changes.assemblies.insert(id.assembly)
         case .other(.formerSecrets):
-            if let name = SecretIndex.assembly(ofKey: key) { hiddenSecrets[name] = stored() }
+            guard let name = SecretIndex.assembly(ofKey: key) else { break }
+            hiddenSecrets[name] = stored()
+            // A megam of release 0.4 drops the shared values when it replaces a secret.
+            changes.assemblies.insert(name)
         case .assignment(let node, let instance):
             changeAssembly(instance.assembly) { $0.assignments.set(instance, node, to: stored()) }
         case .kept(let node, let directory):
             changeAssembly(directory.instance.assembly) { $0.keepers.set(node, directory, isPresent: exists) }
         case .report(let node, let instance):
-            let report: Stored<Report>? = stored()
+            let report: StoreEntry<Report>? = stored()
             liveRuns.set(node, instance, isPresent: report?.value?.state.isLive == true)
             changeAssembly(instance.assembly) { $0.reports.set(instance, node, to: report) }
         case .volume(let node, let id): changeAssembly(id.instance.assembly) { $0.volumes.set(id, node, to: stored()) }
@@ -203,7 +206,7 @@ public struct ClusterView: Sendable {
     public mutating func supply(_ json: [UInt8]?, for read: RevisionRead) {
         guard assemblies[read.assembly]?.specification?.modRevision == read.specification else { return }
         changeAssembly(read.assembly) {
-            $0.supplied[read.number] = Stored(json: json ?? [], createRevision: 0, modRevision: 0)
+            $0.supplied[read.number] = StoreEntry(json: json ?? [], createRevision: 0, modRevision: 0)
         }
     }
 
@@ -246,7 +249,7 @@ public struct ClusterView: Sendable {
 
     /// Only an assembly whose routes the door did not serve, before or after, can be waiting for it, or one whose run has
     /// finished its requests.
-    private mutating func changeDoor(_ node: String, to status: Stored<DoorStatus>?) {
+    private mutating func changeDoor(_ node: String, to status: StoreEntry<DoorStatus>?) {
         let lowest = min(doors[node]?.value?.revision ?? 0, status?.value?.revision ?? 0)
         let finished = Set(doors[node]?.value?.busyTokens ?? []).subtracting(status?.value?.busyTokens ?? [])
         doors[node] = status
@@ -260,8 +263,8 @@ public struct ClusterView: Sendable {
     }
 
     /// An unreadable request is left alone, because a newer release may have written it.
-    private mutating func changeRequest(_ id: String, to stored: Stored<Request>?) {
-        func file(_ entry: Stored<Request>?, under request: Request) {
+    private mutating func changeRequest(_ id: String, to stored: StoreEntry<Request>?) {
+        func file(_ entry: StoreEntry<Request>?, under request: Request) {
             openRequests[id] = entry
             if request.action == .drain {
                 drainRequests.set(request.subject, id, to: entry)

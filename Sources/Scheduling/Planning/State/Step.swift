@@ -76,7 +76,7 @@ public struct Step: Sendable, Hashable {
 
     var deletesAssignments: Bool {
         deletes.contains { span in
-            guard case .key(let key) = span, case .assignment = ParsedKey(key: Array(key.utf8)) else { return false }
+            guard case .key(let key) = span, case .assignment = StoreKey(key) else { return false }
             return true
         }
     }

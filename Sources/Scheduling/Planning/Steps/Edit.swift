@@ -8,6 +8,7 @@ struct Edit {
         case lastDecision(Int)
         case published(String, digest: String?)
         case told(String, Timestamp)
+        case toldPasswordRepair(Timestamp)
         case removedJob(InstanceID, isRemoved: Bool)
         case volumeOrder(node: String)
         case schedule(String, ScheduleRecord?)
@@ -54,6 +55,7 @@ extension AssemblyRecord {
         case .told(let key, let time):
             notes.told = notes.told ?? [:]
             notes.told?[key] = time
+        case .toldPasswordRepair(let time): notes.toldPasswordRepair = time
         case .removedJob(let instance, let isRemoved):
             let jobs = (notes.removedJobs ?? []).filter { $0 != instance } + (isRemoved ? [instance] : [])
             notes.removedJobs = jobs.suffix(AssemblySpecification.maximumInstances)

@@ -175,10 +175,10 @@ struct StepDraft {
         var nodes = formerNodes
         let isEnding = record.state == .destroying || record.state == .destroyed
         for case .key(let key) in step.deletes where !isEnding {
-            if case .assignment(let node, _) = ParsedKey(key: Array(key.utf8)) { nodes.insert(node) }
+            if case .assignment(let node, _) = StoreKey(key) { nodes.insert(node) }
         }
         for put in step.puts {
-            if case .deletion(let node, .assembly) = ParsedKey(key: Array(put.key.utf8)) { nodes.remove(node) }
+            if case .deletion(let node, .assembly) = StoreKey(put.key) { nodes.remove(node) }
         }
         record.formerNodes = nodes.isEmpty && !isEnding ? nil : nodes.sorted()
     }

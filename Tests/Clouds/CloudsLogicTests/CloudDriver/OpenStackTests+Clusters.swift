@@ -1,4 +1,5 @@
 import CloudModel
+import LaunchModel
 import Testing
 
 @testable import Provisioners
@@ -27,7 +28,7 @@ extension OpenStackTests {
     }
 
     private func hintedGroups() async -> [String?] {
-        await wire.calls("POST servers").map { JSON(parsing: $0.body)["os:scheduler_hints"]["group"].text }
+        await wire.calls("POST servers").map { JSONTree(parsing: $0.body)["os:scheduler_hints"]["group"].text }
     }
 
     @Test func theAddressIsReservedOnceAndOutlivesItsMachines() async throws {

@@ -1,4 +1,5 @@
 import CloudModel
+import LaunchModel
 import Testing
 
 @testable import Provisioners
@@ -83,9 +84,9 @@ struct OpenStackTests {
             _ = try await driver().create(request)
         }
         let volumes = await wire.calls("POST servers").map {
-            JSON(parsing: $0.body)["server"]["block_device_mapping_v2"].items
+            JSONTree(parsing: $0.body)["server"]["block_device_mapping_v2"].items
         }
-        #expect(volumes.map { $0.first?["volume_size"].number } == [nil, 30, 50, nil])
+        #expect(volumes.map { $0.first?["volume_size"].integer } == [nil, 30, 50, nil])
         #expect(volumes[1][0]["delete_on_termination"].flag == true)
     }
 

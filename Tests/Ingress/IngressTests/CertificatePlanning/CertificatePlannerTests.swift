@@ -86,6 +86,23 @@ import Testing
         #expect(times(world, in: day) == [0, 2])
     }
 
+    @Test(arguments: [
+        ("shop.203-0-113-7.sslip.io", "--wildcard-service nip.io"), ("shop.203-0-113-7.nip.io", "domain set DOMAIN"),
+        ("shop.example.com", "wait for the next try"),
+    ])
+    func aRateLimitHasANextStep(host: String, advice: String) {
+        let cause = Cause.certificateFailed(name: host, count: 1, time: nil, because: Cause(.acmeRateLimited))
+        #expect(NextStep.describe(cause.nextSteps).contains(advice))
+    }
+
+    @Test func onlyAPublicServiceWithoutADomainWarnsOfTheSharedLimit() {
+        var acme = AcmeSettings(directory: "https://acme.test/directory", agreedAt: .now)
+        #expect(DomainSettings().sharedLimitWarnings(with: acme).first?.contains("sslip.io") == true)
+        #expect(DomainSettings(domain: "example.com").sharedLimitWarnings(with: acme).isEmpty)
+        acme.trusted = "a private authority"
+        #expect(DomainSettings().sharedLimitWarnings(with: acme).isEmpty)
+    }
+
     @Test func aForgottenAccountIsRegisteredAgain() {
         var world = World()
         world.want(shop)

@@ -8,7 +8,7 @@ private func sample(_ components: [ComponentSpecification]) -> AssemblySpecifica
 
 @Test func everyKeyNamesThePlaceItWasMadeFor() throws {
     let instance = InstanceID(assembly: "hello", component: "web", index: 12)
-    let places: [(String, ParsedKey)] = [
+    let places: [(String, StoreKey)] = [
         (Keys.engineStatus, .engineStatus), (Keys.engineElection + "/7f3a", .engineCandidate),
         (Keys.node("n1"), .node("n1")), (Keys.alive("n1"), .alive(node: "n1")),
         (Keys.assignment("n1", instance), .assignment(node: "n1", instance)),
@@ -17,7 +17,7 @@ private func sample(_ components: [ComponentSpecification]) -> AssemblySpecifica
         (Keys.wanted("hello"), .wanted(assembly: "hello")), (Keys.state("hello"), .state(assembly: "hello")),
         (Keys.event("hello", 7), .event(assembly: "hello", sequence: 7)),
     ]
-    for (key, place) in places { #expect(ParsedKey(key: Array(key.utf8)) == place, "\(key)") }
+    for (key, place) in places { #expect(StoreKey(key) == place, "\(key)") }
     #expect(Keys.event("hello", 7) == "/megam/assemblies/hello/events/0000000007")
 }
 
@@ -27,8 +27,14 @@ private func sample(_ components: [ComponentSpecification]) -> AssemblySpecifica
     "/megam/reports/n1/a.b.01", "/megam/reports/n1/a.b.-1", "/megam/assemblies/x/events/y",
 ])
 func aKeyOfNobodyIsNoPlace(_ key: String) {
-    #expect(ParsedKey(key: Array(key.utf8)) == nil)
-    #expect(ParsedKey(key: Array(key.utf8) + [0xff]) == nil)
+    #expect(StoreKey(key) == nil)
+    #expect(StoreKey(key: Array(key.utf8) + [0xff]) == nil)
+}
+
+@available(*, deprecated)
+@Test func theReleasedParsedKeyStillParsesItsKeys() {
+    #expect(ParsedKey(key: Array(Keys.event("hello", 7).utf8)) == .event(assembly: "hello", sequence: 7))
+    #expect(ParsedKey(key: Array(KeyKind.door.key("n1").utf8)) == nil)
 }
 
 @Test func recordsSurviveTheStore() throws {

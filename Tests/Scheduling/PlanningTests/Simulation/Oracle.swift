@@ -191,8 +191,8 @@ struct Oracle {
     }
 
     private mutating func judge(put key: String) {
-        switch ParsedKey(key: Array(key.utf8)) {
-        case nil:
+        switch StoreKey(key) {
+        case .other, nil:
             for (store, moment) in [(before, now), (after, .max)] {
                 for one in store.value(key, Endpoints.self)?.instances ?? [] {
                     withdrawnAt["\(one.instance) \(one.address)"] = moment

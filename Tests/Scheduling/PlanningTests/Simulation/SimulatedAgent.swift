@@ -182,7 +182,7 @@ struct SimulatedAgent {
 
     private mutating func applyChange(_ key: String, _ change: ClusterView.Change, at revision: Int64) {
         wakeAt = 0
-        switch ParsedKey(key: Array(key.utf8)) {
+        switch StoreKey(key) {
         case .assignment(name, let instance):
             switch change {
             case .delete: assignments[instance] = nil

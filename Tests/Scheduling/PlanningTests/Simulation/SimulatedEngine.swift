@@ -48,7 +48,7 @@ struct SimulatedEngine {
     /// The nodes off which something is being taken at this moment.
     var nodesGivenUp: [String] {
         onTheirWay.flatMap(\.step.deletes).compactMap { span in
-            guard case .key(let key) = span, case .assignment(let node, _) = ParsedKey(key: Array(key.utf8)) else {
+            guard case .key(let key) = span, case .assignment(let node, _) = StoreKey(key) else {
                 return nil
             }
             return node

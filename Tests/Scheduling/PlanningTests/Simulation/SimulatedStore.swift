@@ -50,7 +50,7 @@ struct SimulatedStore {
             entries[put.key] = Entry(
                 value: put.value, createRevision: created, modRevision: revision, lease: lease)
             if created == revision, put.key.hasPrefix(Keys.agents),
-                case .assignment(let node, let instance) = ParsedKey(key: Array(put.key.utf8))
+                case .assignment(let node, let instance) = StoreKey(put.key)
             {
                 assigned[put.key] = (node, instance)
             }

@@ -9,6 +9,16 @@ extension Cause {
         Cause(.backupOverdue, instance: instance, time: time)
     }
 
+    /// - Parameter hosts: the first of the `count` machines on which it fails.
+    package static func controllerFailing(_ controller: ControllerKind, on hosts: [String], count: Int, detail: String?)
+        -> Cause
+    {
+        var cause = Cause(.controllerFailing, name: controller.rawValue, names: hosts, count: count, detail: detail)
+        // Release 0.4 does not know the kind, and shows this text.
+        cause.text = cause.fact
+        return cause
+    }
+
     package static func offsiteFailed(node: String?, detail: String) -> Cause {
         Cause(.offsiteFailed, node: node, detail: detail)
     }

@@ -8,6 +8,9 @@ extension Cause {
     package static func doorsPassedOver(of run: some PlacedInstance, names: [String], milliseconds: Int64) -> Cause {
         Cause(.doorsPassedOver, instance: run.instance, node: run.node, names: names, milliseconds: milliseconds)
     }
+    package static func routePasswordRepaired(routes: [String], revision: Int) -> Cause {
+        Cause(.routePasswordRepaired, names: routes, revision: revision)
+    }
     package static let noDoor = Cause(.noDoor)
     package static func doorFailed(detail: String?) -> Cause { Cause(.doorFailed, detail: detail) }
     package static func routeRefused(name: String, names: [String], because reason: Cause?) -> Cause {

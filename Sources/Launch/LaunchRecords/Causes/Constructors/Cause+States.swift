@@ -118,6 +118,9 @@ extension Cause {
     package static func unhealthy(of run: some PlacedInstance, detail: String?) -> Cause {
         Cause(.unhealthy, instance: run.instance, node: run.node, detail: detail)
     }
+    package static func foreignListener(of run: some PlacedInstance, port: Int) -> Cause {
+        Cause(.foreignListener, instance: run.instance, node: run.node, port: port)
+    }
     package static func failsCheck(of run: some PlacedInstance, count: Int?, milliseconds: Int64?, detail: String?)
         -> Cause
     {

@@ -76,7 +76,7 @@ struct LogFollow: Sendable {
             switch origin {
             case .copy(let latest):
                 add {
-                    try await poll(latest, after: inventory, assigned) { channel.yield(.assigned($0)) }
+                    try await pollAssignments(latest, after: inventory, assigned) { channel.yield(.assigned($0)) }
                     return .gone
                 }
             case .store(let store):
@@ -127,12 +127,14 @@ struct LogFollow: Sendable {
     }
 
     /// Returns when the assembly is gone.
-    private func poll(
+    private func pollAssignments(
         _ latest: @Sendable () async -> Inventory, after first: Inventory, _ assigned: Assigned, tell: (Slot) -> Void
     ) async throws {
         defer { assigned.replace(by: []) }
         var known = first.newestTokens(where: wants)
-        while case let inventory = await latest(), inventory.specifications[assembly]?.createRevision == launch {
+        try await poll(every: .seconds(1)) {
+            let inventory = await latest()
+            guard inventory.specifications[assembly]?.createRevision == launch else { return true }
             let slots = Set(inventory.assignments.keys.filter { wants($0.instance) })
             // A short run may come and go between two looks, and then only its directory shows it.
             let tokens = inventory.newestTokens(where: wants)
@@ -141,7 +143,7 @@ struct LogFollow: Sendable {
             let new = slots.filter { !assigned.contains($0) }.union(ran)
             assigned.replace(by: slots)
             for slot in new { tell(slot) }
-            try await Task.sleep(for: .seconds(1))
+            return false
         }
     }
 
@@ -176,7 +178,7 @@ struct LogFollow: Sendable {
     }
 
     private func slot(_ kv: KeyValue) -> Slot? {
-        guard case .assignment(let node, let instance) = ParsedKey(key: kv.key), wants(instance) else { return nil }
+        guard case .assignment(let node, let instance) = StoreKey(key: kv.key), wants(instance) else { return nil }
         return Slot(instance: instance, node: node)
     }
 

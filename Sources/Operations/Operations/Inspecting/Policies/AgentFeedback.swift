@@ -20,7 +20,7 @@ extension LaunchStore {
         var options = GetOptions()
         options.keysOnly = true
         for kv in try await client.get(.prefix(Keys.agents), options: options).kvs {
-            if case .alive(let node) = ParsedKey(key: kv.key) { alive.insert(node) }
+            if case .alive(let node) = StoreKey(key: kv.key) { alive.insert(node) }
         }
         let agents = nodes.filter { alive.contains($0.key) }.mapValues(\.value.agentAddress)
         return await Recording(

@@ -10,7 +10,7 @@ import { aside, section, warning, webLink } from "../parts/layout.js";
 
 /**
  * @typedef {{domain?: string, wildcardService: string, ending?: string, addresses: string[], page: string[], dns: string[],
- *   messages: string[], cloudFailure?: string, trustedProxies?: string[], proxyProtocol?: boolean}} Domain
+ *   messages: string[], warnings?: string[], cloudFailure?: string, trustedProxies?: string[], proxyProtocol?: boolean}} Domain
  */
 
 /** @param {string[]} [records] */
@@ -45,13 +45,13 @@ function askDomain(present) {
 
 /** @param {Domain} domain */
 export function drawDomain(domain) {
-  const { ending, addresses, page, dns, messages, cloudFailure, trustedProxies } = domain;
+  const { ending, addresses, page, dns, messages, warnings = [], cloudFailure, trustedProxies } = domain;
   return section("Domain", [
     h("div.sheet.padded", {},
       ending ? ["A route without a host is named ", h("code", {}, `ASSEMBLY.${ending}`), "."] : "There is no domain.",
       addresses.length > 0 && aside(`The doors are at ${addresses.join(", ")}.`),
       trustedProxies && aside(`They trust the proxies at ${trustedProxies.join(", ")}.`),
       page.map(url => aside("This page: ", webLink(url))), dnsRecords(dns)),
-    [...messages, cloudFailure].map(text => text && warning(plain(text))),
+    [...messages, ...warnings, cloudFailure].map(text => text && warning(plain(text))),
   ], isAdmin() && button("Change the domain…", () => askDomain(domain), { class: "slim" }));
 }

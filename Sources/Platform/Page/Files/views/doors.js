@@ -117,7 +117,8 @@ function askAcme({ settings }) {
     body: () => [
       field("Directory", "directory", { required: true, value: settings?.directory },
         "letsencrypt, letsencrypt-staging, or the URL of another service."),
-      field("Contact", "contact", { type: "email", value: settings?.contact }, "The service can write to this address."),
+      field("Contact", "contact", { type: "email", value: settings?.contact },
+        "Some services require it. Let's Encrypt sends no mail; a channel tells you of a failing renewal."),
       h("details", {}, h("summary", {}, "A private service, or an external account"), h("div.stack", {},
         pemField("The service's own authority", "trusted", false, "In PEM."),
         field("Account id", "externalID"), field("Account key", "externalKey", { type: "password", autocomplete: "new-password" }))),
