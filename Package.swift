@@ -546,13 +546,14 @@ addWing(
 addWing(
     "Platform",
     [
-        .target(name: "CPage"),
+        .plugin(name: "EmbedFiles", capability: .buildTool()),
+        .target(name: "EmbeddedFiles", plugins: ["EmbedFiles"]),
         .library("AccountModel", imports: "AssemblySources COpenSSL Digests LaunchModel REST TextForms"),
         .library(
             "Accounts",
             imports: """
                 AccountModel AssemblySources Bundles ByteCoding CArgon2 CPostgres CloudModel Controllers
-                CPage EtcdClient GRDB LaunchModel Logging REST Refusals Retry Trust Waiting
+                EmbeddedFiles EtcdClient GRDB LaunchModel Logging REST Refusals Retry Trust Waiting
                 """),
         .library(
             "Analytics",
@@ -588,7 +589,7 @@ addWing(
                 Incidents LaunchModel LaunchRequests Logging MessageQueues Operations Planning Prometheus REST
                 RouteOperations SecretHiding Shares TextForms Voters Waiting
                 """),
-        .library("Page", imports: "CPage REST", exclude: ["Files", "Lint"]),
+        .library("Page", imports: "EmbeddedFiles REST", exclude: ["Files", "Lint"]),
         .library("REST", imports: "Digests HostPort LaunchRecords Refusals Shares TextForms"),
         .library(
             "RESTServer",

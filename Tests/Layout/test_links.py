@@ -50,8 +50,7 @@ def test_the_start_and_the_guides_stay_short() -> None:
 
 def test_the_code_names_only_pages_that_exist() -> None:
     files = [path for folder in ("Sources", "cluster", "chaos") for path in (ROOT / folder).rglob("*") if path.is_file()]
-    # manual.c has the gateway's addresses of the pages, and the compiler checks its paths.
-    texts = [path.read_text(errors="replace") for path in files if path.name != "manual.c" and path.suffix != ".pyc"]
+    texts = [path.read_text(errors="replace") for path in files if path.suffix != ".pyc"]
     named = {name for text in texts for name in re.findall(r"\bdocs/[\w./-]+\.md", text)}
     assert named and {name for name in named if not (ROOT / name).exists()} == set()
 

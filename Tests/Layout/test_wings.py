@@ -37,7 +37,7 @@ ALONE = {
     "TOSCA": "it decides, and AssemblySources reads the disk",
     "TOSCAMapping": "it decides, and AssemblySources reads the disk",
 }
-TOOLCHAIN = {"Dispatch", "Foundation", "FoundationEssentials", "FoundationNetworking", "Glibc", "Synchronization", "Testing"}
+TOOLCHAIN = {"Dispatch", "Foundation", "FoundationEssentials", "FoundationNetworking", "Glibc", "PackagePlugin", "Synchronization", "Testing"}
 IMPORT = re.compile(r"^(?:@\w+ |public |package |internal )*import (?:(?:struct|class|enum|protocol|func|var) )?(\w+)", re.MULTILINE)
 
 Targets = dict[str, dict]

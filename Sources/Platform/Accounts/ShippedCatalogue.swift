@@ -1,15 +1,16 @@
 import AccountModel
 import AssemblySources
 import Bundles
-internal import CPage
+import EmbeddedFiles
 import LaunchModel
 
-/// The entries that come with the gateway. Their files are in `cluster/catalogue`, and `CPage` puts them into the program.
+/// The entries that come with the gateway. Their files are in `cluster/catalogue`, and `EmbeddedFiles` puts them into the program.
 enum ShippedCatalogue {
     /// The first line of an entry's file is a comment that describes it.
     private static let entries = Task { () throws -> [CatalogueEntry] in
         var entries: [CatalogueEntry] = []
-        for (name, files) in Dictionary(grouping: files, by: { String($0.path.prefix { $0 != "/" && $0 != "." }) }) {
+        let byName = Dictionary(grouping: EmbeddedFile.catalogue) { String($0.path.prefix { $0 != "/" && $0 != "." }) }
+        for (name, files) in byName {
             let main = "\(name).yaml"
             let text = files.first { $0.path == main || $0.path == "\(name)/\(main)" }?.text ?? ""
             let upload =
@@ -36,16 +37,7 @@ enum ShippedCatalogue {
         }
     }
 
-    private static var files: [(path: String, text: String)] {
-        var count = 0
-        let first = catalogue_files(&count)
-        return UnsafeBufferPointer(start: first, count: count).map {
-            (String(cString: $0.path), String(cString: $0.text))
-        }
-    }
-
-    private static func archive(_ files: [(path: String, text: String)], of name: String, main: String) throws -> Upload
-    {
+    private static func archive(_ files: [EmbeddedFile], of name: String, main: String) throws -> Upload {
         let entries = files.map { BundleEntry(path: $0.path, content: .file(Array($0.text.utf8), isExecutable: false)) }
         let tar = try PackedBundle(entries: entries).tar()
         return Upload(bytes: try tar.read(0..<tar.status().st_size), fileName: "\(name).tar", entry: "\(name)/\(main)")

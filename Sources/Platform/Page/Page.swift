@@ -1,10 +1,10 @@
-internal import CPage
+import EmbeddedFiles
 import Foundation
 import REST
 
 /// Serves the web page, whose sources are in `Files` and run in the browser as they are.
 ///
-/// The page speaks only the REST API, so any web server can serve `Files` instead. The C target `CPage` puts the files
+/// The page speaks only the REST API, so any web server can serve `Files` instead. `EmbeddedFiles` puts the files
 /// into the program, and with them the pages of the manual. Each file has a route of its own, so no path of a request ever
 /// reaches the disk.
 public enum Page {
@@ -30,8 +30,8 @@ public enum Page {
     ///
     /// The directory is listed now, and a file is read at each request. The manual always comes from the program.
     public static func routes(directory: String?) throws -> [Route] {
-        let manual = builtIn(manual_files)
-        guard let directory else { return builtIn(page_files) + manual }
+        let manual = builtIn(EmbeddedFile.manual)
+        guard let directory else { return builtIn(EmbeddedFile.page) + manual }
         guard FileManager.default.isReadableFile(atPath: "\(directory)/index.html") else {
             throw Missing(
                 description: "--page-dir: \(directory) has no index.html; name a copy of Sources/Platform/Page/Files")
@@ -48,13 +48,8 @@ public enum Page {
         return files + manual
     }
 
-    private static func builtIn(_ list: (UnsafeMutablePointer<Int>) -> UnsafePointer<page_file>) -> [Route] {
-        var count = 0
-        let files = list(&count)
-        return UnsafeBufferPointer(start: files, count: count).compactMap { file in
-            let bytes = Array(String(cString: file.text).utf8)
-            return route(String(cString: file.path)) { bytes }
-        }
+    private static func builtIn(_ files: [EmbeddedFile]) -> [Route] {
+        files.compactMap { file in route(file.path) { Array(file.text.utf8) } }
     }
 
     private static func route(_ path: String, read: @escaping @Sendable () throws -> [UInt8]) -> Route? {

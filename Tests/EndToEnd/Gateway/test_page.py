@@ -168,7 +168,7 @@ def test_the_program_has_every_file_as_it_is_on_disk(platform: Platform) -> None
     for file in FILES.rglob("*.*"):
         path = f"/{file.relative_to(FILES)}".removesuffix("index.html")
         answer = client.get(path)
-        assert answer.content == file.read_bytes(), f"name {path} in Sources/Platform/CPage/files.c, and build megam-gateway"
+        assert answer.content == file.read_bytes(), f"{path} differs; build megam-gateway"
         assert client.get(path, headers={"If-None-Match": answer.headers["ETag"]}).status_code == 304
     assert "require-trusted-types-for" in client.get("/").headers["Content-Security-Policy"]
 

@@ -264,7 +264,7 @@ def test_the_console_resizes_runs_beside_and_ends_with_its_tab(page: Browser, pl
 def test_the_manual_is_in_the_program_and_links_only_to_itself(page: Browser, platform: Platform) -> None:
     files = {file.stem: file.read_text() for file in (ROOT / "docs").rglob("*.md") if file.parent.name != "decisions"}
     for name in files:
-        assert Client(platform.url).get(f"/docs/{name}.md").ok, f"name {name}.md in Sources/Platform/CPage/manual.c"
+        assert Client(platform.url).get(f"/docs/{name}.md").ok, f"{name}.md is missing; build megam-gateway"
     sources = "".join(file.read_text() for file in (ROOT / "Sources/Platform/Page/Files").rglob("*.js"))
     for name, anchor in page.run("return [...arguments[0].matchAll(/help\\(\"(.*?)\", \"(.*?)\"/g)].map(m => m.slice(1))", sources):
         assert name in files and (not anchor or f"# {anchor.replace('-', ' ')}\n" in files[name].lower()), (name, anchor)
