@@ -490,7 +490,7 @@ addWing(
             imports: """
                 AgentAPI AgentCalls AgentCore Bundles ByteCoding CGuard CLinux Certificates ChildProcess CloudModel
                 ComponentFiles Containers Controllers Digests DoorCore EtcdClient EventStream Feedback GRPC Guard
-                HostModel HostPort Isolation LaunchModel Lifecycle Logging MessageQueues NIOConcurrencyHelpers NIOCore NIOPosix NodeKit
+                HostModel HostPort Isolation LaunchModel Lifecycle Logging MessageQueues NIOCore NIOPosix NodeKit
                 Offsite Release Retry RunModel SecretHiding Shares SwiftProtobuf TLS TextForms Timetable Trust
                 Waiting WebClient
                 """),

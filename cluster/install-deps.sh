@@ -12,7 +12,7 @@
 #   system      as `test` and `containers`, and what the other end-to-end tests start: Chromium, Ganglia, a registry, an ACME service
 #   deb         as `build`, and what makes Debian packages
 #   packages    as `system` and `deb`, and systemd-nspawn with Debian images in .build-packages: all that `make test-system` needs
-#   long        as `system`, and Django, Celery, lintian, libvirt, QEMU, moto, OpenStack, Patroni and VictoriaMetrics for `make test-long`
+#   long        as `system`, and Django, Celery, lintian, libvirt, QEMU, MinIO, moto, OpenStack, Patroni and VictoriaMetrics for `make test-long`
 #   bench       as `system`, and .build-etcd (the etcd of Debian's testing suite)
 #   plots       as `bench`, and .venv/plots (matplotlib)
 #   platform    as `system`, and .build-nomad (Nomad from conda-forge), for `make bench-platform`
@@ -262,6 +262,13 @@ if includes long; then
         micromamba create --quiet --yes --prefix "$PWD/.build-compose" --channel conda-forge docker-compose=5.5.1 </dev/null >/dev/null ||
             die "micromamba could not install docker-compose"
     fi
+    # A real S3 store. Debian has no MinIO.
+    if [ ! -x .build-minio/bin/minio ] && command -v micromamba >/dev/null && begins "MinIO, into .build-minio"; then
+        micromamba create --quiet --yes --prefix "$PWD/.build-minio" --channel conda-forge minio-server=2025.01.20.14.49.07 </dev/null >/dev/null ||
+            die "micromamba could not install minio-server"
+    fi
+    # It repeats failed requests by other rules than Debian 12's.
+    unpack_from_debian trixie .build-restic restic restic
     # A real receiver for the OTLP export.
     unpack_from_debian trixie .build-victoria victoria-metrics victoria-metrics
 fi

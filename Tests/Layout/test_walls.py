@@ -24,6 +24,7 @@ AGENTS_OWN = {
     "AgentParts/Maintenance/MaintenanceJob.swift": "rename",
     "AgentParts/Naming/NameInstaller.swift": "open",  # the instance's file `hosts`
     "AgentParts/NodeVolumes/NodeVolumes+Offsite.swift": "unlink",  # offsite-pieces/
+    "AgentParts/NodeVolumes/RepositoryCache.swift": "open",  # backup-caches/
     "AgentParts/NodeVolumes/RepositoryShelf.swift": "open open rename rename unlink unlink",
     "AgentParts/OffsiteBackups/ClusterBackup.swift": "link",  # the bundles
     "AgentParts/OffsiteBackups/EtcdClient+SnapshotFile.swift": "rename unlink",

@@ -73,7 +73,7 @@ BUILD = Part("build", "cluster/quick-swift build --target TestedPrograms")
 BUILD_UNIT = Part("build-unit", "cluster/quick-swift build --product gulpPackageTests")
 BUILD_OPTIMISED = Part("build-optimised", "make deb; cluster/build/swiftpm optimised build --product index-memory")
 BUILD_RELEASED = Part("build-released", "Tests/build-released.sh .build-released")
-BUILD_PREVIOUS = Part("build-released", "Tests/build-released.sh .build-released/0.3 0.3")
+BUILD_PREVIOUS = Part("build-released", "Tests/build-released.sh .build-released/0.4 0.4")
 # The other wings have their assertions in the quick build, which does not optimise them.
 BUILD_DEBUG = Part("build-debug", f"""
     GULP_TESTED_WINGS=Shared,Core,Wire,Member,API,Proof,Fuzz \\
@@ -153,4 +153,5 @@ SHARDS = {
     "failover": Shard(READY_FOR_LONG, [packages("failover")], minutes=20),
     "handover": Shard(READY_FOR_LONG, [packages("handover")], minutes=25),
     "catalogue": Shard(READY_FOR_LONG, [packages("catalogue")], minutes=20),
+    "buckets": Shard(READY_FOR_LONG, [end_to_end("buckets", workers=1)], minutes=12),
 }

@@ -41,6 +41,8 @@ SUBJECTS = {
     "failover": DATABASE,
     "handover": f"{DATABASE} Operations/Caretaker",
     "catalogue": DATABASE,
+    "buckets": "Launch/Offsite Launch/AgentCalls/VolumeTransfer Node/AgentParts/NodeVolumes Node/AgentParts/OffsiteBackups Wire/AWSWire"
+               " Wire/WebClient Programs/MegamCommands/Clusters/ClustersCommand+Restic.swift",
 }
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
 

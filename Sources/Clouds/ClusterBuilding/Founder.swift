@@ -79,7 +79,10 @@ package struct Founder: Sendable {
             if [ ! -e $data/member ]; then
                 rm -rf $fetched $data/unfinished-restore
                 mkdir -m 700 $fetched
-                said=$(\(variables) restic --no-cache --no-lock --quiet restore \(backup.snapshot.quotedForShell) --verify --target $fetched 2>&1) ||
+                restic='megam clusters restic --'
+                # The packages may be those of 0.4, whose megam has no relay.
+                \(variables) $restic version >/dev/null 2>&1 || restic=restic
+                said=$(\(variables) $restic --cache-dir $fetched/cache --no-lock --quiet restore \(backup.snapshot.quotedForShell) --verify --target $fetched 2>&1) ||
                     fail "cannot fetch the backup: $said"
                 peer=$(gulp-join --found --name \(name)\(address) --print | sed -n 's/^GULPD_INITIAL_ADVERTISE_PEER_URLS=//p')
                 said=$(gulpctl snapshot restore $fetched/data/store.db --sealing-key $fetched/data/sealing-key.json --data-dir $data \\

@@ -5,24 +5,26 @@ import Foundation
 import NIOCore
 import NIOHTTP1
 import Retry
+import TLS
 import WebClient
 
 /// A folder in an S3-compatible store. Names are relative to it. Like restic, it puts the bucket into the path.
 package struct Bucket: Sendable {
-    private struct Answer {
-        var status = 0
-        var headers = HTTPHeaders()
-        var body: [UInt8] = []
-    }
+    private typealias Answer = WebClient.Answer
 
-    private static let mostAnswerBytes = 16 << 20
+    private static let mostListMebibytes = 16
+    /// All values share them, because a voter reads the bucket's keys anew for each call.
+    private static let connections = KeptConnections(connectTimeout: .seconds(10))
+    private static let lastingFaultsOfTLS: [TLSError.Reason] = [
+        .unusableSettings, .plainText, .unsupportedVersion, .noSharedCipher, .expired, .notYetValid, .revoked,
+        .unknownAuthority, .wrongUsage, .wrongName, .badCertificate,
+    ]
 
     private let access: BucketAccess
     private let scheme: Substring
     private let host: String
     private let name: String
     private let prefix: String
-    private let web = WebClient(connectTimeout: .seconds(10))
 
     package init(_ access: BucketAccess) throws(OffsiteError) {
         let parts = access.to.dropFirst("s3:".count).split(separator: "/")
@@ -93,6 +95,7 @@ package struct Bucket: Sendable {
         guard let url = WebURL("\(scheme)//\(host)\(path)\(items.isEmpty ? "" : "?")\(items)") else {
             throw OffsiteError("\(host) is no host name")
         }
+        let limit = file == nil ? Self.mostListMebibytes : RepositoryLayout.mostFileBytes >> 20
         let digest = Digest.sha256(body).hexadecimal
         let plain = headers.merging(["host": host, "x-amz-content-sha256": digest]) { $1 }
         let signer = SignatureV4(
@@ -101,7 +104,8 @@ package struct Bucket: Sendable {
             var signed = signer.signing(
                 plain, method: method.rawValue, path: path, query: items, bodyDigest: digest, at: time(nil))
             signed["host"] = nil
-            let answer = try await exchange(method, url, HTTPHeaders(signed.map { ($0, $1) }), body)
+            let answer = try await exchange(
+                method, url, HTTPHeaders(signed.map { ($0, $1) }), body, limitMebibytes: limit)
             guard answer.status / 100 == 2 || others.contains(answer.status) else { throw refusal(answer) }
             return answer
         } while: { error, _ in
@@ -109,44 +113,22 @@ package struct Bucket: Sendable {
         }
     }
 
-    private func exchange(_ method: HTTPMethod, _ url: WebURL, _ headers: HTTPHeaders, _ body: [UInt8]) async throws
-        -> Answer
-    {
-        var answer = Answer()
+    private func exchange(
+        _ method: HTTPMethod, _ url: WebURL, _ headers: HTTPHeaders, _ body: [UInt8], limitMebibytes: Int
+    ) async throws -> Answer {
         do {
-            try await web.stream(
-                method, url, headers: headers, body: body, patience: .seconds(Int64(60 + body.count >> 16)),
-                onConnection: {},
-                receive: { piece in
-                    switch piece {
-                    case .head(let status, let headers): (answer.status, answer.headers) = (status, headers)
-                    case .body(let bytes): answer.body += Array(buffer: bytes)
-                    }
-                    if answer.body.count > Self.mostAnswerBytes { throw OffsiteError("\(host) answers with too much") }
-                })
-        } catch let error where !(error is OffsiteError || error is CancellationError) {
-            var failure = OffsiteError("\(host) cannot be reached: \(error)")
-            failure.isPassing = error is WebClient.Failure
-            throw failure
+            // The patience covers the upload, at 16 KiB a second.
+            return try await Self.connections.send(
+                method, url, headers: headers, body: body, patience: .seconds(Int64(60 + body.count >> 14)),
+                limitMebibytes: limitMebibytes)
+        } catch let error where !(error is CancellationError) {
+            let isLasting = (error as? TLSError).map { Self.lastingFaultsOfTLS.contains($0.reason) } ?? false
+            throw OffsiteError("\(host) cannot be reached: \(error)", isPassing: !isLasting)
         }
-        return answer
     }
 
-    /// Only the code is quoted, because some stores repeat the request's key in their message.
     private func refusal(_ answer: Answer) -> OffsiteError {
-        let code = XMLTree.parse(answer.body)?["Code"]?.printable(limit: 60) ?? "HTTP \(answer.status)"
-        let advice =
-            switch code {
-            case "NoSuchBucket": "create the bucket \(name) first"
-            case "InvalidAccessKeyId", "SignatureDoesNotMatch": "check the two keys"
-            case "AccessDenied": "let the keys list the bucket, and read, write and delete in it"
-            case "AuthorizationHeaderMalformed", "PermanentRedirect", "InvalidRegion":
-                "use the host of the bucket's region, and name that by --region"
-            case "RequestTimeTooSkewed": "set this machine's clock"
-            default: "check the URL, and try again"
-            }
-        var failure = OffsiteError("\(host) refuses with \(code); \(advice)")
-        failure.isPassing = answer.status >= 500 || answer.status == 429
-        return failure
+        BucketRefusal(status: answer.status, body: answer.body, hiding: [access.accessKey, access.secretKey])
+            .error(host: host, bucket: name)
     }
 }

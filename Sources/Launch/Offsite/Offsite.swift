@@ -6,6 +6,7 @@
 //   PREFIX/volumes/ORGANISATION/INSTANCE/   restic: an instance's volumes, with a password of their own
 // ```
 //
+// restic reaches each of them through a RepositoryRelay.
 // Only voters have the bucket's keys. The manual is docs/operate/backups.md, and docs/decisions/105-offsite.md gives the reasons.
 
 import Certificates
@@ -18,9 +19,12 @@ import LaunchRecords
 package struct OffsiteError: Error, CustomStringConvertible {
     package let description: String
     /// Whether the same call may succeed in a moment.
-    var isPassing = false
+    package let isPassing: Bool
 
-    package init(_ description: String) { self.description = description }
+    package init(_ description: String, isPassing: Bool = false) {
+        self.description = description
+        self.isPassing = isPassing
+    }
 }
 
 extension SecretKey {

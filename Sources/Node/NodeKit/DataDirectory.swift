@@ -26,6 +26,7 @@ import Synchronization
 /// engine-sockets/, build-runtime   for the services of podman that pull and build (WalledEngine)
 /// pins/                    mounts of components' files, while a container starts (MountPins)
 /// backups/ORGANISATION/INSTANCE/   the repositories that this node holds (RepositoryShelf)
+/// backup-caches/ORGANISATION/      restic's caches, while a backup or a restore runs (RepositoryCache)
 /// volumes/CLUSTER/INSTANCE.NAME/data   a volume; the component's user owns it
 /// cluster                  the cluster that the agent works for (ClusterNote)
 /// private-images/ID/       the organisations that may use an image which a login has fetched (PrivateImages)

@@ -45,6 +45,10 @@ public enum MegamCommands {
                 try await change.run(environment, console)
                 return .done
             }
+            if let restic = command as? ClustersCommand.Restic {
+                try await restic.run(environment, console)
+                return .done
+            }
             if let clusters = command as? any ClustersSubcommand {
                 try await clusters.run(environment, console)
                 return .done

@@ -41,6 +41,8 @@ package struct ChildProcess: Sendable {
     package var sharesStandardError = false
     /// Descriptors that the program gets in place of the pipes, by the stream's number. The caller closes them.
     package var streams: [Int: Int32] = [:]
+    /// Gets the bytes of standard error as they arrive.
+    package var onErrors: (@Sendable ([UInt8]) -> Void)?
 
     package init(_ program: String, _ arguments: [String] = [], environment: [String: String]) {
         self.program = program
@@ -147,6 +149,7 @@ package struct ChildProcess: Sendable {
                 } else if stream == 1 {
                     outcome.output += buffer[..<count]
                 } else {
+                    onErrors?(Array(buffer[..<count]))
                     outcome.errors = (outcome.errors + buffer[..<count]).suffix(Self.keptErrorBytes)
                 }
             }

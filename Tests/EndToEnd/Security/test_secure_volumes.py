@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 from live_folder import paths_in
 from test_secure_components import Component, Scene, running  # noqa: F401
+from waiting import wait_until
 
 pytestmark = [pytest.mark.long("security"), pytest.mark.needs_root("the agents change users"), pytest.mark.gulpd_only("etcd has no secure clusters")]
 
@@ -17,7 +18,7 @@ def launch(scene: Scene, name: str, **fields: object) -> Component:
     password = scene.processes.directory / "password"
     password.write_text("the-password-of-the-repository")
     scene.megam("secrets", "set", name, "word", "--file", password)
-    return scene.launch(name, volumes=["data"], backup=BACKUP, **fields)
+    return scene.launch(name, volumes=["data"], **{"backup": BACKUP, **fields})
 
 
 def test_a_workers_volume_is_read_and_written_without_root(running: Scene, tmp_path: Path) -> None:  # noqa: F811
@@ -38,6 +39,21 @@ def test_a_workers_volume_is_read_and_written_without_root(running: Scene, tmp_p
         file.addfile(member)
     scene.megam("volumes", "import", "confined.main.0:data", tmp_path / "root.tar", "--wait")
     assert (volume / "program").stat().st_uid == volume.stat().st_uid != 0
+
+
+def test_restics_cache_is_closed_to_the_components_user_and_ends_with_the_backup(running: Scene) -> None:  # noqa: F811
+    before = 'cd "$MEGAM_VOLUME_DATA"; touch begun; until [ -e go ]; do sleep 0.1; done'
+    scene, db = running, launch(running, "cached", backup=BACKUP | {"before": ["sh", "-c", before]})
+    scene.megam("backups", "run", "cached.main.0")
+    wait_until(lambda: db('ls "$MEGAM_VOLUME_DATA"') == "begun", "the backup to begin")
+    user = int(db("id -u"))
+    [cache] = paths_in(scene.data("worker"), "agent/backup-caches/default/*/restic")
+    assert cache.stat().st_uid == user and "No such file" in db(f"ls {cache}")
+    # Some nodes cannot hide their folders from a component.
+    assert "Permission denied" in scene.run("setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups", "ls", cache, check=False)
+    db('touch "$MEGAM_VOLUME_DATA/go"')
+    wait_until(lambda: "verifiedAt" in scene.megam("backups", "list", "cached", "--json"), "the backup to pass its check")
+    wait_until(lambda: not cache.parent.exists(), "the cache to be deleted")
 
 
 def test_owners_and_modes_survive_a_restore_a_move_and_an_import(running: Scene, tmp_path: Path) -> None:  # noqa: F811

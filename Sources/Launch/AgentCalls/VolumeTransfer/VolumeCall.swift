@@ -23,6 +23,8 @@ package struct VolumeCall: Record {
 
     /// The most bytes of a payload.
     package static let pieceBytes = 1 << 20
+    /// The most bytes of one read from the cluster's bucket. A pack of restic fits, and so costs one request.
+    package static let longReadBytes = 24 << 20
 
     package var action: Action
     package var instance: InstanceID

@@ -3,7 +3,7 @@
 //   megam, gateway ── Control ──▶ agent     export, import, back up now, lend a volume to another node
 //   agent ─────────── Share ────▶ agent     read a lent volume; read and write the repositories that the node holds
 //
-// Each call is unary and carries at most one piece, so a slow side holds up the other and nothing piles up in memory.
+// Each call is unary and carries one piece, or one pack from the bucket, so a slow side holds up the other and nothing piles up in memory.
 
 import EtcdClient
 import GRPC
@@ -23,6 +23,11 @@ package struct VolumeLink: Sendable {
     package struct Failure: Error, CustomStringConvertible {
         package var code: GRPCStatus.Code
         package var description: String
+
+        package init(code: GRPCStatus.Code, description: String) {
+            self.code = code
+            self.description = description
+        }
     }
 
     private let node: String
@@ -40,7 +45,7 @@ package struct VolumeLink: Sendable {
             throw Failure(code: .failedPrecondition, description: "this needs a newer gulpd on \(node); upgrade it")
         }
         var options = RPCClientOptions()
-        options.maxReceiveBytes = 16 * VolumeCall.pieceBytes
+        options.maxReceiveBytes = VolumeCall.longReadBytes + VolumeCall.pieceBytes
         // A call may take long on a slow disk, so only pings show a dead node.
         options.keepaliveInterval = .seconds(10)
         options.keepaliveTimeout = .seconds(30)

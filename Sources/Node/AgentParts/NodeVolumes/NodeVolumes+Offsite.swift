@@ -5,12 +5,10 @@ import GRPC
 import LaunchModel
 import NodeKit
 import Offsite
+import Shares
 
 /// Backs volumes up to the cluster's bucket. A voter passes each file on, so no other node gets the bucket's keys.
 extension NodeVolumes {
-    /// The limit of ``RepositoryRelay``.
-    private static let mostFileBytes = 128 << 20
-
     /// Returns a voter that answers, and the repository's password.
     func findOffsiteVoter(for pattern: VolumeCall) async throws -> (voter: String, password: String) {
         var call = pattern
@@ -56,42 +54,40 @@ extension NodeVolumes {
         return call
     }
 
-    /// Answers an admitted call.
+    /// Answers an admitted call. A lasting refusal has the code `permissionDenied`, at which the caller gives up.
     func answerOffsite(_ call: VolumeCall, _ payload: [UInt8]) async throws -> [UInt8] {
+        do { return try await passOn(call, payload) } catch let error as OffsiteError where !error.isPassing {
+            throw RPCError(.permissionDenied, error.description)
+        }
+    }
+
+    private func passOn(_ call: VolumeCall, _ payload: [UInt8]) async throws -> [UInt8] {
         guard let kit = try await context.client.recoveryKit(), let access = kit.bucket,
             let organisation = call.organisation
-        else { throw AgentError("the cluster has no bucket; an admin gives it one by megam offsite set") }
-        let (bucket, folder) = (try Bucket(access), "volumes/\(organisation)/\(call.instance)")
+        else { throw OffsiteError("the cluster has no bucket; an admin gives it one by megam offsite set") }
+        let folder = "volumes/\(organisation)/\(call.instance)"
         if call.action == .password { return Array(kit.password(ofFolder: folder).utf8) }
-        if call.action == .listFiles, RepositoryShelf.kinds.contains(call.name) {
-            let files = try await bucket.list("\(folder)/\(call.name)")
-            return Array(try JSONEncoder().encode(files.map { RepositoryShelf.Entry(name: $0.name, size: $0.size) }))
+        let files = BucketRepository(folder, in: try Bucket(access))
+        if call.action == .listFiles, RepositoryLayout.kinds.contains(call.name) {
+            return try await files.list(call.name)
         }
-        guard let place = RepositoryShelf.place(of: call.name) else {
+        guard let place = RepositoryLayout.place(of: call.name) else {
             throw RPCError(.invalidArgument, "no such name is valid")
         }
-        let file = "\(folder)/\(place)"
         switch call.action {
         case .readFile:
-            let last = call.offset + max(1, min(call.length, VolumeCall.pieceBytes)) - 1
-            guard let bytes = try await bucket.read(file, range: call.offset...last) else {
+            let slot = longReads.take(for: organisation)
+            defer { slot?.hold() }
+            let length = min(call.length, slot == nil ? VolumeCall.pieceBytes : VolumeCall.longReadBytes)
+            guard let bytes = try await files.read(call.name, offset: call.offset, length: length) else {
                 throw RPCError(.notFound, "there is no such file")
             }
             return bytes
         case .writeFile:
-            guard let whole = try await gather(payload, call, at: "\(organisation)/\(call.instance)/\(place)") else {
-                break
+            if let whole = try await gather(payload, call, at: "\(organisation)/\(call.instance)/\(place)") {
+                try await files.write(whole, as: call.name)
             }
-            // Other files are named by their content. A second `config` would make the repository unreadable.
-            if place == "config", try await bucket.read(file) != nil { throw AgentError("the repository exists") }
-            // A creation that was cut off has left only its key, which restic might take for that of the new one.
-            if place.hasPrefix("keys/"), case let present = try await bucket.list(folder),
-                case let keys = try await bucket.list("\(folder)/keys"), keys.count == present.count
-            {
-                for key in keys { try await bucket.delete("\(folder)/keys/\(key.name)") }
-            }
-            try await bucket.write(whole, as: file)
-        case .deleteFile: try await bucket.delete(file)
+        case .deleteFile: try await files.delete(call.name)
         default: throw RPCError(.invalidArgument, "no such name is valid")
         }
         return []
@@ -99,7 +95,7 @@ extension NodeVolumes {
 
     /// Keeps a file's pieces on the disk, because a bucket takes it at once. Returns the file after its last piece.
     private func gather(_ piece: [UInt8], _ call: VolumeCall, at path: String) async throws -> [UInt8]? {
-        guard call.length <= Self.mostFileBytes, call.offset + piece.count <= call.length else {
+        guard call.length <= RepositoryLayout.mostFileBytes, call.offset + piece.count <= call.length else {
             throw RPCError(.invalidArgument, "the file is too large")
         }
         if call.offset == 0, piece.count == call.length { return piece }

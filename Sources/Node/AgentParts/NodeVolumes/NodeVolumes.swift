@@ -15,7 +15,7 @@ import Trust
 ///
 /// ```
 ///   assignments ──▶ BackupWorker ──▶ Repository (restic) ──▶ S3
-///                    BackupAgenda        ▲   └──▶ RepositoryRelay ──▶ another node's RepositoryShelf
+///                    BackupAgenda        ▲   └──▶ RepositoryRelay ──▶ another node's RepositoryShelf, or a voter's Bucket
 ///   a run's preparation ──▶ seed ────────┤
 ///   VolumeService ──▶ Transfers (tar) ◀──┘
 /// ```
@@ -60,6 +60,8 @@ package final class NodeVolumes: AgentPart {
     let transfers = Transfers()
     /// Each call holds a piece in memory.
     let calls = Shares(each: 64, assured: 4)
+    /// Each holds a pack from the bucket in memory. A read without a slot gets one piece.
+    let longReads = Shares(each: 6, assured: 0)
     /// nil in an open cluster.
     let isolation: Isolation?
     private let held = Mutex<[InstanceID: Held]>([:])
@@ -70,6 +72,7 @@ package final class NodeVolumes: AgentPart {
         self.isolation = isolation
         store = VolumeStore(data: context.data)
         store.abandonStages()
+        RepositoryCache.removeAbandoned(in: context.data.path)
     }
 
     /// Takes the assignments that have changed, or all of them.

@@ -2,8 +2,8 @@ import AgentCalls
 import Foundation
 import Isolation
 import LaunchModel
-import NIOConcurrencyHelpers
 import NodeKit
+import Offsite
 
 /// One instance's restic repository. A snapshot has one volume as `/data`, and the volume's name as its tag.
 struct Repository: Sendable {
@@ -27,16 +27,19 @@ struct Repository: Sendable {
 
     private let host: String
     private let backup: BackupSpecification
-    private var tool: Tool
-    private let holderSaid = NIOLockedValueBox<String?>(nil)
+    private var program: Restic
 
     /// Opens the repository for the duration of `body`. No error of it has a secret.
     ///
+    /// - Parameter files: the repository, if this agent reaches it itself. Otherwise `backup` names it.
     /// - Throws: `BackupStatus.Failure`.
     static func open<Value>(
         _ backup: BackupSpecification, of owner: Owner, under limits: ToolLimits, on node: NodeVolumes,
-        _ body: (Repository) async throws -> Value
+        files: (any RepositoryFiles)? = nil, _ body: (Repository) async throws -> Value
     ) async throws -> Value {
+        let cache = RepositoryCache(
+            in: node.context.data.path, organisation: owner.organisation, for: limits, logger: node.context.logger)
+        defer { Task { await cache.remove() } }
         let names = [
             "RESTIC_PASSWORD": backup.isOffsite ? nil : backup.password, "AWS_ACCESS_KEY_ID": backup.accessKey,
             "AWS_SECRET_ACCESS_KEY": backup.secretKey,
@@ -56,28 +59,36 @@ struct Repository: Sendable {
             step = "repository"
             tool.variables["AWS_DEFAULT_REGION"] = backup.region
             tool.variables["RESTIC_REPOSITORY"] = "\(backup.to)/\(owner.name)"
-            var repository = Repository(host: owner.name, backup: backup, tool: tool)
+            var repository = Repository(host: owner.name, backup: backup, program: Restic(tool: tool, cache: cache))
+            let faults = repository.program.faults
+            func relay(to files: any RepositoryFiles) async throws -> Value {
+                try await RepositoryRelay.serve(files, reportingTo: faults) { address in
+                    repository.program.tool.variables["RESTIC_REPOSITORY"] = address
+                    hidden.append(address)
+                    return try await body(repository)
+                }
+            }
+            if let files { return try await relay(to: files) }
             var call = VolumeCall(.listFiles, instance, name: "keys")
             call.organisation = owner.organisation
             var holder = backup.holder
             if backup.isOffsite {
                 call.isOffsite = true
                 let (voter, password) = try await node.findOffsiteVoter(for: call)
-                (holder, repository.tool.variables["RESTIC_PASSWORD"]) = (voter, password)
+                (holder, repository.program.tool.variables["RESTIC_PASSWORD"]) = (voter, password)
                 hidden.append(password)
             }
-            guard let holder else { return try await body(repository) }
+            guard let holder else {
+                repository.program.tool.onErrors = { errors in
+                    guard let line = BucketRefusal.find(inErrorsOfRestic: errors) else { return }
+                    faults.report("the bucket refuses: \(line)", isLasting: true)
+                }
+                return try await body(repository)
+            }
             return try await VolumeLink.open(.share, on: holder, as: node.context.client) { link in
-                // restic would repeat a refused request for a minute.
+                // restic would wait for minutes for a bucket that is down.
                 try await link.send(call)
-                let note: @Sendable (String) -> Void = { [said = repository.holderSaid] text in
-                    said.withLockedValue { $0 = text }
-                }
-                return try await RepositoryRelay.serve(like: call, over: link, noteFailure: note) { address in
-                    repository.tool.variables["RESTIC_REPOSITORY"] = address
-                    hidden.append(address)
-                    return try await body(repository)
-                }
+                return try await relay(to: RemoteRepository(pattern: call, send: { try await link.send($0, $1) }))
             }
         } catch {
             var failure = error as? BackupStatus.Failure ?? .init(step: step, detail: "\(error)")
@@ -90,13 +101,9 @@ struct Repository: Sendable {
     private func restic(_ step: String, _ words: [String], in directory: String = "/")
         async throws(BackupStatus.Failure) -> [UInt8]
     {
-        var tool = tool
-        tool.words = ["restic", "--no-cache", "--quiet", "-o", "rest.connections=3"] + words
-        tool.directory = directory
-        do { return try await tool.run() } catch {
+        do { return try await program.run(words, in: directory) } catch {
             let isIncomplete = words.first == "backup" && error.ending == .exited(3)
-            let reason = holderSaid.withLockedValue { $0.take() }.map { "\($0); " } ?? ""
-            throw .init(step: isIncomplete ? "incomplete" : step, detail: reason + error.description)
+            throw .init(step: isIncomplete ? "incomplete" : step, detail: error.detail)
         }
     }
 
@@ -136,15 +143,20 @@ struct Repository: Sendable {
     /// Like ``snapshots()``, and creates the repository if there is none. restic refuses to replace one.
     func snapshotsOrCreate() async throws(BackupStatus.Failure) -> [String: [BackupStatus.Snapshot]] {
         do { return try await snapshots() } catch {
-            guard !Task.isCancelled, await create() else { throw error }
-            return [:]
+            guard !Task.isCancelled else { throw error }
+            guard let failure = await create() else { return [:] }
+            // A refused creation says more than that the repository is missing.
+            throw failure.isRefusal ? BackupStatus.Failure(step: "repository", detail: failure.detail) : error
         }
     }
 
     /// A cancellation lets it go on for some seconds. restic writes its key first, and if it is ended there, the next
     /// attempt adds a second key for the same password, and the repository may never open.
-    private func create() async -> Bool {
-        let creation = Task { (try? await restic("repository", ["init"])) != nil }
+    private func create() async -> Restic.Failure? {
+        let creation = Task { () async -> Restic.Failure? in
+            do throws(Restic.Failure) { _ = try await program.run(["init"]) } catch { return error }
+            return nil
+        }
         return await withTaskCancellationHandler {
             await creation.value
         } onCancel: {
@@ -182,7 +194,10 @@ struct Repository: Sendable {
 
     func verify() async throws(BackupStatus.Failure) {
         let share = backup.verify == 0 ? [] : ["--read-data-subset=\(backup.verify)%"]
-        try await restic("verification", ["check", "--no-lock"] + share)
+        // The cache has copies of files that were just written, and the check must read the repository's own. The pruning
+        // then uses what the check has read.
+        await program.cache.remove()
+        try await restic("verification", ["check", "--no-lock", "--with-cache"] + share)
     }
 
     /// Writes `data` into a folder, and compares it with the snapshot. A lost node may have left a lock, so it takes none.

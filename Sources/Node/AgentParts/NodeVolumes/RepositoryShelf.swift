@@ -3,36 +3,27 @@ import Foundation
 import GRPC
 import LaunchModel
 import NodeKit
+import Offsite
 
 /// Holds the repositories of other nodes' instances, in restic's own layout. It has no password for them. All methods block.
 ///
 /// A repository is `ORGANISATION/INSTANCE`. An open cluster and release 0.3 leave the organisation out.
 struct RepositoryShelf: Sendable {
-    struct Entry: Encodable {
-        let name: String
-        let size: Int
-    }
+    private typealias Entry = RepositoryLayout.Entry
 
-    static let kinds = ["data", "index", "keys", "locks", "snapshots"]
     /// A member of the store may share the disk.
     private static let reserveBytes: UInt64 = 512 << 20
 
     let root: String
 
-    /// Returns the path within a repository for `config` or `KIND/HASH`; nil for any other name.
-    static func place(of name: String) -> String? {
-        if name == "config" { return name }
-        let parts = name.split(separator: "/", omittingEmptySubsequences: false)
-        guard parts.count == 2, kinds.contains(String(parts[0])), parts[1].utf8.count == 64,
-            parts[1].utf8.allSatisfy("0123456789abcdef".utf8.contains)
-        else { return nil }
-        return parts[0] == "data" ? "data/\(parts[1].prefix(2))/\(parts[1])" : name
-    }
-
     func answer(_ call: VolumeCall, _ payload: [UInt8]) throws -> [UInt8] {
         let repository = try repository(of: call)
-        if call.action == .listFiles, Self.kinds.contains(call.name) { return try list(call.name, in: repository) }
-        guard let place = Self.place(of: call.name) else { throw RPCError(.invalidArgument, "no such name is valid") }
+        if call.action == .listFiles, RepositoryLayout.kinds.contains(call.name) {
+            return try list(call.name, in: repository)
+        }
+        guard let place = RepositoryLayout.place(of: call.name) else {
+            throw RPCError(.invalidArgument, "no such name is valid")
+        }
         let path = "\(repository)/\(place)"
         switch call.action {
         case .readFile: return try read(path, call)
@@ -97,7 +88,7 @@ struct RepositoryShelf: Sendable {
         var disk = statvfs()
         // Without locks and a new index, restic could not prune a full repository.
         if place.hasPrefix("data/"), statvfs(root, &disk) == 0, disk.f_bavail * disk.f_frsize < Self.reserveBytes {
-            throw AgentError("its disk has less than 512 MiB free")
+            throw RPCError(.permissionDenied, "its disk has less than 512 MiB free")
         }
         if place.hasPrefix("locks/") { try dropAbandoned(in: unfinished) }
         // A creation that was cut off has left only its key, which restic might take for that of the new one.

@@ -19,6 +19,8 @@ struct Tool: Sendable {
     /// Secrets go here, because every user of the machine can read a command line.
     var variables: [String: String] = [:]
     var timeout = Duration.seconds(7 * 86_400)
+    /// Gets the bytes of standard error as they arrive.
+    var onErrors: (@Sendable ([UInt8]) -> Void)?
 
     /// Runs the program, and returns its output if it ends with 0.
     @discardableResult
@@ -31,6 +33,7 @@ struct Tool: Sendable {
             "env", ["-C", directory] + limits.prefix + ["nice"] + words, environment: environment)
         process.timeout = timeout
         process.streams = streams
+        process.onErrors = onErrors
         let outcome = await process.run()
         if outcome.ending == .exited(0) { return outcome.output }
         let name = words.first ?? ""

@@ -39,15 +39,13 @@ struct ClusterBackup: Sendable {
         let label = try await describe(at: now)
 
         var place = BackupSpecification(schedule: "", to: access.to, password: "password")
-        (place.accessKey, place.secretKey, place.region, place.verify) = ("access-key", "secret-key", access.region, 0)
-        let secrets = ["password": kit.recoveryKey, "access-key": access.accessKey, "secret-key": access.secretKey]
+        place.verify = 0
         let tag = BackupLabel.repository
         let owner = Repository.Owner(
-            instance: InstanceID(assembly: Names.ofStoreBackups, component: tag, index: 0), name: tag
-        ) {
-            secrets[$0] ?? ""
-        }
-        try await Repository.open(place, of: owner, under: ToolLimits(), on: volumes) { repository in
+            instance: InstanceID(assembly: Names.ofStoreBackups, component: tag, index: 0), name: tag,
+            secret: { _ in kit.recoveryKey })
+        let stored = BucketRepository(tag, in: bucket)
+        try await Repository.open(place, of: owner, under: ToolLimits(), on: volumes, files: stored) { repository in
             let time = BackupStatus.time(after: try await repository.snapshotsOrCreate()[tag] ?? [], at: now)
             try await repository.unlock()
             try await repository.save("data", in: stage, as: tag, at: time)

@@ -24,7 +24,7 @@ struct ClustersCommand: ParsableCommand {
         "clusters", "Create, restore and destroy whole clusters in a cloud or on your own servers.",
         [
             List.self, Create.self, Login.self, SSH.self, Destroy.self, Find.self, Recover.self, Restore.self,
-            Inside.self,
+            Inside.self, Restic.self,
         ])
 
     struct Options: ParsableArguments {

@@ -1,6 +1,7 @@
 import AgentCalls
 import Foundation
 import LaunchModel
+import Offsite
 import SeededRandom
 import Testing
 import Timetable
@@ -68,9 +69,9 @@ private func nightly(isStopped: Bool = false) throws -> BackupAgenda {
 
 @Test func noDamagedCallNamesAPlaceOutsideItsRepository() throws {
     let hash = String(repeating: "ab", count: 32)
-    #expect(RepositoryShelf.place(of: "data/\(hash)") == "data/ab/\(hash)")
+    #expect(RepositoryLayout.place(of: "data/\(hash)") == "data/ab/\(hash)")
     for name in ["", "..", "data/../config", "../keys/\(hash)", "unfinished/\(hash)", "keys/\(hash)/"] {
-        #expect(RepositoryShelf.place(of: name) == nil)
+        #expect(RepositoryLayout.place(of: name) == nil)
     }
     let call = VolumeCall(.writeFile, try #require(VolumeRecord.ID("a.db.0:data")), name: "keys/\(hash)")
     let message = call.message([0, 1])
@@ -83,7 +84,7 @@ private func nightly(isStopped: Bool = false) throws -> BackupAgenda {
         guard let read = VolumeCall.parse(damaged)?.call else { continue }
         let parts = ["\(read.instance)", read.volume ?? ""]
         #expect(read.offset >= 0 && read.length >= 0 && !parts.contains { $0.contains("/") })
-        #expect(RepositoryShelf.place(of: read.name)?.contains(".") != true)
+        #expect(RepositoryLayout.place(of: read.name)?.contains(".") != true)
     }
 }
 
