@@ -33,6 +33,7 @@ package enum Event: Sendable {
     case prepared(InstanceID, ports: [String: Int], image: ImageTraits? = nil)
     case preparationFailed(InstanceID, String)
     case health(RunKey, Health)
+    case portHolders(RunKey, [Int: PortHolder])
     case role(RunKey, isPrimary: Bool)
     case rebound(RunKey, Rebinding, Bool)
     /// The end of the log of a run that has failed. `ended` follows.

@@ -4,6 +4,7 @@ import RunModel
 extension InstanceMachine {
     /// Compares the wish with the state and returns the effects to perform now, in order.
     mutating func settle(_ now: Now, _ authority: Authority, _ volumes: Volumes, _ fate: Fate) -> [Effect] {
+        if state.run == nil { record?.portHolders = nil }
         var effects = advance(now, authority, volumes, fate)
         effects += settleChecks(now) + settleRole()
         // A start sets the flag, so a run without it was adopted from the open cluster.

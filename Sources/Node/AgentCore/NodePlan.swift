@@ -137,6 +137,7 @@ package struct NodePlan: Sendable {
         case .prepared(let instance, let ports, let image): machines[instance]?.prepared(ports: ports, image, now)
         case .preparationFailed(let instance, let reason): machines[instance]?.preparationFailed(reason, now)
         case .health(let key, let health): machines[key.instance]?.healthChanged(key, to: health, now)
+        case .portHolders(let key, let holders): machines[key.instance]?.portsChanged(key, to: holders)
         case .role(let key, let isPrimary): machines[key.instance]?.roleChanged(key, isPrimary: isPrimary)
         case .rebound(let key, let change, let succeeded): machines[key.instance]?.rebound(key, change, succeeded, now)
         case .lastLines(let key, let lines): machines[key.instance]?.hasLastLines(key, lines)

@@ -11,7 +11,7 @@ package struct ImagePull: Sendable {
 
     /// - Parameters:
     ///   - login: the organisation's, which comes before those in the node's files.
-    ///   - walled: for a pull that must not reach the metadata addresses.
+    ///   - walled: for a pull that must obey the walls, and not reach the metadata addresses.
     package init(
         on engine: ContainerEngine, _ images: PrivateImages, login: RegistryCredentials?, walled: WalledEngine? = nil
     ) {
@@ -67,11 +67,14 @@ package struct ImagePull: Sendable {
     }
 
     private func askEngine(for image: ImageName, as login: RegistryLogin?) async throws {
-        guard let walled else { return try await engine.pull(image, as: login) }
+        guard let walled, try await walled.isNeeded(for: images.puller) else {
+            return try await engine.pull(image, as: login)
+        }
         do {
-            try await walled.use(runsSteps: false) { try await $0.pull(image, as: login) }
+            try await walled.use(for: images.puller, runsSteps: false) { try await $0.pull(image, as: login) }
         } catch is WalledEngine.Obstacle {
             // A refusal would leave a node with Docker without any image.
+            try await walled.requireReach(ofRegistryOf: image, for: images.puller)
             try await engine.pull(image, as: login)
         }
     }

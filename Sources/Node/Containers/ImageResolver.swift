@@ -10,7 +10,7 @@ struct ImageResolver: Sendable {
     func answer(_ lookup: ImageLookup) async -> ImageLookup.Answer {
         let image = ImageName(lookup.image)
         do {
-            var answer = try await resolve(image, mayPull: lookup.mayPull, login: lookup.registryLogin)
+            var answer = try await resolve(image, for: lookup)
             if let build = answer.digest.map(image.at) ?? answer.imageId.map(ImageName.init) {
                 answer.runsOtherBuild = try await runsOtherBuild(than: build, lookup)
             }
@@ -21,19 +21,20 @@ struct ImageResolver: Sendable {
     }
 
     /// A local build wins over the registry, because `pull: missing` would not replace it.
-    private func resolve(_ image: ImageName, mayPull: Bool, login: RegistryCredentials?) async throws
+    private func resolve(_ image: ImageName, for lookup: ImageLookup) async throws
         -> ImageLookup.Answer
     {
         let local = try await engine.inspect(image)
         let digests = local?.digests(in: image) ?? []
-        let asksRegistry = mayPull && !image.isLocal
+        let asksRegistry = lookup.mayPull && !image.isLocal
         if let local, !asksRegistry || digests.isEmpty { return .init(imageId: local.id) }
         guard asksRegistry else {
-            return .init(reason: "it is not loaded" + (mayPull ? "" : ", and `pull` is never"), isMissing: true)
+            return .init(reason: "it is not loaded" + (lookup.mayPull ? "" : ", and `pull` is never"), isMissing: true)
         }
-        let login = try login.map { RegistryLogin($0) } ?? LoginFiles().login(for: image)?.login
+        let login = try lookup.registryLogin.map { RegistryLogin($0) } ?? LoginFiles().login(for: image)?.login
         var registry = Registry(of: image, login: login, isInsecure: try await isInsecure(image))
         registry.isClosed = { [context] in context.configuration.isClosed($0) }
+        registry.packetMark = try await context.walledCaller(for: lookup.organisation)?.packetMark
         guard let digest = try await registry.digest(of: image.tag) else {
             return local.map { .init(imageId: $0.id) }
                 ?? .init(reason: "\(image.registry) has no such image", isMissing: true)

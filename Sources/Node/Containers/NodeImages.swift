@@ -23,7 +23,8 @@ package struct NodeImages: AgentPart {
     {
         guard let container = order.component.container else { return }
         let images = PrivateImages(in: resolver.context.data, for: order.organisation)
-        let walled = Confinement(of: .image, granted: order.permissions ?? []).reachesMetadata ? nil : walled
+        let reach = Reach.transfer(Confinement(of: .image, granted: order.permissions ?? []))
+        let walled = reach.allows(.metadata) ? nil : walled
         let pull = ImagePull(on: resolver.engine, images, login: order.registryLogin, walled: walled)
         do { try await pull.perform(container, progress: progress) } catch {
             throw Preflight.Failure(.image, container.image, detail: "\(error)")

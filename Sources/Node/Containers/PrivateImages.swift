@@ -23,12 +23,15 @@ package struct PrivateImages: Sendable {
     private let root: String
     /// The runs of an open cluster have none, and may use every image.
     private let organisation: String?
+    /// The organisation by its own name.
+    let puller: String?
 
     private var arrivals: String { "\(root)/arriving" }
 
     package init(in data: DataDirectory, for organisation: String?) {
         own = OwnImages(in: data)
         root = "\(data.path)/private-images"
+        puller = organisation
         self.organisation = organisation.map(Self.fileName)
     }
 

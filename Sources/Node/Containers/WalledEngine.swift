@@ -5,7 +5,7 @@ import NIOConcurrencyHelpers
 import NodeKit
 import Waiting
 
-/// Provides a second service of the node's podman, which cannot reach the cloud's metadata addresses.
+/// Provides a second service of the node's podman, which cannot reach the cloud's metadata addresses, and obeys the walls.
 ///
 /// An engine itself fetches images and the URL of an `ADD`, as root on the node's network. The second service has the first
 /// one's flags, environment and images, but the group that the packet filter refuses. It lasts for one build or pull.
@@ -20,17 +20,17 @@ package struct WalledEngine: Sendable {
     private static let idleSeconds = 30
     private static let runtimeLock = NIOLock()
 
+    let context: NodeContext
     private let engine: ContainerEngine
     /// nil while the agent isolates nothing.
     private let filter: MetadataFilter?
     private let socketFolder: String
     private let runtimeScript: String
 
-    /// Returns nil if the node has no engine, or no address to close. An agent makes only one.
+    /// Returns nil if the node has no engine. An agent makes only one.
     package init?(_ context: NodeContext, filter: MetadataFilter?) {
-        guard let engine = context.configuration.containerEngine.flatMap({ ContainerEngine($0) }),
-            !context.configuration.closedAddresses.isEmpty
-        else { return nil }
+        guard let engine = context.configuration.containerEngine.flatMap({ ContainerEngine($0) }) else { return nil }
+        self.context = context
         self.engine = engine
         self.filter = filter
         socketFolder = "\(context.data.path)/engine-sockets"
@@ -38,16 +38,27 @@ package struct WalledEngine: Sendable {
         try? removeIfPresent(socketFolder)
     }
 
-    /// Runs `body` with a new service.
+    private var closesMetadata: Bool { !context.configuration.closedAddresses.isEmpty }
+
+    /// Whether the node has metadata addresses to close, or walls to obey.
+    package func isNeeded(for organisation: String?) async throws -> Bool {
+        if closesMetadata { return true }
+        return try await context.walledCaller(for: organisation) != nil
+    }
+
+    /// Runs `body` with a new service, whose calls count as an organisation's.
     ///
     /// - Parameter runsSteps: whether `body` builds. It must then put the steps on the bridge, or they have no network.
     /// - Throws: ``Obstacle`` only before `body` has run.
-    package func use<Value>(runsSteps: Bool, _ body: (ContainerEngine) async throws -> Value) async throws -> Value {
+    package func use<Value>(for organisation: String?, runsSteps: Bool, _ body: (ContainerEngine) async throws -> Value)
+        async throws -> Value
+    {
         guard let filter else { throw Obstacle(description: "its gulpd has not joined the secure cluster yet") }
-        if let gap = try await filter.confirm() { throw Obstacle(description: gap) }
+        let caller = try await context.walledCaller(for: organisation)
+        if let gap = try await filter.confirm(), closesMetadata || caller == nil { throw Obstacle(description: gap) }
         let podman = try await findPodman()
         defer { withExtendedLifetime(podman) {} }
-        var service = try Self.service(like: podman)
+        var service = try Self.service(like: podman, group: caller?.group ?? MetadataFilter.closedGroup)
         if runsSteps {
             try writeRuntimeScript(around: try await engine.runtimePath())
             service.arguments.append("--runtime=\(runtimeScript)")
@@ -78,9 +89,9 @@ package struct WalledEngine: Sendable {
     }
 
     /// Returns the command without its address. Of two equal flags, podman takes the later one.
-    private static func service(like podman: EngineProcess) throws -> ChildProcess {
+    private static func service(like podman: EngineProcess, group: UInt32) throws -> ChildProcess {
         var words = podman.sharesNamespace("mnt") ? [] : ["nsenter", "--target=\(podman.pid)", "--mount"]
-        words += ["setpriv", "--regid=\(MetadataFilter.closedGroup)", "--clear-groups", podman.program ?? "podman"]
+        words += ["setpriv", "--regid=\(group)", "--clear-groups", podman.program ?? "podman"]
         words += try podman.arguments().filter { !$0.hasPrefix("unix:") }
         words += ["--time=\(idleSeconds)", "--log-level=error"]
         // systemd means these for the first service alone.
@@ -115,7 +126,10 @@ package struct WalledEngine: Sendable {
             outcome.withLockedValue { $0 = end }
         }
         let deadline = ContinuousClock.now + .seconds(300)
-        while .now < deadline {
+        return try await pollForValue(every: .milliseconds(20)) {
+            guard .now < deadline else {
+                throw AgentError("a second service of podman has not started within five minutes")
+            }
             if let end = outcome.withLockedValue({ $0 }) {
                 let said = String(decoding: end.errors, as: UTF8.self).split(whereSeparator: \.isNewline).last ?? ""
                 throw AgentError("a second service of podman \(end.ending): \(said)")
@@ -125,8 +139,7 @@ package struct WalledEngine: Sendable {
                 defer { if !Task.isCancelled, outcome.withLockedValue({ $0 == nil }) { kill(pid, SIGTERM) } }
                 return try await body(engine)
             }
-            try await Task.sleep(for: .milliseconds(20))
+            return nil
         }
-        throw AgentError("a second service of podman has not started within five minutes")
     }
 }

@@ -45,6 +45,18 @@ final class AssemblyUsers: Sendable {
         return ComponentUser(ofAssembly: assembly, number: number)
     }
 
+    /// Returns the organisation that has a user; nil for a user of the machine.
+    func organisation(of user: UInt32) throws(AgentError) -> String? {
+        let all = try list.withLock { known throws(AgentError) -> List in
+            if let known { return known }
+            let stored = try read()
+            known = stored
+            return stored
+        }
+        guard let key = all.numbers.first(where: { $0.value == user })?.key else { return nil }
+        return String(key.prefix { $0 != "/" })
+    }
+
     private func read() throws(AgentError) -> List {
         guard let bytes = try readSmallFile(path, limitBytes: 256 << 20) else { return List() }
         guard let list = try? List(json: bytes), !list.numbers.values.contains(0) else {

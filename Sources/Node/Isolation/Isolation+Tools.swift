@@ -33,19 +33,25 @@ extension Isolation {
     /// - Parameters:
     ///   - owner: the user of the volume; nil for root, whom the enclosure alone keeps from following links.
     ///   - callsOut: the organisation has chosen an address that the tool connects to.
-    package func confineTool(for owner: ComponentUser?, granted: Permissions, callsOut: Bool) async throws -> ToolLimits
+    package func confineTool(for owner: ComponentUser?, of organisation: String?, granted: Permissions, callsOut: Bool)
+        async throws -> ToolLimits
     {
         let confinement = Confinement(of: .tool, granted: granted)
         var limits = ToolLimits()
-        if callsOut, !confinement.reachesMetadata, try await filter.confirm() == nil {
-            limits.group = MetadataFilter.closedGroup
+        let reach = Reach.transfer(confinement)
+        if callsOut, !reach.allows(.otherOrganisation) {
+            limits.group = try await context.walledCaller(for: organisation)?.group
+        }
+        let closedGroup = limits.group ?? MetadataFilter.closedGroup
+        if callsOut, !reach.allows(.metadata), try await filter.confirm() == nil {
+            limits.group = closedGroup
         }
         if encloses {
             limits.enclosing = [context.configuration.guardExecutable, "--enclose"] + hiddenFolders + ["--"]
         }
         guard changesUsers, confinement.user != .root, let owner else { return limits }
         limits.user = owner
-        limits.group = confinement.reachesMetadata ? Self.openToolGroup : MetadataFilter.closedGroup
+        limits.group = reach.allows(.metadata) ? Self.openToolGroup : closedGroup
         return limits
     }
 }

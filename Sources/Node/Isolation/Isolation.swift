@@ -28,7 +28,8 @@ package final class Isolation: Sendable {
     private let users: AssemblyUsers
     /// The data directory of gulpd, with the machine's key and the store.
     private let machineDirectory: String
-    let changesUsers = geteuid() == 0 && ComponentUser.canBeChanged
+    /// Whether assemblies get users of their own.
+    package let changesUsers = geteuid() == 0 && ComponentUser.canBeChanged
     let encloses: Bool
 
     /// Returns nil unless the cluster has come far enough for runs to be isolated.
@@ -120,6 +121,20 @@ package final class Isolation: Sendable {
         let own = try users.user(of: assembly, organisation: assignment.organisation ?? Ownership.standard)
         let named = user.flatMap(ComponentUser.init).map { [$0.uid] } ?? []
         try filter.set(assembly, closedFor: [own.uid] + named.filter { $0 != 0 })
+    }
+
+    /// Says whose a user's socket is, as an organisation sees it. It blocks.
+    package func destination(ofUser user: UInt32, for organisation: String?) -> Reach.Destination {
+        guard let owner = try? users.organisation(of: user) else { return .machine }
+        return owner == (organisation ?? Ownership.standard) ? .own : .otherOrganisation
+    }
+
+    /// Returns the group of the programs that call out for an organisation, and tells the filter of it. It blocks.
+    package func callingGroup(of organisation: String) throws(AgentError) -> UInt32 {
+        // No assembly has the empty name, so no run has this group.
+        let group = try users.user(of: "", organisation: organisation).gid
+        try filter.add(group: group)
+        return group
     }
 
     /// Returns the id of an assembly's own user. It blocks.

@@ -1,3 +1,4 @@
+import Controllers
 import Foundation
 import LaunchModel
 import Logging
@@ -10,6 +11,8 @@ package final class MetadataFilter: Sendable {
     private struct Note: Record {
         /// The closed users of each assembly.
         var users: [String: Set<UInt32>] = [:]
+        /// The closed groups beside ``MetadataFilter/closedGroup``.
+        var groups: Set<UInt32>?
         /// Whether the table was ever installed here; nil for false.
         var hasWorked: Bool?
     }
@@ -93,10 +96,26 @@ package final class MetadataFilter: Sendable {
         }
     }
 
+    /// Treats a group like ``closedGroup`` from the next ``confirm()`` on. It blocks.
+    func add(group: UInt32) throws(AgentError) {
+        try state.withLock { state throws(AgentError) in
+            var note = state.note
+            note.groups = (note.groups ?? []).union([group])
+            if note != state.note { try replaceFile(notePath, note.json, isDurable: true) }
+            state.note = note
+        }
+    }
+
     /// Installs the table again and again until the task is cancelled.
     func run() async {
-        while !addresses.isEmpty, (try? await Task.sleep(for: Self.interval)) != nil {
-            _ = try? await DispatchQueue.global().result { self.refresh() }
+        guard !addresses.isEmpty else { return }
+        let pause = Self.interval
+        await context.controllers.loop(.metadataFilter, retries: pause...pause).run(first: .after(pause)) {
+            try await DispatchQueue.global().result {
+                self.refresh()
+                try self.state.withLock { state throws(AgentError) in try Self.refuseOutage(state) }
+            }
+            return .after(pause)
         }
     }
 
@@ -120,7 +139,7 @@ package final class MetadataFilter: Sendable {
     private func apply(_ state: inout State) -> Bool {
         let rules = MetadataRules(
             table: "gulp_\(context.data.identity)", addresses: addresses, users: Set(state.note.users.values.joined()),
-            filtersForwarding: context.configuration.containerEngine != nil)
+            groups: state.note.groups ?? [], filtersForwarding: context.configuration.containerEngine != nil)
         do throws(AgentError) { try PacketFilter.load(rules.script, keepingAt: notePath) } catch {
             if state.failure == nil {
                 context.logger.error(

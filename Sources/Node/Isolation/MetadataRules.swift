@@ -9,6 +9,8 @@ struct MetadataRules: Hashable {
     let addresses: [String]
     /// The users whose own connections are refused.
     var users: Set<UInt32> = []
+    /// The primary groups that are refused beside ``MetadataFilter/closedGroup``.
+    var groups: Set<UInt32> = []
     /// Whether connections from containers on a bridge are refused too.
     var filtersForwarding = false
 
@@ -32,7 +34,7 @@ struct MetadataRules: Hashable {
         // connections to other ports are refused. The priority comes before any translation of addresses.
         let refusal = "tcp flags & (syn | ack) == syn tcp dport != 53 jump refuse"
         lines += ["chain output {", "type filter hook output priority -150;"]
-        lines.append("meta skgid \(MetadataFilter.closedGroup) \(refusal)")
+        for group in [MetadataFilter.closedGroup] + groups.sorted() { lines.append("meta skgid \(group) \(refusal)") }
         if !users.isEmpty {
             lines.append("meta skuid { \(users.sorted().map(String.init).joined(separator: ", ")) } \(refusal)")
         }

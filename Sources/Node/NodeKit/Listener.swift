@@ -6,6 +6,8 @@ package struct Listener: Hashable, Sendable {
     package let address: [UInt8]
     package let port: Int
     package let inode: UInt64
+    /// The user that has opened the socket.
+    package let user: UInt32
 
     private static let listeningState = "0A"
     private static let mappedPrefix: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xFF, 0xFF]
@@ -13,7 +15,9 @@ package struct Listener: Hashable, Sendable {
     /// Parses a line of the kernel's table; nil if it is not about a listening socket.
     package init?(line: String) {
         let fields = line.split(whereSeparator: \.isWhitespace)
-        guard fields.count > 9, fields[3] == Self.listeningState, let inode = UInt64(fields[9]) else { return nil }
+        guard fields.count > 9, fields[3] == Self.listeningState, let inode = UInt64(fields[9]),
+            let user = UInt32(fields[7])
+        else { return nil }
         let local = fields[1].split(separator: ":")
         guard local.count == 2, let port = UInt16(local[1], radix: 16), [8, 32].contains(local[0].count) else {
             return nil
@@ -29,16 +33,17 @@ package struct Listener: Hashable, Sendable {
         address = Self.unmapped(bytes)
         self.port = Int(port)
         self.inode = inode
+        self.user = user
     }
 
-    /// Lists the listeners on a port. It blocks for a moment.
+    /// Lists the listeners on a port, or with nil on all. It blocks for a moment.
     ///
     /// - Parameter pid: a process whose network namespace is meant; nil for the caller's.
     /// - Returns: nil if the kernel's tables cannot be read.
-    package static func all(on port: Int, seenBy pid: pid_t? = nil) -> [Listener]? {
+    package static func all(on port: Int?, seenBy pid: pid_t? = nil) -> [Listener]? {
         let folder = "/proc/\(pid.map { String($0) } ?? "self")/net"
-        guard let four = read("\(folder)/tcp") else { return nil }
-        return (four + (read("\(folder)/tcp6") ?? [])).filter { $0.port == port }
+        guard let four = read("\(folder)/tcp", port: port) else { return nil }
+        return (four + (read("\(folder)/tcp6", port: port) ?? [])).filter { port == nil || $0.port == port }
     }
 
     /// Returns the listeners of one port among which the kernel chooses for a connection to an address.
@@ -52,22 +57,36 @@ package struct Listener: Hashable, Sendable {
         return []
     }
 
+    /// Returns the listeners of one port that a call to the node's address may reach.
+    ///
+    /// - Parameter address: nil if a name or NAT hides at which of the machine's addresses such a call arrives.
+    package static func reached(at address: [UInt8]?, among listeners: [Listener]) -> [Listener] {
+        address.map { accepting($0, among: listeners) } ?? listeners.filter { !$0.isOnLoopback }
+    }
+
+    private var isOnLoopback: Bool {
+        address.count == 4 ? address.first == 127 : address == [UInt8](repeating: 0, count: 15) + [1]
+    }
+
     private static func unmapped(_ address: [UInt8]) -> [UInt8] {
         address.starts(with: mappedPrefix) ? Array(address.dropFirst(mappedPrefix.count)) : address
     }
 
-    private static func read(_ path: String) -> [Listener]? {
+    private static func read(_ path: String, port: Int?) -> [Listener]? {
         guard let file = fopen(path, "re") else { return nil }
         defer { fclose(file) }
-        var buffer = [UInt8](repeating: 0, count: 512)
-        func nextLine() -> String? {
-            guard fgets(&buffer, CInt(buffer.count), file) != nil else { return nil }
-            return String(decoding: buffer.prefix { $0 != 0 }, as: UTF8.self)
-        }
-        _ = nextLine()
+        let line = UnsafeMutablePointer<CChar>.allocate(capacity: 512)
+        defer { line.deallocate() }
+        _ = fgets(line, 512, file)
+        // Each probe reads the table, so only the lines that may be about its port are parsed.
+        let sign = (port.map { String($0, radix: 16, uppercase: true) } ?? "") + " "
         var listeners: [Listener] = []
         // After the heading come the listeners, and then the connections, of which there may be very many.
-        while let listener = nextLine().flatMap(Listener.init(line:)) { listeners.append(listener) }
+        while fgets(line, 512, file) != nil, strstr(line, " \(listeningState) ") != nil {
+            if strstr(line, sign) != nil, let listener = Listener(line: String(cString: line)) {
+                listeners.append(listener)
+            }
+        }
         return listeners
     }
 }

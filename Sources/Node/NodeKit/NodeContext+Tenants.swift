@@ -8,11 +8,14 @@ package struct Tenant: Sendable {
     /// nil in an open cluster.
     package let organisation: String?
     package let guests: Guests?
+    /// Whom doors and checks may call at its ports.
+    package let reach: Reach
 
     package init(_ assignment: Assignment) {
         launch = assignment.launch
         organisation = assignment.organisation
         guests = assignment.guests
+        reach = .port(Confinement(of: .run(assignment.component), granted: assignment.permissions ?? []))
     }
 }
 

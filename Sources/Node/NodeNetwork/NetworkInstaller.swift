@@ -18,6 +18,8 @@ struct NetworkInstaller {
     private(set) var hasTunnel = false
     /// The keys of the peers that answer.
     private(set) var answering: Set<String> = []
+    /// The next installation lets the walls know these.
+    var callers: Set<WalledCaller> = []
 
     private var statePath: String { "\(context.data.path)/network" }
     private var table: String { "gulp_net_\(context.data.identity)" }
@@ -107,7 +109,7 @@ struct NetworkInstaller {
         let wanted = FilterRules(
             settings: state.settings, place: state.place, residents: residents.sorted { $0.key < $1.key }.map(\.value),
             nodes: state.addresses(), taggers: state.addresses(where: \.sendsTags),
-            peers: state.proved.values.map(\.address).sorted())
+            peers: state.proved.values.map(\.address).sorted(), callers: callers)
         if wanted != rules { try await load(wanted) }
     }
 

@@ -10,6 +10,8 @@ struct NetworkKnowledge {
     /// Whether the state is the store's or the disk's.
     var isKnown = false
     var residents: [InstanceID: Resident] = [:]
+    /// The organisations for which this agent has called out.
+    var callers: Set<WalledCaller> = []
     /// Counts the admissions, and those of them that the kernel has.
     var admitted = 0, installed = -1
     var isLookDue = true

@@ -28,6 +28,7 @@ package final class NetworkPart: AgentPart {
         self.context = context
         self.isolation = isolation
         self.trust = trust
+        context.admitCallers { [weak self] organisation in try await self?.admitCaller(for: organisation) }
     }
 
     /// The report for the node's record; nil while both features are off.
@@ -38,8 +39,11 @@ package final class NetworkPart: AgentPart {
     /// Waits until the kernel has all that is known. A new node waits for the store, but not for long.
     package func settle() async throws {
         let (began, wanted) = (ContinuousClock.now, knowledge.withLock { $0.admitted })
-        while knowledge.withLock({ $0.isKnown ? $0.isOn && $0.installed < wanted : .now - began < .seconds(5) }) {
-            try await Task.sleep(for: .milliseconds(5))
+        try await poll(every: .milliseconds(5)) {
+            let mustWait: Bool = knowledge.withLock {
+                $0.isKnown ? $0.isOn && $0.installed < wanted : .now - began < .seconds(5)
+            }
+            return !mustWait
         }
     }
 
@@ -51,6 +55,24 @@ package final class NetworkPart: AgentPart {
         }
         let (resident, open) = (Resident(run, organisation: organisation, user: user), Set(context.openRuns.keys))
         try knowledge.withLock { try $0.admit(resident, as: instance, beside: open) }
+        try await enforceAdmissions()
+    }
+
+    private func admitCaller(for organisation: String) async throws -> WalledCaller? {
+        try await settle()
+        guard knowledge.withLock({ $0.state.settings.walls != .off }) else { return nil }
+        let group = try await DispatchQueue.global().result { [isolation] in
+            try isolation.callingGroup(of: organisation)
+        }
+        let caller = WalledCaller(tag: WallTag(organisation: organisation), group: group)
+        knowledge.withLock { known in
+            if known.callers.insert(caller).inserted { known.admitted += 1 }
+        }
+        try await enforceAdmissions()
+        return caller
+    }
+
+    private func enforceAdmissions() async throws {
         changes.continuation.yield()
         try await settle()
         if let obstacle = knowledge.withLock({ $0.obstacle }) {
@@ -101,12 +123,15 @@ package final class NetworkPart: AgentPart {
     private func keepTime() async {
         for await _ in clockStarts.stream {
             var last = ContinuousClock.now
-            while knowledge.withLock({ $0.isAtWork }), (try? await Task.sleep(for: .seconds(2))) != nil {
+            guard knowledge.withLock({ $0.isAtWork }) else { continue }
+            _ = try? await poll(every: .seconds(2), pausingFirst: true) {
                 let isEager = knowledge.withLock { !$0.unanswering.isEmpty && .now < $0.isEagerUntil }
-                guard isEager || .now - last >= Self.lookInterval else { continue }
-                last = .now
-                knowledge.withLock { $0.isLookDue = true }
-                changes.continuation.yield()
+                if isEager || .now - last >= Self.lookInterval {
+                    last = .now
+                    knowledge.withLock { $0.isLookDue = true }
+                    changes.continuation.yield()
+                }
+                return knowledge.withLock { !$0.isAtWork }
             }
         }
     }
@@ -124,6 +149,7 @@ package final class NetworkPart: AgentPart {
             known.state.keepProofs(of: known.state.claims(revocations: revocations))
             return known
         }
+        installer.callers = known.callers
         let report = await installer.install(known.state, known.residents, isLook: isLook, after: known.report)
         let answering = installer.answering
         knowledge.withLock { known in

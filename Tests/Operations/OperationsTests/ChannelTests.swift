@@ -11,11 +11,12 @@ import Testing
 @Suite struct ChannelTests {
     private func closed(for organisation: String?, port: Int = 80, open: String = "198.51.100.0/24") -> ClosedAddresses
     {
-        let own = OwnPlaces(hosts: ["10.0.0.1", "vm9.internal"], claimedHosts: ["192.0.2.5"], ports: [2379])
+        let own = OwnPlaces(
+            hosts: ["10.0.0.1", "vm9.internal"], claimedHosts: ["192.0.2.5", "10.0.0.2"], ports: [2379])
         return
             ClosedAddresses(
                 for: .init("hook", of: organisation), port: port, besides: own, open: [open].compactMap(IPNetwork.init),
-                interfaces: { ["172.17.0.1"] },
+                interfaces: { ["172.17.0.1"] }, bridges: { ["10.88.0.1/16", "fd00:88::1/64"] },
                 resolve: { _ in ["10.0.0.9"] })
     }
 
@@ -39,6 +40,18 @@ import Testing
                 && closed(for: "red", port: 2379).contains("198.51.100.1"))
         #expect(closed(for: "red").contains("192.0.2.5") && !closed(for: "red", port: 443).contains("192.0.2.5"))
         #expect(!closed(for: "red", open: "10.0.0.1").contains("10.0.0.1"))
+    }
+
+    @Test(arguments: ["242.1.2.3", "::ffff:242.1.2.3", "10.88.3.4", "fd00:88::5", "10.0.0.2"], [80, 443, 587])
+    func onlyTheAdminsReachNamesContainersAndPrivateWorkers(address: String, port: Int) {
+        #expect(closed(for: "red", port: port).contains(address) && !closed(for: nil, port: port).contains(address))
+        #expect(!closed(for: "red", port: port).contains("10.89.0.1"))
+    }
+
+    @Test func aBridgeWithTheMachinesCardIsNoNetworkOfContainers() {
+        #expect(ContainerNetworks.isBridge("podman0", ports: []) && ContainerNetworks.isBridge("own", ports: ["veth1"]))
+        #expect(!ContainerNetworks.isBridge("br0", ports: ["eth0", "veth1"]))
+        #expect(!ContainerNetworks.isBridge("eth0", ports: []))
     }
 
     private func mail(_ url: String) -> ChannelOrder {

@@ -24,6 +24,8 @@ package struct Confinement: Hashable, Sendable {
 
     package let user: User
     package let reachesMetadata: Bool
+    /// Whether any listener of the node may be the run's own, such as a service that it starts by `systemctl`.
+    package let servesByOtherUsers: Bool
 
     /// A `user` without its permission is never granted, although the plan has refused such a run before.
     package init(of work: Work, granted: Permissions) {
@@ -43,5 +45,10 @@ package struct Confinement: Hashable, Sendable {
                 user = component.runsLifecycle == true && granted.allows(.root) ? .root : .assembly
             }
         }
+        var hasUserOfNode = false
+        if case .run(let component) = work, user != .assembly {
+            hasUserOfNode = component.container?.network != .bridge
+        }
+        servesByOtherUsers = hasUserOfNode || granted.allows(.root) || granted.allows(.privileged)
     }
 }

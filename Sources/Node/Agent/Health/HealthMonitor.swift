@@ -9,6 +9,7 @@ import Waiting
 /// however many runs the node has.
 final class HealthMonitor: Sendable {
     private let context: NodeContext
+    private let ports: PortWatch
     private let emit: @Sendable (Event) -> Void
     private let tasks = Mutex<[RunKey: Task<Void, Never>]>([:])
 
@@ -16,8 +17,9 @@ final class HealthMonitor: Sendable {
     /// It is longer than the wait for a silent container engine, whose silence would otherwise count against the run.
     private static let commandSlack: Duration = .seconds(15)
 
-    init(_ context: NodeContext, emit: @escaping @Sendable (Event) -> Void) {
+    init(_ context: NodeContext, ports: PortWatch, emit: @escaping @Sendable (Event) -> Void) {
         self.context = context
+        self.ports = ports
         self.emit = emit
     }
 
@@ -26,9 +28,11 @@ final class HealthMonitor: Sendable {
         let network = target.map { target in
             NetworkProbe(
                 judge.check, address: context.configuration.advertiseHost, port: target.port,
-                listeners: ListenerCheck(target) { await runtime.processes(of: key) })
+                listeners: ListenerCheck(target, ownership: ports.ownership(of: key, runtime)) {
+                    await runtime.processes(of: key)
+                })
         }
-        let task = Task { [emit, logger = context.logger] in
+        let task = Task { [emit, ports, logger = context.logger] in
             var judge = judge
             // The random parts keep the probes of many runs apart, also after a restart of the agent.
             var pause = judge.pause(.now) * Double.random(in: 0...1)
@@ -37,6 +41,9 @@ final class HealthMonitor: Sendable {
                     .map(redaction.excerpt)
                 if !Task.isCancelled, let health = judge.count(failure: failure, .now) {
                     logger.info("a health check has news", metadata: key.metadata.with("result", failure ?? "passes"))
+                    // The report that makes a run ready must also open its ports, or an update would drop requests.
+                    if health == .healthy { await ports.look(at: key) }
+                    if Task.isCancelled { return }
                     emit(.health(key, health))
                 }
                 pause = judge.pause(.now) * Double.random(in: 0.95...1.05)

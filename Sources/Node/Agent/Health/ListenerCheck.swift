@@ -7,18 +7,26 @@ import Waiting
 
 /// Finds out whether a probe has reached the run itself, or another program that holds its port.
 ///
-/// It objects only to what it can see. If the agent may not look into the run's processes, any listener counts.
+/// It objects only to what it can see. If the agent may not look into the run's processes, any listener counts
+/// that ``PortOwnership`` has let the probe call.
 final class ListenerCheck: Sendable {
     private let target: ProbeTarget
+    private let ownership: PortOwnership?
     private let processes: @Sendable () async -> RunProcesses?
     /// The run's sockets that accepted the last probe. While they stay open, /proc is not searched again.
     private let confirmed = Mutex<(address: SocketAddress, sockets: [RunProcesses.OpenSocket])?>(nil)
     /// A container engine is asked only until it has answered.
     private let knownProcesses = Mutex<RunProcesses?>(nil)
 
-    init(_ target: ProbeTarget, processes: @escaping @Sendable () async -> RunProcesses?) {
+    init(_ target: ProbeTarget, ownership: PortOwnership?, processes: @escaping @Sendable () async -> RunProcesses?) {
         self.target = target
+        self.ownership = ownership
         self.processes = processes
+    }
+
+    /// Says who would accept a connection, before it is made. On a node without isolation anybody counts as the run.
+    func holder(at address: SocketAddress?) async -> PortHolder {
+        await ownership?.holder(of: target, at: address) ?? .own
     }
 
     /// Returns why a connection to this address does not count, or nil if it does.
@@ -49,7 +57,7 @@ final class ListenerCheck: Sendable {
         }
         // A socket that the run has closed during the search looks foreign, but is gone from the table by now.
         if !foreign.isEmpty, !foreign.isDisjoint(with: Listener.all(on: target.port) ?? []) {
-            return "port \(target.port) is held by a program that is not part of this instance"
+            return PortHolder.complaint(about: target.port)
         }
         confirmed.withLock { $0 = own.isEmpty ? nil : (address, own) }
         return nil

@@ -1,3 +1,4 @@
+import AgentCore
 import Glibc
 import HostPort
 import LaunchModel
@@ -51,10 +52,17 @@ final class NetworkProbe: Sendable {
             let authority = HostAndPort(host: host, port: port).description
             do {
                 let address = try? SocketAddress(ipAddress: host, port: port)
+                switch await listeners.holder(at: address) {
+                case .own: break
+                case .nobody: throw IOError(errnoCode: ECONNREFUSED, reason: "connect")
+                case .stranger:
+                    stranger = PortHolder.complaint(about: port)
+                    continue
+                }
                 let connected = address.map { bootstrap.connect(to: $0) } ?? bootstrap.connect(host: host, port: port)
                 let channel = try await connected.get()
                 // The headers may hold a password, so another program gets no request.
-                if let peer = address ?? channel.remoteAddress, let objection = await listeners.objection(to: peer) {
+                if let objection = await objection(to: address ?? channel.remoteAddress, wasNamed: address == nil) {
                     channel.close(promise: nil)
                     stranger = objection
                     continue
@@ -67,6 +75,13 @@ final class NetworkProbe: Sendable {
             }
         }
         return stranger ?? refusal
+    }
+
+    /// - Parameter wasNamed: only the connection has shown where the node's host name leads, which may be loopback.
+    private func objection(to peer: SocketAddress?, wasNamed: Bool) async -> String? {
+        guard let peer else { return nil }
+        if wasNamed, await listeners.holder(at: peer) == .stranger { return PortHolder.complaint(about: port) }
+        return await listeners.objection(to: peer)
     }
 
     /// Runs on the channel's event loop, and closes the channel.

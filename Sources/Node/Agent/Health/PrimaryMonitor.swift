@@ -6,14 +6,16 @@ import Synchronization
 /// Probes whether runs are the primary, and has one hand over when the engine asks for that.
 final class PrimaryMonitor: Sendable {
     private let context: NodeContext
+    private let ports: PortWatch
     private let emit: @Sendable (Event) -> Void
     private let tasks = Mutex<[RunKey: Task<Void, Never>]>([:])
 
     /// The pause before a failed hand-over is tried again. A replica may still be catching up.
     private static let retryPause = Duration.seconds(3)
 
-    init(_ context: NodeContext, emit: @escaping @Sendable (Event) -> Void) {
+    init(_ context: NodeContext, ports: PortWatch, emit: @escaping @Sendable (Event) -> Void) {
         self.context = context
+        self.ports = ports
         self.emit = emit
     }
 
@@ -36,7 +38,9 @@ final class PrimaryMonitor: Sendable {
         let network = watch.target.map { target in
             NetworkProbe(
                 check, address: context.configuration.advertiseHost, port: target.port,
-                listeners: ListenerCheck(target) { await runtime.processes(of: key) })
+                listeners: ListenerCheck(target, ownership: ports.ownership(of: key, runtime)) {
+                    await runtime.processes(of: key)
+                })
         }
         // A former watch may have reported another role after this one was ordered.
         emit(.role(key, isPrimary: watch.isPrimary))

@@ -70,6 +70,15 @@ final class PortClaims: Sendable {
         return !isInUse(bindSocket(AF_INET, four, isUDP: isUDP)) && !isInUse(bindSocket(AF_INET6, six, isUDP: isUDP))
     }
 
+    /// Whether a socket takes TCP connections to the port by IPv4. The kernel's table does not say that of one for IPv6.
+    static func isTakenForIPv4(_ number: Int) -> Bool {
+        var four = sockaddr_in()
+        (four.sin_family, four.sin_port) = (sa_family_t(AF_INET), UInt16(truncatingIfNeeded: number).bigEndian)
+        let bound = bindSocket(AF_INET, four)
+        if bound.error == 0 { close(bound.socket) }
+        return bound.error != 0
+    }
+
     private final class Claim: Sendable {
         private let socket: CInt
 

@@ -20,6 +20,7 @@ final class RunSupervisor: Sendable {
     private let runtimes: Runtimes
     private let setup: RunSetup
     private let preparer: Preparer
+    private let portWatch: PortWatch
     private let health: HealthMonitor
     private let primaries: PrimaryMonitor
     private let volumes: VolumeStore
@@ -59,7 +60,8 @@ final class RunSupervisor: Sendable {
         self.emit = emit
         self.collection = collection ?? LogCollection(context)
         preparer = Preparer(setup, runtimes: runtimes, emit: emit)
-        health = HealthMonitor(context) { [queue] event in
+        portWatch = PortWatch(context, isolation: isolation, emit: emit)
+        health = HealthMonitor(context, ports: portWatch) { [queue] event in
             queue.async {
                 // The outputs go first. Otherwise the components that bind this one would start without them.
                 if case .health(let key, .healthy) = event,
@@ -70,7 +72,7 @@ final class RunSupervisor: Sendable {
                 emit(event)
             }
         }
-        primaries = PrimaryMonitor(context, emit: emit)
+        primaries = PrimaryMonitor(context, ports: portWatch, emit: emit)
         volumes = VolumeStore(data: data)
         farewells = Farewells(context, queue: queue)
         instances = InstanceStore(data: data, runtimes: runtimes, logger: logger, emit: emit)
@@ -101,6 +103,7 @@ final class RunSupervisor: Sendable {
         isClosed.withLock { $0 = true }
         await withCheckedContinuation { continuation in queue.async { continuation.resume() } }
         health.close()
+        portWatch.close()
         primaries.close()
         farewells.close()
         collection.close()
@@ -251,9 +254,12 @@ final class RunSupervisor: Sendable {
             instances.prune(key.instance, keeping: max(Self.runsKept - 1, collection.uncollectedRuns(of: key.instance)))
             var run = try preparer.removeRun(key, assignment.component)
             try setup.finish(&run, assignment)
-            try runtimes.of(run.component.kind).create(run, deadline: deadline) { self.forward($0, of: key) }
+            let runtime = try runtimes.of(run.component.kind)
+            portWatch.begin(run, runtime)
+            try runtime.create(run, deadline: deadline) { self.forward($0, of: key) }
         } catch {
             credentials?.withdraw(from: key.instance)
+            portWatch.end(key)
             logger.error("cannot start a run", metadata: key.metadata.with("error", error))
             emit(.startFailed(key, error.description))
         }
@@ -275,6 +281,7 @@ final class RunSupervisor: Sendable {
     }
 
     private func adopt(_ key: RunKey) {
+        portWatch.resume(key, runtimes.of(key))
         do {
             switch try runtimes.of(key).adopt(key, observer: { self.forward($0, of: key) }) {
             case .watched: logger.info("adopting a run", metadata: key.metadata)
@@ -292,7 +299,10 @@ final class RunSupervisor: Sendable {
     private func beginKill(_ key: RunKey) {
         slowQueue.async { [self] in
             do {
-                if let outcome = try runtimes.of(key).kill(key) { emit(.ended(key, outcome)) }
+                if let outcome = try runtimes.of(key).kill(key) {
+                    portWatch.end(key)
+                    emit(.ended(key, outcome))
+                }
             } catch {
                 logger.error("cannot kill a run", metadata: key.metadata.with("error", "\(error)"))
                 emit(.killFailed(key))
@@ -310,6 +320,7 @@ final class RunSupervisor: Sendable {
             // The last outputs go first, because the plan ignores outputs of a run that has ended.
             if let (outputs, _) = Outputs.read(data.outputs(of: key), unless: nil) { emit(.outputs(key, outputs)) }
             outputStamps.withLock { $0[key] = nil }
+            portWatch.end(key)
             credentials?.withdraw(from: key.instance)
             logger.info("a run is over", metadata: key.metadata.with("outcome", outcome.words))
             guard outcome.cause == .byItself, outcome.ending != .exited(code: 0) else {

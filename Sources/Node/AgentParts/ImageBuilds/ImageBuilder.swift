@@ -53,8 +53,10 @@ struct ImageBuilder: Sendable {
         let before = try? await engine.imageKeys()
         do {
             let id: String
-            if order.closesMetadata == true, let walled {
-                id = try await walled.use(runsSteps: true) { try await build(on: $0, isOnBridge: true) }
+            if order.closesMetadata == true, let walled, try await walled.isNeeded(for: order.organisation) {
+                id = try await walled.use(for: order.organisation, runsSteps: true) {
+                    try await build(on: $0, isOnBridge: true)
+                }
             } else {
                 id = try await build(on: engine, isOnBridge: false)
             }

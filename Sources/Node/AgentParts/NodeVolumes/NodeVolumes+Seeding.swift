@@ -39,7 +39,7 @@ extension NodeVolumes {
                 staged.append((key, folder, source))
                 let callsOut = source.isBackup && backup?.callsOut == true
                 let limits = try await limits(
-                    for: owner, granted: order.permissions ?? [], callsOut: callsOut)
+                    for: owner, of: order.organisation, granted: order.permissions ?? [], callsOut: callsOut)
                 if try await !gather(source, backup, for: key, in: folder, under: limits, progress) {
                     staged.removeLast()
                     try await blocking { try removeIfPresent(folder) }

@@ -35,6 +35,8 @@ package struct Registry {
 
     /// Says to which IP addresses neither the image's name nor the registry's answers may lead.
     package var isClosed: (@Sendable (String) -> Bool)?
+    /// Tells the walls for whom the registry is asked.
+    var packetMark: UInt32?
     private let image: ImageName
     private let login: RegistryLogin?
     private let isInsecure: Bool
@@ -135,6 +137,7 @@ package struct Registry {
             try TLSClient(authorities: authorities, verifies: !isInsecure)
         }
         client.isClosed = isClosed
+        client.packetMark = packetMark
         var reply = Reply()
         func receive(_ piece: WebClient.Piece) throws {
             switch piece {

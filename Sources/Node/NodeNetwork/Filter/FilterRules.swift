@@ -28,6 +28,7 @@ struct FilterRules: Hashable {
     var residents: [Resident] = []
     /// The addresses of the other nodes, of those that send tags, and of the tunnel's peers.
     var nodes: [NodeAddress] = [], taggers: [NodeAddress] = [], peers: [NodeAddress] = []
+    var callers: Set<WalledCaller> = []
 
     /// Matches the first half of a frame's source.
     static let sourcePrefix = "ether saddr & ff:ff:ff:00:00:00"

@@ -28,7 +28,7 @@ struct WallRules {
 
     init(_ all: FilterRules) {
         self.all = all
-        tags = Set(all.residents.map(\.tag)).sorted()
+        tags = Set(all.residents.map(\.tag)).union(all.callers.map(\.tag)).sorted()
         withMetadata = Set(all.residents.filter { $0.macPrefix == .metadata }.map(\.tag)).sorted()
     }
 
@@ -55,6 +55,10 @@ struct WallRules {
             first
         }
         let stranger = WallTag.stranger.rawValue
+        let tagging: [String] = byUser("as") + callerRules
+        // Other firewalls give the bits of a packet's mark meanings of their own.
+        let unmarking = rule(over: all.callers.map { "\($0.packetMark)" }) { "meta mark \($0) meta mark set 0" }
+        let starting: [String] = exceptTunnel + ["ct state new jump from_process"] + unmarking
         return tags.flatMap(chains) + containerChains + nodeChains + [
             .init("as_\(stranger)", [Self.marking(stranger)]),
             .init(
@@ -64,12 +68,12 @@ struct WallRules {
                     + rule(over: ports.map { "\($0.element) : jump port_of_\($1.rawValue)" }) {
                         "meta l4proto . th dport vmap \($0)"
                     }),
-            .init("from_process", [Self.onlyStarts] + byUser("as") + [checkPorts]),
+            .init("from_process", [Self.onlyStarts] + tagging + [checkPorts]),
             .init("from_elsewhere", [Self.onlyStarts, "iif != lo jump caller", checkPorts]),
             .init("caller", ["\(all.isBridge("iif")) goto from_container", "goto from_node"]),
             .init(
                 "walls_output", hook: "filter hook output priority -150",
-                exceptTunnel + ["ct state new jump from_process"]
+                starting
                     + (byUser("user_of") + cut([FilterRules.checkingCookie])).map { "\(isAnswer) \($0)" }),
             .init(
                 "walls_in", hook: "filter hook prerouting priority -160",
@@ -79,6 +83,13 @@ struct WallRules {
             // The address of a name becomes a port of this node only after the chains above.
             .init("walls_input", hook: "filter hook input priority -160", ["ct state new \(Self.isTagged) jump ports"]),
         ]
+    }
+
+    /// A call that the node makes for an organisation counts as one of its components'.
+    private var callerRules: [String] {
+        let byGroup = all.callers.map { "\($0.group) : jump as_\($0.tag.rawValue)" }
+        let byMark = all.callers.map { "\($0.packetMark) : jump as_\($0.tag.rawValue)" }
+        return rule(over: byGroup) { "meta skgid vmap \($0)" } + rule(over: byMark) { "meta mark vmap \($0)" }
     }
 
     /// A guest's connection to a port that it may call takes the owner's tag, so that its answers pass too.

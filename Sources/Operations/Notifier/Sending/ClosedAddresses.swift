@@ -1,5 +1,6 @@
 import HostPort
 import Incidents
+import LaunchModel
 
 /// Where the cluster itself listens.
 struct OwnPlaces: Sendable {
@@ -10,17 +11,23 @@ struct OwnPlaces: Sendable {
     var ports: Set<Int> = []
 }
 
-/// The addresses that a channel may not reach. The engine calls from a voter, which a cloud and the other machines trust.
+/// The addresses that a channel may not reach. It finds out whose an address is, and `Reach` decides.
 struct ClosedAddresses: Sendable {
     /// Link-local addresses have most metadata services, and an unspecified address means this machine.
-    private static let forAll = (HostAddresses.ofCloudMetadata + ["169.254.0.0/16", "fe80::/10", "0.0.0.0/8", "::"])
+    private static let metadata = (HostAddresses.ofCloudMetadata + ["169.254.0.0/16", "fe80::/10", "0.0.0.0/8", "::"])
         .compactMap(IPNetwork.init)
     /// The last two ranges are IPv4 addresses in disguise.
-    private static let forOrganisations = ["127.0.0.0/8", "::1", "64:ff9b::/96", "::/96"]
+    private static let loopback = ["127.0.0.0/8", "::1", "64:ff9b::/96", "::/96"]
     /// Public receivers use these, so a worker must not close them by claiming a receiver's address.
     private static let usualPorts = [443, 465, 587]
+    /// No public receiver is in these ranges.
+    private static let privateRanges = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
+        .compactMap(IPNetwork.init)
 
-    private var own: [IPNetwork] = []
+    private let reach: Reach
+    private var machines: [IPNetwork] = []
+    /// The addresses of names and containers.
+    private var components: [IPNetwork] = []
     private let open: [IPNetwork]
 
     /// It resolves the names among the cluster's hosts, which blocks.
@@ -28,23 +35,37 @@ struct ClosedAddresses: Sendable {
     /// - Parameter open: the addresses that an admin has opened to organisations.
     init(
         for id: Channel.ID, port: Int, besides places: OwnPlaces, open: [IPNetwork] = [],
-        interfaces: () -> [String] = HostAddresses.ofThisMachine, resolve: (String) -> [String]? = HostAddresses.resolve
+        interfaces: () -> [String] = HostAddresses.ofThisMachine,
+        bridges: () -> [String] = ContainerNetworks.ofThisMachine,
+        resolve: (String) -> [String]? = HostAddresses.resolve
     ) {
         let isOwnPort = places.ports.contains(port) && !Self.usualPorts.contains(port)
         self.open = isOwnPort ? [] : open
-        guard id.organisation != nil else { return }
-        let hosts = places.hosts.union(Self.usualPorts.contains(port) ? [] : places.claimedHosts)
+        reach = .channel(organisation: id.organisation)
+        if reach.allows(.machine), reach.allows(.otherOrganisation) { return }
+        let claimed = places.claimedHosts.filter { host in
+            !Self.usualPorts.contains(port) || Self.privateRanges.contains { $0.contains(host) }
+        }
+        let hosts = places.hosts.union(claimed)
         let closed =
             isOwnPort
             ? ["::/0"]
-            : Self.forOrganisations + interfaces()
+            : Self.loopback + interfaces()
                 + hosts.flatMap { IPNetwork.isAddress($0) ? [$0] : resolve($0) ?? [] }
-        own = closed.compactMap(IPNetwork.init)
+        machines = closed.compactMap(IPNetwork.init)
+        components = (bridges() + ["\(NameRecord.network).0.0.0/8"]).compactMap(IPNetwork.init)
     }
 
     /// A text that is no plain address, such as one with a zone, counts as closed.
     @Sendable func contains(_ address: String) -> Bool {
+        !IPNetwork.isAddress(address) || !reach.allows(destination(of: address))
+    }
+
+    private func destination(of address: String) -> Reach.Destination {
         func isIn(_ networks: [IPNetwork]) -> Bool { networks.contains { $0.contains(address) } }
-        return !IPNetwork.isAddress(address) || isIn(Self.forAll) || (isIn(own) && !isIn(open))
+        if isIn(Self.metadata) { return .metadata }
+        if isIn(open) { return .outside }
+        if isIn(machines) { return .machine }
+        return isIn(components) ? .otherOrganisation : .outside
     }
 }

@@ -162,6 +162,7 @@ struct Diagnosis {
         // Nothing waits for a scheduled run, so only its trouble is a finding.
         if holding.isScheduled, holding.latest?.state != .waiting, holding.latest?.failures == nil { return }
         guard let report = holding.latest else { return add(.waiting, Cause.notReported(of: holding)) }
+        for port in report.foreignPorts ?? [] { add(.notReachable, Cause.foreignListener(of: holding, port: port)) }
         if let job = holding.unfinishedJob {
             add(.waiting, job, steps: [NextStep(.wait), NextStep(.readLogs, instance: holding.instance)])
         } else if report.state == .running {
@@ -171,7 +172,7 @@ struct Diagnosis {
             let cause = Cause.failsCheck(
                 of: holding, count: component.health?.threshold, milliseconds: component.health?.intervalMilliseconds,
                 detail: answer)
-            add(.notHealthy, cause)
+            if report.foreignPorts == nil { add(.notHealthy, cause) }
         } else if report.state == .failed || report.state == .waiting || report.failures ?? 0 > 0 {
             let detail = report.reason ?? report.lastEnd?.text
             if report.awaitsFirstStart {
@@ -239,6 +240,7 @@ struct Diagnosis {
             isPrivate(holding.node) ? holding.component.ports?.filter { $0.number == nil }.map(\.name) ?? [] : []
         let probed = (report.ports ?? [:]).filter { NetworkPort($0.key) == nil && !(udp + closed).contains($0.key) }
         for (name, number) in probed.sorted(by: { $0.key < $1.key }) where (1...65_535).contains(number) {
+            if report.foreignPorts?.contains(number) == true { continue }
             ports.append(Port(slot: slot, name: name, host: host, number: number))
         }
     }

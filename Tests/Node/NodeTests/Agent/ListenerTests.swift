@@ -9,6 +9,12 @@ import Testing
         "   0: \(address):1F90 00000000:0000 \(state) 00000000:00000000 00:00000000 00000000  1000  0 \(inode) 1 0\n"
     }
 
+    @Test func behindNATEveryListenerBesideLoopbackMayGetTheCall() {
+        let all = ["0100007F", "0100000A", Self.anySix].enumerated().compactMap { Listener(line: line($1, inode: $0)) }
+        #expect(Listener.reached(at: nil, among: all).map(\.inode) == [1, 2])
+        #expect(Listener.reached(at: [10, 0, 0, 1], among: all).map(\.user) == [1000])
+    }
+
     @Test func anExactAddressWinsOverAWildcardAndIPv4OverIPv6() {
         let addresses = ["0100007F", "00000000", Self.anySix, "0000000000000000FFFF00000200007F"]
         let all = addresses.enumerated().compactMap { Listener(line: line($1, inode: $0)) }

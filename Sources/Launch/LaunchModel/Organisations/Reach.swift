@@ -1,0 +1,40 @@
+/// Decides whom the platform may call on somebody's word. docs/decisions/116-calls-for-an-organisation.md lists the calls.
+///
+/// The caller finds out whose an address is, and then asks ``allows(_:)``.
+package enum Reach: Hashable, Sendable {
+    /// A door or a check calls a port that a component names as its own.
+    case port(Confinement)
+    /// restic or the container engine calls a bucket or a registry.
+    case transfer(Confinement)
+    /// The engine sends a message to a channel; the organisation is nil for the admins.
+    case channel(organisation: String?)
+
+    /// Whose an address is.
+    package enum Destination: Hashable, Sendable, CaseIterable {
+        /// A component of the same organisation.
+        case own
+        /// A component that belongs to another organisation, or may.
+        case otherOrganisation
+        /// Any other program on a machine of the cluster.
+        case machine
+        /// A cloud's metadata service.
+        case metadata
+        case outside
+    }
+
+    package func allows(_ destination: Destination) -> Bool {
+        switch (self, destination) {
+        case (_, .own): true
+        case (.port(let limits), .otherOrganisation), (.port(let limits), .machine): limits.servesByOtherUsers
+        case (.port, .metadata), (.port, .outside): false
+        // A transfer reaches what the organisation's components do. That includes the owner's registry on a node.
+        case (.transfer(let limits), .otherOrganisation), (.transfer(let limits), .metadata): limits.reachesMetadata
+        case (.transfer, .machine), (.transfer, .outside): true
+        // The engine calls from a voter, which a cloud and the other machines trust.
+        case (.channel(let organisation), .otherOrganisation), (.channel(let organisation), .machine):
+            organisation == nil
+        case (.channel, .metadata): false
+        case (.channel, .outside): true
+        }
+    }
+}
