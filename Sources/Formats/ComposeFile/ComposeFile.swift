@@ -54,6 +54,8 @@ public struct ComposeFile {
     private let inputs: [String: Variables.Input]
     /// The fields after `name` and `inputs`.
     private let body: OwnForm
+    /// The inputs that `.env` makes from generated ones. Their values are wrong until those have theirs.
+    private let derivedInputs: [String]
 
     /// Whether a file is meant as a compose file, even if it is broken.
     public static func isMeant(_ bytes: [UInt8]) -> Bool {
@@ -81,11 +83,14 @@ public struct ComposeFile {
         self.file = file
         self.name = translator.variables.projectName
         self.inputs = translator.variables.inputs
+        derivedInputs = translator.variables.inputs.keys.filter(translator.variables.isMadeFromGenerated)
         missing = translator.variables.missing
         dependsOnMissing = translator.skippedValues
         privateFiles = translator.privateFiles
         errors = Self.ordered(translator.errors)
-        warnings = Self.ordered(translator.warnings + translator.variables.unset.values)
+        // `.env` is read before the file says what is generated. Its lines get those values at the launch.
+        let unset = translator.variables.unset.filter { !translator.variables.generated.contains($0.key) }
+        warnings = Self.ordered(translator.warnings + unset.values)
     }
 
     /// The name, and the inputs with their present values.
@@ -94,6 +99,9 @@ public struct ComposeFile {
         outline.declaredSecrets = inputs.compactMapValues(\.isSecret)
         return outline
     }
+
+    /// The variables with `generate: true`, also those that are set.
+    public var generatedInputs: Set<String> { Set(inputs.filter(\.value.isGenerated).keys) }
 
     /// Reads the translation. It counts only if there are no ``errors``, and no variable is ``missing``.
     ///
@@ -138,6 +146,7 @@ public struct ComposeFile {
                 declared[name]?.value = nil
             }
         }
+        for name in derivedInputs { declared[name]?.value = nil }
         let text = lines(declaring: declared).map { $0.text + "\n" }.joined()
         return (text, declared.filter { $0.value.value == nil && !$0.value.isGenerated }.keys.sorted())
     }

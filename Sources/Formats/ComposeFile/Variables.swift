@@ -85,6 +85,18 @@ final class Variables {
         }
     }
 
+    /// Whether a variable's line in `.env` uses a generated input, perhaps through other lines.
+    func isMadeFromGenerated(_ name: String) -> Bool {
+        guard given[name] == nil, shell(name) == nil else { return false }
+        var waiting = dotenv[name]?.names ?? []
+        var seen: Set<String> = []
+        while let next = waiting.popLast() {
+            if generated.contains(next) { return true }
+            if seen.insert(next).inserted { waiting += dotenv[next]?.names ?? [] }
+        }
+        return false
+    }
+
     /// Returns a variable that is passed on under its own name; nil if it is not set.
     func passing(_ name: String) -> Text? {
         guard !name.isEmpty, name.unicodeScalars.allSatisfy(Template.isInName) else {

@@ -30,6 +30,9 @@ public struct LoadedAssembly: Sendable {
     var basis: Int?
     var keepsChanges = false
     var keepsBuilds = false
+    var generated = RevisionSource.Generated()
+    /// nil without generated inputs.
+    var reading: FirstReading?
 
     public init(specification: AssemblySpecification) { self.specification = specification }
 
@@ -37,6 +40,13 @@ public struct LoadedAssembly: Sendable {
     public var source: RevisionSource {
         var source = RevisionSource(json: file?.json, basis: basis, keepsChanges: keepsChanges)
         source.keepsBuilds = keepsBuilds
+        source.generated = generated
+        if let reading {
+            source.generated.read = { [specification] values in
+                let read = try await ReadingThreads.run { try reading.repeated(with: values) }
+                return read.keepingChanges(from: reading.specification, to: specification)
+            }
+        }
         source.written = Array((file?.text ?? "").utf8) + (file?.package?.files ?? [:]).values.joined()
         // Pipelines write the same text to a new temporary file each time.
         if let file { source.matches = { (try? KeptFile(json: $0))?.withoutNames == file.withoutNames } }

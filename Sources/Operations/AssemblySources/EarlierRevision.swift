@@ -105,12 +105,16 @@ public struct EarlierRevision: Sendable {
 
     /// Reads the kept file as the revision did, to learn what commands have changed since.
     fileprivate func asWritten() throws -> AssemblySpecification {
-        guard !specification.isFromFile, let file else { return specification }
-        let source = try open(text: file.text)
+        specification.isFromFile || file == nil ? specification : try loadAgain().specification
+    }
+
+    /// Reads the kept file with the inputs that the revision was given.
+    func loadAgain() throws -> LoadedAssembly {
+        let source = try open(text: requireFile().text)
         let outline = try source.outline()
         let earlier = try carrying(into: outline, from: source)
         let inputs = try CarriedInputs(given: [:], reset: [], outline: outline, earlier: earlier).values
-        return try source.load(name: specification.name, inputs: inputs).specification
+        return try source.load(name: specification.name, inputs: inputs)
     }
 }
 
@@ -132,6 +136,7 @@ extension SourceFile {
             given: inputs.merging(added) { given, _ in given }, reset: reset, outline: outline,
             earlier: earlier?.carrying(into: outline, from: self))
         var loaded = try load(name: name, inputs: carried.values)
+        loaded.generated.reset = Set(reset)
         guard isKept, let earlier, let kept = earlier.file else {
             loaded.warnings += carried.warnings
             return loaded
@@ -140,8 +145,11 @@ extension SourceFile {
         if loaded.file?.text == kept.text {
             loaded.file = kept
             let generated = loaded.specification.inputsToGenerate
+            // A line of `.env` may be made from a generated input, so it is compared as that input's value makes it.
+            let known = earlier.specification.inputs.filter { generated.contains($0.key) }
+            let inputs = (try? loaded.reading?.repeated(with: known))?.inputs ?? loaded.specification.inputs
             loaded.keepsBuilds =
-                loaded.specification.inputs.filter { !generated.contains($0.key) }
+                inputs.filter { !generated.contains($0.key) }
                 != earlier.specification.inputs.filter { !generated.contains($0.key) }
         } else {
             loaded.warnings += carried.warnings

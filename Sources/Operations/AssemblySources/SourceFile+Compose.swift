@@ -3,6 +3,7 @@ import Bundles
 import ComposeFile
 import Foundation
 import LaunchModel
+import Operations
 
 /// The answers that the reading of a compose file has got. With them a gateway, or a later update, reads it the same way.
 struct ComposeExcerpt: Record {
@@ -50,6 +51,7 @@ extension SourceFile {
         let files = componentFiles()
         let (specification, warnings) = try read(compose, among: files)
         var loaded = LoadedAssembly(specification: specification)
+        loaded.generated.names = compose.generatedInputs
         loaded.bundles = files.bundles
         loaded.warnings = warnings.map(\.description)
         if received != nil { loaded.sentAhead = specification.packedFiles }

@@ -2,6 +2,7 @@ import AssemblyFile
 import Bundles
 import ComposeFile
 import LaunchModel
+import Operations
 import TOSCA
 
 /// A file of any form, with the files around it. Everything here throws ``SourceError``.
@@ -71,8 +72,10 @@ public struct SourceFile: Sendable {
         var loaded =
             try source.template?.load(name: name, inputs: inputs) ?? source.loadAssembly(name: name, inputs: inputs)
         loaded.specification.givenInputs = inputs.keys.sorted()
-        do { loaded.file = try KeptFile(excerpt(recordedBy: recorder), readAs: loaded) } catch {
-            throw SourceError(error, file: shownName)
+        let touched = excerpt(recordedBy: recorder)
+        do { loaded.file = try KeptFile(touched, readAs: loaded) } catch { throw SourceError(error, file: shownName) }
+        if !loaded.generated.names.isEmpty {
+            loaded.reading = FirstReading(excerpt: touched, inputs: inputs, specification: loaded.specification)
         }
         return loaded
     }
@@ -107,6 +110,11 @@ public struct SourceFile: Sendable {
                 try bundle(at: $0, among: files)
             }
             var loaded = LoadedAssembly(specification: read)
+            if read.declaredSecrets != nil {
+                let defaults = try AssemblyFile.outline(bytes, file: shownName).inputs
+                loaded.generated.names = Set(
+                    defaults.filter { $0.value == GeneratedInputs.placeholder(for: $0.key) }.keys)
+            }
             loaded.bundles = files.bundles
             loaded.warnings = warnings(about: read, among: files).map(\.message)
             if received != nil { loaded.sentAhead = read.packedFiles }

@@ -10,6 +10,7 @@ import Waiting
 ///
 /// ```
 ///   the engine's view ──▶ VolumeCarrier ───▶ Operations: moves with data, restores, deletions of originals
+///                     ├─▶ PasswordRepairer ▶ Operations: revisions whose routes have a public password
 ///                     └─▶ RolloutPlanner ──▶ RolloutKeeper: the record, and one node's order
 /// ```
 ///
@@ -19,9 +20,19 @@ package enum Caretaker {
     /// Works for one leadership, until its task is cancelled.
     package static func run(_ leading: Leading, engine: String, logger: Logger) async {
         async let carrying: Void = carryVolumes(leading, logger: logger)
+        async let repairing: Void = repairPasswords(leading)
         var keeper = RolloutKeeper(leading: leading, engine: engine, logger: logger)
         await control(.rollout, leading) { try await keeper.work(on: $0) }
         await carrying
+        await repairing
+    }
+
+    private static func repairPasswords(_ leading: Leading) async {
+        var repairer = PasswordRepairer(client: leading.client)
+        await control(.routePasswords, leading) { view in
+            try await repairer.work(on: view)
+            return false
+        }
     }
 
     private static func carryVolumes(_ leading: Leading, logger: Logger) async {

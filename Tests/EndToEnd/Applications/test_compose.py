@@ -109,6 +109,13 @@ def test_a_folder_launches_through_a_gateway_and_its_conversion_wants_the_same(
         assert "no node can build the image of web" in remote("launch built", expect=1).text
         assert [row["name"] for row in direct("list -o json").json] == ["my-shop"]
 
+        # A word that names both an assembly and a folder means the assembly, and megam says so.
+        remote.write({"my-shop/compose.yaml": "services: {other: {image: a}}"})
+        for laptop, command in (direct, "plan"), (remote, "update"):
+            both = laptop(f"{command} my-shop")
+            assert "nothing to change" in both.out and "write ./my-shop for the folder" in both.err
+            assert "the folder" not in laptop(f"{command} --name my-shop").err
+
 
 def test_refusals_name_their_lines_and_an_override_is_not_passed_over(processes: Processes) -> None:
     megam = Laptop(processes.directory)

@@ -1,4 +1,5 @@
 import LaunchModel
+import SecretHiding
 import Testing
 
 @testable import Planning
@@ -50,6 +51,20 @@ import Testing
         cluster.revise("a") { $0.components[0].arguments = ["2"] }
         cluster.expect(.done)
         #expect(cluster.told("has not dropped it") == 1)
+    }
+
+    @Test func theDoorsNeverGetThePlaceholderAsAPassword() {
+        func login(_ word: String) -> RoutePassword {
+            RoutePassword(user: "ann", password: word, salt: "0123456789abcdef")
+        }
+        var cluster = routed()
+        cluster.revise("a") {
+            $0.inputs = ["word": "the-generated-value"]
+            $0.declaredSecrets = ["word": true]
+            $0.components[0].routes?[0].password = login(GeneratedInputs.placeholder(for: "word"))
+        }
+        cluster.expect(.done)
+        #expect(targets(cluster).first?.routes.first?.password == login("the-generated-value"))
     }
 
     @Test func aChangeOfRoutesRestartsNothing() {

@@ -1,5 +1,6 @@
 import Digests
 import LaunchModel
+import SecretHiding
 import YAMLInput
 
 /// Reads a component's `routes`.
@@ -76,7 +77,7 @@ extension FileReader {
         }
         // The salt is not random, because an update with the same file must change nothing.
         let salt = Digest.sha256(Array("\(field.path) \(route.address) \(user)".utf8)).prefix(8).hexadecimal
-        return RoutePassword(user: user, hash: "\(salt):\(Digest.sha256(Array((password + salt).utf8)).hexadecimal)")
+        return RoutePassword(user: user, password: password, salt: salt)
     }
 }
 

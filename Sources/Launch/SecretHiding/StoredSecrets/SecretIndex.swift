@@ -17,18 +17,24 @@ public struct SecretIndex: Sendable {
     /// Applies a put, or a deletion for nil. It ignores other keys.
     public mutating func apply(_ json: [UInt8]?, at key: String) {
         guard let assembly = Self.assembly(ofKey: key) else { return }
-        values[assembly, default: [:]][key] = json.flatMap { json in
-            key.hasPrefix(Keys.secretRecords)
-                ? (try? SecretRecord(json: json)).map { [$0.value] } : (try? FormerSecrets(json: json))?.values
+        values[assembly, default: [:]][key] = json.flatMap { json -> [String]? in
+            if key.hasPrefix(Keys.secretRecords) {
+                return (try? SecretRecord(json: json)).map { Self.withParts($0.value) }
+            }
+            guard let former = try? FormerSecrets(json: json) else { return nil }
+            // The engine has chosen the parts of the shared values already.
+            return former.values.flatMap(Self.withParts) + (former.shared ?? [:]).values.flatMap { $0 }
         }
         if values[assembly]?.isEmpty == true { values[assembly] = nil }
     }
 
     /// Returns the values to hide for an assembly, with their parts, such as the password in a URL.
     public func values(of assembly: String) -> Set<String> {
-        Set(
-            values[assembly, default: [:]].values.joined().flatMap {
-                SecretInputs.values(among: ["": $0], declared: ["": true])
-            })
+        Set(values[assembly, default: [:]].values.joined())
+    }
+
+    /// Returns a secret together with its parts.
+    package static func withParts(_ value: String) -> [String] {
+        Array(SecretInputs.values(among: ["": value], declared: ["": true]))
     }
 }

@@ -54,6 +54,9 @@ extension LaunchStore {
             }
             draft.specification = try await namingRoutes(of: draft.specification, after: current)
             try await requireSealedSecrets(in: draft.specification, from: RevisionSource(), replacing: current)
+            if route.isGuarded {
+                draft.warnings += draft.specification.component(component.name)?.unguardedPortWarnings ?? []
+            }
             let ports = component.routablePorts.filter { $0.isUDP != true }.map(\.name)
             if order.port == nil, ports.count > 1 {
                 draft.warnings.append(

@@ -24,7 +24,8 @@ extension LaunchStore {
     ) async throws -> Launched {
         let name = specification.name
         var specification = specification
-        let newSecrets = try await fillGeneratedInputs(of: &specification, organisation: organisation)
+        let newSecrets = try await resolveGeneratedInputs(
+            of: &specification, from: source, replacing: nil, organisation: organisation)
         try await requireSealedSecrets(in: specification, from: source, replacing: nil)
         specification = try await namingRoutes(of: specification, after: nil)
         _ = try await keepVolumes(of: &specification, after: nil)

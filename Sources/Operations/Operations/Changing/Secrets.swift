@@ -49,20 +49,25 @@ extension LaunchStore {
     /// - Parameter organisation: the organisation that must have the assembly's name, or gets it; nil for the one that
     ///   has it, and else `default`.
     public func setSecret(_ id: SecretID, to value: String, organisation: String?) async throws -> ListedSecret {
-        ListedSecret(id, try await storeSecret(id, value, organisation: organisation, replaces: true))
+        ListedSecret(id, try await storeSecret(id, value, organisation: organisation, replaces: { _ in true }))
     }
 
-    /// - Parameter replaces: if false, a secret that exists is returned as it is.
-    func storeSecret(_ id: SecretID, _ value: String, organisation: String?, replaces: Bool) async throws
+    /// - Parameter replaces: judges a secret that exists. If false, that secret is returned as it is.
+    func storeSecret(
+        _ id: SecretID, _ value: String, organisation: String?, isFromInput: Bool = false,
+        replaces: (SecretRecord) -> Bool
+    ) async throws
         -> SecretRecord
     {
         while true {
             let state = try await secretState(id)
             let owner = organisation ?? state.owners.first ?? Ownership.standard
-            let record = SecretRecord(organisation: owner, time: .now, by: caller, given: value)
+            var record = SecretRecord(organisation: owner, time: .now, by: caller, given: value)
+            record.isFromInput = isFromInput
             try Self.check(value, record)
             if let other = state.owners.first(where: { $0 != owner }) { throw foreign(id.assembly, of: other) }
-            if !replaces, let present = state.records[id] { return present }
+            if let present = state.records[id], !replaces(present) { return present }
+            if state.foreignBindings.contains(id.name) { try record.checkAsForeignPassword(named: id.name) }
             // A key without a record was written by hand, so nothing says whose it is.
             if verified == true, state.owners.isEmpty, state.hasValue {
                 throw OperationError(
@@ -157,11 +162,13 @@ extension LaunchStore {
         let launch = read.get(1)?.first?.createRevision ?? 0
         let owner =
             read.get(2)?.first.map { (try? Ownership(json: $0.value))?.organisation ?? "" } ?? Ownership.standard
+        let launched = read.get(1)?.first.flatMap { try? AssemblySpecification(json: $0.value) }
         return SecretState(
             revision: read.header.revision, launch: launch, records: records,
             owners: (launch == 0 ? [] : [owner]) + records.values.map(\.organisation).sorted(),
             former: read.get(3)?.first.flatMap { try? FormerSecrets(json: $0.value) } ?? FormerSecrets(),
-            hasValue: read.get(4)?.first != nil)
+            hasValue: read.get(4)?.first != nil,
+            foreignBindings: launched?.bindings(beyond: owner) ?? [])
     }
 }
 
@@ -175,6 +182,8 @@ private struct SecretState {
     let owners: [String]
     let former: FormerSecrets
     let hasValue: Bool
+    /// The names of the assembly's bindings to other organisations.
+    let foreignBindings: Set<String>
 
     /// Begins a transaction that holds only while this state does, and keeps the secret's old value hidden.
     func replacement(of id: SecretID) -> Transaction {

@@ -3,6 +3,18 @@ import LaunchModel
 
 /// The file that a new revision was read from.
 public struct RevisionSource: Sendable {
+    /// The file's inputs with `generate: true`.
+    package struct Generated: Sendable {
+        /// All of them, also those that were given a value.
+        package var names: Set<String> = []
+        /// The inputs of `--reset-input`.
+        package var reset: Set<String> = []
+        /// Reads the file again, with these values in place of the placeholders.
+        package var read: (@Sendable (_ values: [String: String]) async throws -> AssemblySpecification)?
+
+        package init() {}
+    }
+
     /// The largest file that is kept, with its imports.
     public static let maximumBytes = 1 << 20
     /// An assembly keeps this many files, and those of the current revision and of the last one that ran.
@@ -20,6 +32,7 @@ public struct RevisionSource: Sendable {
     public var keepsChanges: Bool
     /// Only inputs change, so images keep their builds. A new password must not ship a tag that has moved.
     public var keepsBuilds = false
+    package var generated = Generated()
 
     public init(json: [UInt8]? = nil, basis: Int? = nil, keepsChanges: Bool = false) {
         self.json = json

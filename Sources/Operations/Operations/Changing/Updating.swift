@@ -12,8 +12,9 @@ extension LaunchStore {
         inputsFrom earlier: AssemblySpecification? = nil, prepare: () async throws -> Void = {}
     ) async throws -> Revised {
         var specification = specification
-        let organisation = try await assembly(specification.name).organisation
-        let newSecrets = try await fillGeneratedInputs(of: &specification, organisation: organisation)
+        let current = try await assembly(specification.name)
+        let newSecrets = try await resolveGeneratedInputs(
+            of: &specification, from: source, replacing: current, organisation: current.organisation)
         func prepareAll() async throws {
             try await prepare()
             try await store(newSecrets)
@@ -34,6 +35,7 @@ extension LaunchStore {
             try await requireSealedSecrets(in: specification, from: source, replacing: assembly.specification)
             var draft = try await draft(specification, replacing: assembly, keepingBuilds: source.keepsBuilds)
             draft.source = source
+            draft.warnings += newSecrets.warnings
             return draft
         }
     }
@@ -65,7 +67,7 @@ extension LaunchStore {
         draft.specification = draft.specification.keepingRestarts(of: current)
         draft.warnings += try await imageUserWarnings(
             about: file, organisation: assembly.organisation, replacing: current)
-        draft.warnings += try await doorPortWarnings(about: file)
+        draft.warnings += try await doorPortWarnings(about: routed)
         draft.warnings += try await providerWarnings(about: file, organisation: assembly.organisation)
         let changes = FieldChange.between(current, draft.specification)
         let hasNewValue = file.inputs.contains { name, value in current.inputs[name].map { $0 != value } ?? false }

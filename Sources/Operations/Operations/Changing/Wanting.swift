@@ -71,6 +71,7 @@ extension LaunchStore {
                 cause: .init(.upgradeNeeded))
         }
         var volumes = cluster.volumeRows.filter { $0.instance.assembly == name }
+        if !withVolumes, !volumes.isEmpty { try await keepInputsInEffect(of: name) }
         do {
             var change = try await changeWanted(newRequest(.destroy, name)) { wanted in
                 wanted.state = .destroyed

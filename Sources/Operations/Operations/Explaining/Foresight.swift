@@ -25,6 +25,7 @@ extension LaunchStore {
     }
 
     /// Warns of fixed ports that a door holds. A file with `80:80` means to serve the web, which it does only by a route.
+    /// It also warns of fixed ports that lead past a route's guard.
     func doorPortWarnings(about file: AssemblySpecification) async throws -> [String] {
         let fixed = file.components.flatMap { component in
             (component.ports ?? []).filter { $0.isUDP != true }.compactMap(\.number).map {
@@ -33,11 +34,12 @@ extension LaunchStore {
         }
         if fixed.isEmpty { return [] }
         let held = Set(try await inventory([.prefix(Keys.nodes)]).nodes.values.flatMap { $0.value.doorPorts ?? [] })
-        return fixed.filter { held.contains($0.port) }.map {
+        let taken: [String] = fixed.filter { held.contains($0.port) }.map {
             "the doors hold port \($0.port), so \($0.component) needs another node, perhaps a new machine, and the cluster's "
                 + "address does not lead to that port; write `routes: [auto]` in place of the fixed port "
                 + "(in a compose file below x-megam, with only the container's port in ports)"
         }
+        return taken + file.components.flatMap(\.unguardedPortWarnings)
     }
 
     private func missingSecrets(of file: AssemblySpecification, below prefix: String) async throws -> [String] {
@@ -61,5 +63,25 @@ extension LaunchStore {
             }
         }
         return warnings
+    }
+}
+
+extension ComponentSpecification {
+    /// A warning for each fixed port that reaches the listener of a guarded route.
+    var unguardedPortWarnings: [String] {
+        (ports ?? []).compactMap { fixed -> String? in
+            guard let number = fixed.number, fixed.isUDP != true else { return nil }
+            // A container may publish one listener under several ports.
+            let listener = fixed.inside ?? number
+            let guarded = routes?.first { route in
+                guard route.isGuarded, let target = port(of: route) else { return false }
+                return (target.inside ?? target.number) == listener
+            }
+            guard let guarded else { return nil }
+            let field = guarded.password == nil ? "allow-from" : "password"
+            return
+                "port \(number) of \(name) answers on its node without the route's `\(field)`, and a fixed port may be "
+                + "open to everybody; remove the fixed number (in a compose file, write only the container's port in ports)"
+        }
     }
 }

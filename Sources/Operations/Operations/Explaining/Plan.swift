@@ -61,7 +61,8 @@ extension LaunchStore {
         let current = Assembly(file.name, in: inventory)
         let owner = current == nil ? organisation : current?.organisation
         var file = file
-        _ = try await fillGeneratedInputs(of: &file, organisation: owner, draws: false)
+        let newSecrets = try await resolveGeneratedInputs(
+            of: &file, from: source, replacing: current, organisation: owner, draws: false)
         var (goal, novelty) = (file, file.firstNewerField)
         try await requireSealedSecrets(in: file, from: source, replacing: current?.specification)
         if let assembly = current {
@@ -72,7 +73,7 @@ extension LaunchStore {
             plan.changed = !draft.specification.hasContent(of: assembly.specification)
             plan.changes = FieldChange.between(assembly.specification, draft.specification)
             if plan.changed { plan.warnings = draft.warnings + assembly.warnings(about: draft.specification) }
-            plan.warnings += draft.pinWarnings
+            plan.warnings += draft.pinWarnings + newSecrets.warnings
             if let rollout = assembly.record?.rollout { plan.warnings.append("an update is under way: \(rollout)") }
             novelty = plan.changed ? "a new revision of \(file.name)" : nil
         } else {

@@ -61,6 +61,12 @@ struct UpdateSource: ParsableArguments {
             let hint = SourceFile.isComposeFolder(name) ? "; write ./\(name) for the folder" : ""
             throw CommandFailure(.usage, "there is no file \(name), and \(failure.text)\(hint)")
         }
+        // megam launch takes the same word as the folder.
+        if subject != nil, SourceFile.isComposeFolder(name) {
+            session.warn([
+                "using the file that the assembly \(name) keeps, not the folder \(name); write ./\(name) for the folder, or --name \(name) for the kept file"
+            ])
+        }
         var given = GivenInputs(name: name, inputs: try inputs.values(for: known), reset: resetInput)
         given.progress = { session.progress(printable($0)) }
         return .inputs(given)

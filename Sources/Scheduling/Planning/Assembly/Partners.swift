@@ -23,12 +23,15 @@ struct Partners {
         case refused(String)
     }
 
+    /// A shorter secret of another organisation's provider is not hidden in the client's logs.
+    private static let shortestOffered = 8
+
     /// By the binding's name.
     private(set) var links: [String: Link] = [:]
     /// By component, the oldest binding first.
     private(set) var clients: [String: [Client]] = [:]
-    /// The secrets of other assemblies that this one gets.
-    private(set) var secrets: Set<String> = []
+    /// The secrets of other assemblies that this one gets, by their organisation.
+    private(set) var secrets: [String: Set<String>] = [:]
     /// The values that are hidden for this assembly so far.
     let hidden: StoreEntry<FormerSecrets>?
     let organisation: String
@@ -43,11 +46,28 @@ struct Partners {
             clients[component] = Array(all.prefix(Offer.maximumClients))
             guard cluster.assemblies[name]?.specification?.value?.component(component)?.offer?.hasLogins == true
             else { continue }
-            secrets.formUnion(all.prefix(Offer.maximumClients).compactMap(\.password))
+            for client in all.prefix(Offer.maximumClients) {
+                guard let password = client.password else { continue }
+                hide(password, of: client.organisation, ifForeignFrom: Offer.shortestForeignPassword)
+            }
         }
         for target in graph.bindings[name] ?? [] {
             links[target.description] = link(of: name, to: target, in: cluster, graph, nodes, configuration)
         }
+    }
+
+    /// Another organisation must not blank ordinary words in this one's logs, so its secrets need a least length.
+    private mutating func hide(_ secret: String, of owner: String, ifForeignFrom length: Int) {
+        var parts = SecretIndex.withParts(secret)
+        if owner != organisation {
+            // Each line of a secret is hidden by itself, without its indentation.
+            func longLines(of part: String) -> String {
+                part.split(whereSeparator: \.isNewline).filter { line in line.count { !$0.isWhitespace } >= length }
+                    .joined(separator: "\n")
+            }
+            parts = parts.map(longLines).filter { !$0.isEmpty }
+        }
+        if !parts.isEmpty { secrets[owner, default: []].formUnion(parts) }
     }
 
     private mutating func link(
@@ -85,10 +105,10 @@ struct Partners {
             let named = terms.variables(from: isOwn ? endpoints.byName(of: component, target) : endpoints)
         else { return .waiting }
         let outputs = first.outputs.values.filter { configuration.outputFilter?($0, target.assembly) ?? $0 != $0 }
-        secrets.formUnion(
-            SecretInputs.values(of: [specification]).union(outputs).filter { secret in
-                plain.values.contains { $0.contains(secret) }
-            })
+        for secret in SecretInputs.values(of: [specification]).union(outputs)
+        where plain.values.contains(where: { $0.contains(secret) }) {
+            hide(secret, of: provider.organisation, ifForeignFrom: Self.shortestOffered)
+        }
         return .ready(named: named, plain: plain)
     }
 }

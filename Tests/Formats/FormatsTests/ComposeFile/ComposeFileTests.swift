@@ -114,6 +114,13 @@ private let shopFiles = [
         #expect(!["sesame", "hunter22", "the key"].contains(where: text.contains))
     }
 
+    @Test func aConversionAsksForAValueThatIsMadeFromAGeneratedOne() throws {
+        let text = #"{x-megam: {inputs: {WORD: {generate: true}}}, services: {a: {image: a, command: "${B} ${C}"}}}"#
+        let converted = try translate(text, files: [".env": "A=staff-${WORD}\nB=${A}\nC=plain"]).converted()
+        #expect(converted.required.contains("B") && !converted.required.contains("C"))
+        #expect(!converted.text.contains("staff-"))
+    }
+
     @Test func aRequiredVariableIsMissingAndAnUnknownInputIsRefused() throws {
         let file = try translate(shop, inputs: ["PORRT": "1"], files: shopFiles.filter { $0.key != ".env" })
         #expect(file.missing.mapValues(\.line) == ["TAG": 15])

@@ -31,3 +31,20 @@ import Testing
     index.apply(nil, at: Keys.formerSecrets("shop"))
     #expect(index.values(of: "shop") == ["present"])
 }
+
+@Test func anOrganisationPushesOnlyItsOwnValuesOut() throws {
+    var former = try FormerSecrets(json: Array(#"{"values":["own"]}"#.utf8))
+    former.keep(["calm": ["replaced"]])
+    #expect(former.values == ["own", "replaced"], "release 0.4 reads only these")
+    for number in 0..<200 { former.keep(["calm": ["present"], "busy": ["value \(number)"]]) }
+    var index = SecretIndex()
+    index.apply(former.json, at: Keys.formerSecrets("db"))
+    #expect(index.values(of: "db").isSuperset(of: ["own", "replaced", "present", "value 199"]))
+    #expect(!index.values(of: "db").contains("value 100"))
+
+    let tooMany = ["busy": Set((0..<100).map { "value \($0)" })]
+    former.keep(tooMany)
+    let once = former
+    former.keep(tooMany)
+    #expect(former == once, "the engine would write the record in every round")
+}
