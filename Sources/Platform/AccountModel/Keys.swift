@@ -14,6 +14,10 @@ public struct ProgramKey: Codable, Sendable {
     /// Its limits; nil for none. A key with either can do only what a verb names.
     public var assemblies: [String]?
     public var verbs: [KeyLimits.Verb]?
+    /// The organisation of each of ``assemblies``, by the assembly's name.
+    public var organisations: [String: String]?
+    /// Tells the key's owner, for 30 days, that an upgrade has chosen ``organisations``.
+    public var warning: String?
     /// Only the answer that creates the key has it.
     public var secret: String?
 
@@ -30,6 +34,19 @@ public struct ProgramKey: Codable, Sendable {
         self.lastUsedAt = lastUsedAt
         self.secret = secret
     }
+
+    /// Fills in the fields that show the key's limits.
+    package mutating func show(_ limits: KeyLimits, now: Int64) {
+        assemblies = limits.names
+        verbs = limits.verbs
+        guard let names = limits.names else { return }
+        organisations = limits.organisations
+        guard let inference = limits.inference, inference.time > now - 30 * 86_400_000 else { return }
+        warning =
+            "the key \(name) named no organisation, and is now limited to "
+            + "\(KeyLimits.describe(names, in: limits.organisations)); "
+            + "if that is wrong, make another with megam keys add --organisation"
+    }
 }
 
 /// The request to create a key.
@@ -41,8 +58,10 @@ public struct NewProgramKey: Codable, Sendable, Exemplified {
     public var expiresInDays: Int?
     /// In place of ``expiresInDays``.
     public var expiresAt: Timestamp?
-    /// Limits the key to these assemblies, which need not be launched yet.
+    /// Limits the key to these assemblies, which need not be launched yet. Each is `NAME` or `ORGANISATION/NAME`.
     public var assemblies: [String]?
+    /// The organisation of the bare names; nil for each name's owner, or else the person's default one.
+    public var organisation: String?
     public var verbs: [KeyLimits.Verb]?
 
     public init(name: String, signs: Bool? = nil, expiresInDays: Int? = nil) {
@@ -53,6 +72,12 @@ public struct NewProgramKey: Codable, Sendable, Exemplified {
 
     /// Returns the key's limits, or nil for none. Throws a problem that names a wrong field.
     public func checkedLimits() throws -> KeyLimits? {
+        guard organisation == nil || assemblies != nil else {
+            throw Problem.invalid("organisation", "says whose the key's assemblies are; name those too, by --assembly")
+        }
+        if let complaint = organisation.flatMap(Names.complaint(about:)) {
+            throw Problem.invalid("organisation", complaint)
+        }
         guard assemblies != nil || verbs != nil else { return nil }
         guard signs != true else {
             throw Problem.invalid("signs", "a limited key cannot sign; send it as a bearer token")
@@ -61,12 +86,25 @@ public struct NewProgramKey: Codable, Sendable, Exemplified {
         guard (1...100).contains(assemblies?.count ?? 1) else {
             throw Problem.invalid("assemblies", "name 1 to 100, or leave it out for all")
         }
-        if let complaint = assemblies?.lazy.compactMap(Names.complaint(about:)).first {
-            throw Problem.invalid("assemblies", complaint)
-        }
         return KeyLimits(
-            assemblies: assemblies.map { Set($0).sorted() },
+            assemblies: try assemblies.map(checkedEntries),
             verbs: verbs.map { KeyLimits.Verb.allCases.filter($0.contains) })
+    }
+
+    /// Returns each assembly once, in the order of the names, and with its organisation if the request gives one.
+    private func checkedEntries(_ given: [String]) throws -> [String] {
+        var entries: [String: String] = [:]
+        for text in given {
+            let (named, name) = KeyLimits.parts(of: text)
+            if let complaint = Names.complaint(about: name) ?? named.flatMap(Names.complaint(about:)) {
+                throw Problem.invalid("assemblies", complaint)
+            }
+            let entry = (named ?? organisation).map { "\($0)/\(name)" } ?? name
+            if let earlier = entries.updateValue(entry, forKey: name), earlier != entry {
+                throw Problem.invalid("assemblies", "has both \(earlier) and \(entry); give each name one organisation")
+            }
+        }
+        return entries.sorted { $0.key < $1.key }.map(\.value)
     }
 
     /// Returns the key's end in milliseconds since 1970, or nil for none. Throws a problem that names a wrong field.

@@ -26,6 +26,8 @@ public final class Accounts: Sendable {
     let keyUses = Mutex<[String: Int64]>([:])
     /// The reason why the database is unreachable; nil while it answers.
     let outage = Mutex<String?>(nil)
+    /// Asks the store who has owned a name; nil in a subcommand, which serves no keys.
+    let nameLookup = Mutex<(any NameLookup)?>(nil)
 
     /// Makes the accounts without connecting, so a gateway can start while its database is unreachable.
     ///

@@ -102,12 +102,16 @@ extension Accounts: Auditor {
 let commandLine = "(command line)"
 
 extension Transaction {
-    /// Records a subcommand of megam-gateway, in the transaction of its change.
-    func recordCommand(_ name: String, _ action: String, subject: String, organisation: String? = nil) throws {
+    /// Records a subcommand or a migration of megam-gateway, in the transaction of its change.
+    func recordCommand(
+        _ name: String, _ action: String, subject: String, organisation: String? = nil, detail: String? = nil,
+        by author: String = commandLine
+    ) throws {
         try run(
             """
-            INSERT INTO audit (time, who, action, method, path, subject, organisation, outcome)
-            VALUES (\(now), \(commandLine), \(action), 'megam-gateway', \(name), \(subject), \(organisation), 'done')
+            INSERT INTO audit (time, who, action, method, path, subject, organisation, detail, outcome)
+            VALUES (\(now), \(author), \(action), 'megam-gateway', \(name), \(subject), \(organisation),
+                \(detail), 'done')
             """)
     }
 

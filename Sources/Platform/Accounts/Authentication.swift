@@ -27,9 +27,14 @@ extension Accounts: Authenticator {
         }
         // Another gateway may have ended the credential just now. Without the store, the cache must do.
         if isRead, database.replication != nil, outage.withLock({ $0 == nil }) { try? await reloadGrants() }
-        guard let grant = try await grant(digest, cached: isRead) else { throw Self.notValid }
+        var found = try await grant(digest, cached: isRead)
+        if found?.limits?.bareNames.isEmpty == false {
+            try await migrateKeys(where: "digest = \(digest)")
+            found = try await grant(digest, cached: false)
+        }
+        guard let valid = found else { throw Self.notValid }
         if isKey { keyUses.withLock { $0[digest] = now } }
-        return Caller(grant, credential, digest: digest)
+        return Caller(valid, credential, digest: digest)
     }
 
     /// Returns the caller of an open stream as they are now; nil if the credential has ended.

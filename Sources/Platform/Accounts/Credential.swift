@@ -34,6 +34,15 @@ struct Credential {
     }
 }
 
+extension KeyLimits {
+    /// Returns the value of the column `limits`.
+    func storedText() throws -> String {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return String(decoding: try encoder.encode(self), as: UTF8.self)
+    }
+}
+
 extension Row {
     /// Unreadable limits allow nothing.
     func keyLimits() throws -> KeyLimits? {

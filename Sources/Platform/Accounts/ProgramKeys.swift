@@ -1,5 +1,4 @@
 import AccountModel
-import Foundation
 import REST
 
 let keyInPath = Parameter.path("id", "The key's id.")
@@ -20,6 +19,8 @@ extension Accounts {
     private func listKeys(_ call: Call) async throws -> Listing<ProgramKey> {
         let email = try call.caller.acting(for: call[emailOfOwner])
         try await writeKeyUses()
+        // A person must be able to find and revoke a key while the store is unreachable.
+        try? await migrateKeys(where: "person IN (SELECT id FROM people WHERE email = \(email.lowercased()))")
         let keys = try await database.read { try $0.keys(where: "person = \($0.personID(email))") }
         return try call.page(keys, by: { "\($0.createdAt) \($0.id)" })
     }
@@ -27,8 +28,9 @@ extension Accounts {
     private func createKey(_ call: Call, _ new: NewProgramKey) async throws -> ProgramKey {
         let (id, name) = (Cryptography.randomText(bytes: 6), try Rules.line(new.name))
         if name.isEmpty { throw Problem.invalid("name", "name the key after the program that will use it") }
-        let (end, limits) = (try new.checkedEnd(now: now), try new.checkedLimits())
-        let limitsText = try limits.map { String(decoding: try JSONEncoder().encode($0), as: UTF8.self) }
+        let end = try new.checkedEnd(now: now)
+        let limits = try await completeLimits(of: new, for: call.caller)
+        let limitsText = try limits?.storedText()
         call.audit(subject: id, detail: name + (limitsText.map { ", limited to \($0)" } ?? ""))
         let token = limits == nil ? Credential.token(of: .key) : Credential.limitedToken()
         // Checking an HMAC takes the secret itself, so only keys that must sign are stored in full.
@@ -80,9 +82,7 @@ extension Transaction {
                 id: row.text("key_id"), name: row.text("key_name"), email: row.text("email"),
                 signs: !row.isNull("signing_secret"), createdAt: row.time("created_at"),
                 expiresAt: row.optionalTime("expires_at"), lastUsedAt: row.optionalTime("last_used_at"))
-            let limits = try row.keyLimits()
-            key.assemblies = limits?.assemblies
-            key.verbs = limits?.verbs
+            if let limits = try row.keyLimits() { key.show(limits, now: now) }
             return key
         }
     }

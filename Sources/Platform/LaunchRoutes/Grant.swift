@@ -28,7 +28,20 @@ struct Grant: Sendable {
 }
 
 extension Caller {
-    var scope: Scope { isAdmin ? .everything : .organisations(Set(roles.keys)) }
+    /// The organisations that the call may see.
+    var scope: Scope {
+        guard limits?.assemblies != nil else { return personScope }
+        guard let own = keyOrganisation, may(.viewer, in: own) else { return .organisations([]) }
+        return .organisations([own])
+    }
+
+    /// The organisations that the person sees. Filter a list from it by `keyCovers`.
+    var personScope: Scope { isAdmin ? .everything : .organisations(Set(roles.keys)) }
+
+    /// Returns the names of the assemblies that the caller sees, in order.
+    func visibleNames(in snapshot: ClusterSnapshot) -> [String] {
+        snapshot.names(in: personScope).filter { keyCovers($0, in: snapshot.organisation(of: $0)) }
+    }
 
     /// Keeps the platform's own names to admins, in whichever organisation their secrets are.
     func requireUnreserved(_ name: String) throws {
@@ -54,13 +67,13 @@ extension Launches {
     func grant(
         _ role: Role, on name: String, to caller: Caller, ifMatch: String? = nil, evenIfDestroyed: Bool = false
     ) async throws -> Grant {
-        try caller.requireAssembly(name)
+        let caller = try caller.about(name)
         if role > .viewer { try caller.requireUnreserved(name) }
         let snapshot = try await snapshot()
         var owner = snapshot.organisation(of: name)
         if evenIfDestroyed, Names.complaint(about: name) == nil { owner = snapshot.owner(of: name) ?? "" }
-        guard let owner, caller.may(.viewer, in: owner) else {
-            throw LaunchStore.notFound(name, among: snapshot.names(in: caller.scope).filter(caller.mayName)).problem
+        guard let owner, caller.personMay(.viewer, in: owner) else {
+            throw LaunchStore.notFound(name, among: caller.visibleNames(in: snapshot)).problem
         }
         try caller.require(role, in: owner)
         var revision: Int?

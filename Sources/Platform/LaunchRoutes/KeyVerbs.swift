@@ -2,8 +2,8 @@ import REST
 
 /// The table of the routes that a limited key may call. Any other route refuses it.
 ///
-/// The key's assemblies are checked for every path with `{name}`, and by every `Grant`. A route that has neither must check
-/// or filter by itself before it gets a row.
+/// A path with `{name}` and a `Grant` narrow the key to one of its assemblies, by `Caller.about`. A route that has neither
+/// must call that itself, or filter by `Caller.keyCovers`.
 enum KeyVerbs {
     private static let one = "/v2/assemblies/{name}"
 

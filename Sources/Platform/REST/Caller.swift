@@ -19,6 +19,8 @@ public struct Caller: Hashable, Sendable {
     public var credentialID: String
     /// nil unless the credential is a limited key.
     public var limits: KeyLimits?
+    /// The one of the key's assemblies that the call is about.
+    var assembly: String?
 
     public init(
         email: String, isAdmin: Bool, roles: [String: Role], credential: Credential, credentialID: String = ""
@@ -33,8 +35,13 @@ public struct Caller: Hashable, Sendable {
     /// The caller of a route that is open to anyone. It has no rights.
     public static let nobody = Caller(email: "", isAdmin: false, roles: [:], credential: .none)
 
-    /// Tells whether the caller is an admin or has at least this role in the organisation.
+    /// Tells whether the caller has at least this role in the organisation, within the limits of their key.
     public func may(_ role: Role, in organisation: String) -> Bool {
+        personMay(role, in: organisation) && keyCovers(assembly, in: organisation)
+    }
+
+    /// Tells whether the person is an admin or has at least this role. Their key may allow less.
+    package func personMay(_ role: Role, in organisation: String) -> Bool {
         isAdmin || roles[organisation].map { $0 >= role } == true
     }
 
@@ -43,7 +50,8 @@ public struct Caller: Hashable, Sendable {
 
     /// Throws a 403 unless the caller ``may(_:in:)``.
     public func require(_ role: Role, in organisation: String) throws {
-        guard may(role, in: organisation) else {
+        guard keyCovers(assembly, in: organisation) else { throw beyondKey }
+        guard personMay(role, in: organisation) else {
             throw Problem.forbidden(
                 "this needs the role \(role.rawValue) in the organisation \(organisation); ask one of its owners",
                 cause: .init(.roleMissing, role: role.rawValue, organisation: organisation))

@@ -7,26 +7,91 @@ public struct KeyLimits: Codable, Hashable, Sendable {
         case metrics
     }
 
-    /// nil for all assemblies of the person.
+    /// The organisations that a gateway has found for a key of release 0.4, which named none.
+    package struct Inference: Codable, Hashable, Sendable {
+        /// By the assembly's name.
+        package var organisations: [String: String]
+        /// Milliseconds since 1970.
+        package var time: Int64
+
+        package init(organisations: [String: String], time: Int64) {
+            self.organisations = organisations
+            self.time = time
+        }
+    }
+
+    /// Each is `ORGANISATION/NAME`, or a bare name in a key of release 0.4; nil for all assemblies of the person.
+    ///
+    /// A gateway of 0.4 cannot check an organisation. It finds no assembly by the first form, and so allows nothing.
     public var assemblies: [String]?
     /// nil for all verbs.
     public var verbs: [Verb]?
+    /// Completes the bare names. They stay as they are, so that a gateway of 0.4 still serves the key during an upgrade.
+    package var inference: Inference?
 
     public init(assemblies: [String]?, verbs: [Verb]?) {
         self.assemblies = assemblies
         self.verbs = verbs
     }
+
+    /// Splits an entry of ``assemblies``.
+    package static func parts(of entry: String) -> (organisation: String?, name: String) {
+        guard let slash = entry.firstIndex(of: "/") else { return (nil, entry) }
+        return (String(entry[..<slash]), String(entry[slash...].dropFirst()))
+    }
+
+    /// The assemblies without their organisations.
+    package var names: [String]? { assemblies?.map { Self.parts(of: $0).name } }
+
+    /// The organisation of each assembly. The key cannot use a name that is missing here.
+    package var organisations: [String: String] {
+        var found: [String: String] = [:]
+        for entry in assemblies ?? [] {
+            let (organisation, name) = Self.parts(of: entry)
+            found[name] = organisation ?? inference?.organisations[name]
+        }
+        return found
+    }
+
+    /// The names whose organisation is not known yet.
+    package var bareNames: [String] {
+        let known = organisations
+        return (names ?? []).filter { known[$0] == nil }
+    }
+
+    /// Lists the assemblies for people, as in `shop (acme), wiki (default)`.
+    package static func describe(_ names: [String], in organisations: [String: String]) -> String {
+        names.map { name in organisations[name].map { "\(name) (\($0))" } ?? name }.joined(separator: ", ")
+    }
 }
 
+/// A key for assemblies has no role anywhere until a call names one of them. It then has its person's role in that
+/// assembly's organisation only. So a route that forgets ``about(_:)`` refuses such a key.
 extension Caller {
-    /// Whether the caller's key, if it is limited, is for this assembly.
-    public func mayName(_ assembly: String) -> Bool { limits?.assemblies?.contains(assembly) ?? true }
+    /// Whether the caller's key, if it is limited, is for this assembly of this organisation.
+    package func keyCovers(_ assembly: String?, in organisation: String?) -> Bool {
+        guard let limits, limits.assemblies != nil else { return true }
+        guard let assembly, let organisation else { return false }
+        return limits.organisations[assembly] == organisation
+    }
 
-    /// Throws a 403 unless the caller ``mayName(_:)``.
-    public func requireAssembly(_ name: String) throws {
-        guard !mayName(name) else { return }
-        let names = (limits?.assemblies ?? []).joined(separator: ", ")
-        throw Problem.forbidden("this key is limited to \(names); make one for this assembly with megam keys add")
+    /// Returns the caller of a call about one assembly. Throws a 403 if the key is for others.
+    package func about(_ name: String) throws -> Caller {
+        guard let limits, limits.assemblies != nil else { return self }
+        guard limits.organisations[name] != nil else { throw beyondKey }
+        var caller = self
+        caller.assembly = name
+        return caller
+    }
+
+    /// The organisation that the key names for the call's assembly; nil if the key names no assemblies.
+    package var keyOrganisation: String? { assembly.flatMap { limits?.organisations[$0] } }
+
+    /// The refusal of an assembly that the key does not cover.
+    package var beyondKey: Problem {
+        let covered = KeyLimits.describe(limits?.names ?? [], in: limits?.organisations ?? [:])
+        return .forbidden(
+            "this key is limited to \(covered); make one for this assembly and its organisation with megam keys add")
     }
 
     /// Throws a 403 unless the caller has no limits, or one of a route's verbs. A route without any is closed to such keys.

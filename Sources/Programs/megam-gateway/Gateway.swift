@@ -75,6 +75,8 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
     parts.routes += launches.routes
     parts.probes[.store] = { PartHealth((try? await client.get(.key(Keys.cluster))) == nil ? .away : .ok) }
 
+    accounts.lookUpNames(in: launches)
+    parts.tasks.append { await accounts.migrateKeysAtStart() }
     parts.tasks.append { await accounts.copySSHKeys(to: client, on: controllers) { await launches.hasClouds } }
 
     if let own = OwnHosts(settings, client: client, logger: logger) {

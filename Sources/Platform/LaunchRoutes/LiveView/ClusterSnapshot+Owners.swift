@@ -35,6 +35,13 @@ extension ClusterSnapshot {
     /// The volumes and kept directories of all organisations.
     public var data: [NodeData] { memo.value { inventory.data } }
 
+    /// Returns the volumes that a launch of this name would take over.
+    func volumes(leftBy name: String) -> [NodeData] {
+        data.filter {
+            $0.kind == .volume && $0.instance.assembly == name && $0.state != .deleting && $0.state != .foreign
+        }
+    }
+
     private var requests: [TrackedRequest] { memo.value { inventory.queue } }
 
     /// Returns the names of the assemblies in a scope, in order.

@@ -59,7 +59,7 @@ extension Launches {
         let (name, launch, scope) = (call[Parameters.name], Int64(call[Self.launch]), call.caller.scope)
         let snapshot = try await snapshot()
         guard scope.includes(snapshot.owner(of: name, at: launch)), Names.complaint(about: name) == nil else {
-            let others = snapshot.names(in: scope).filter { $0 != name && call.caller.mayName($0) }
+            let others = call.caller.visibleNames(in: snapshot).filter { $0 != name }
             throw LaunchStore.notFound(name, among: others).problem
         }
         guard let after = Int64(call.lastEventID ?? "\(call[Self.position])"), after <= 1 << 53 else {

@@ -34,11 +34,12 @@ extension Launches {
 
     /// Sends an assembly's files to the agents, and stores it.
     ///
-    /// - Parameter organisation: nil for `default`, or for the only one in which the caller operates.
+    /// - Parameter organisation: nil for that of a limited key, `default`, or the only one in which the caller operates.
     public func launch(_ loaded: LoadedAssembly, organisation: String?, as caller: Caller) async throws -> Launched {
+        let caller = try caller.about(loaded.specification.name)
         let (specification, organisation) = (loaded.specification, try await choose(organisation, for: caller))
         try requireAvailable(specification.name, to: caller, in: await snapshot())
-        try caller.requireProviders(of: specification, after: nil)
+        try caller.requireProviders(of: specification, in: organisation, after: nil)
         return try await explaining(hiding: Redaction([specification])) {
             var warnings = loaded.warnings
             var launched = try await store(as: caller).launch(
@@ -54,6 +55,7 @@ extension Launches {
 
     /// Checks the right to plan a name, which may be launched or free.
     func grantPlan(of name: String, to caller: Caller) async throws -> Grant {
+        let caller = try caller.about(name)
         let snapshot = try await snapshot()
         try requireAvailable(name, to: caller, in: snapshot)
         if snapshot.entries[name] != nil { return try await grant(.operator, on: name, to: caller) }
@@ -66,7 +68,7 @@ extension Launches {
     /// Returns the organisation of a launch, in which the caller is an operator.
     package func choose(_ named: String?, for caller: Caller) async throws -> String {
         let own = caller.roles.filter { $0.value >= .operator }.keys.sorted()
-        guard let named else {
+        guard let named = named ?? caller.keyOrganisation else {
             if caller.may(.operator, in: Ownership.standard) { return Ownership.standard }
             guard let first = own.first else {
                 throw Problem.forbidden(
@@ -85,7 +87,6 @@ extension Launches {
     }
 
     private func requireAvailable(_ name: String, to caller: Caller, in snapshot: ClusterSnapshot) throws {
-        try caller.requireAssembly(name)
         try caller.requireUnreserved(name)
         if let owner = snapshot.organisation(of: name), !caller.may(.viewer, in: owner) { throw Self.taken(name) }
     }
@@ -97,11 +98,11 @@ extension Launches {
     func requireNoForeignData(_ name: String, for organisation: String?, _ caller: Caller) async throws {
         let snapshot = try await snapshot()
         let owner = snapshot.owner(of: name)
-        let mayInherit = owner.map { $0 == (organisation ?? $0) && caller.may(.operator, in: $0) } ?? caller.isAdmin
+        // Data of an unknown owner may be any organisation's.
+        let reachesAll = caller.scope == .everything
+        let mayInherit = owner.map { $0 == (organisation ?? $0) && caller.may(.operator, in: $0) } ?? reachesAll
         guard !mayInherit, Names.complaint(about: name) == nil else { return }
-        let volumes = snapshot.data.filter {
-            $0.kind == .volume && $0.instance.assembly == name && $0.state != .deleting && $0.state != .foreign
-        }
+        let volumes = snapshot.volumes(leftBy: name)
         let queues = try await explaining { try await MessageQueues(client, assembly: name).statuses() }
         var left = "volumes or queues"
         if volumes.isEmpty, queues.isEmpty {
@@ -149,10 +150,11 @@ extension Launches {
     }
 
     private func launchUpload(_ call: Call, _ upload: Upload) async throws -> Launched {
-        let organisation = try await choose(upload.organisation, for: call.caller)
         var loaded = try await explaining(hiding: upload.redaction) { try await upload.load() }
         if upload.ownMachines == true { loaded.specification.reserveMachines() }
-        call.audit(subject: loaded.specification.name, organisation: organisation)
+        call.audit(subject: loaded.specification.name)
+        let organisation = try await choose(upload.organisation, for: call.caller.about(loaded.specification.name))
+        call.audit(organisation: organisation)
         let launched = try await launch(loaded, organisation: organisation, as: call.caller)
         call.setHeader("Location", "/v2/assemblies/\(launched.name)")
         return launched
@@ -164,11 +166,12 @@ extension Launches {
         var specification = loaded.specification
         if grant.isForFreeName {
             if file.upload.ownMachines == true { specification.reserveMachines() }
+            let caller = try call.caller.about(grant.name)
             // A caller with several organisations need not choose one for a plan.
-            let own = call.caller.roles.filter { $0.value >= .operator }.keys.min()
-            let usual = call.caller.may(.operator, in: Ownership.standard) ? nil : own
-            organisation = file.upload.organisation ?? usual
-            try call.caller.require(.operator, in: organisation ?? Ownership.standard)
+            let own = caller.roles.filter { $0.value >= .operator }.keys.min()
+            let usual = caller.may(.operator, in: Ownership.standard) ? nil : own
+            organisation = file.upload.organisation ?? caller.keyOrganisation ?? usual
+            try caller.require(.operator, in: organisation ?? Ownership.standard)
         }
         return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
             var plan = try await store.plan(specification, source: loaded.source, organisation: organisation)
@@ -192,7 +195,7 @@ extension Launches {
         file.upload.name = grant.name
         let (loaded, _) = try await load(file) { _ in grant }
         try call.caller.requireProviders(
-            of: loaded.specification, after: grant.assemblySnapshot().assembly.specification)
+            of: loaded.specification, in: grant.organisation, after: grant.assemblySnapshot().assembly.specification)
         return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
             var warnings = loaded.warnings
             var revised = try await store.update(
@@ -268,10 +271,12 @@ extension Launches {
 
 extension Caller {
     /// A binding brings its provider's secrets, so a limited key adds one only to the assemblies that it is for.
-    fileprivate func requireProviders(of next: AssemblySpecification, after current: AssemblySpecification?) throws {
+    fileprivate func requireProviders(
+        of next: AssemblySpecification, in organisation: String, after current: AssemblySpecification?
+    ) throws {
         let bound = Set(current?.components.flatMap(\.foreignBindings) ?? [])
         for provider in next.components.flatMap(\.foreignBindings) where !bound.contains(provider) {
-            try requireAssembly(provider.assembly)
+            guard keyCovers(provider.assembly, in: provider.organisation ?? organisation) else { throw beyondKey }
         }
     }
 }

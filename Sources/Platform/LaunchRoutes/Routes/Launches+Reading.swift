@@ -51,8 +51,8 @@ extension Launches {
 
     /// Lists the assemblies that a caller may see, by name.
     public func assemblies(for caller: Caller) async throws -> [AssemblySummary] {
-        try await snapshot().overview(of: caller.scope).assemblies.map(\.summary)
-            .filter { caller.mayName($0.name) }
+        try await snapshot().overview(of: caller.personScope).assemblies.map(\.summary)
+            .filter { caller.keyCovers($0.name, in: $0.organisation) }
     }
 
     /// Lists the names of an organisation's assemblies.

@@ -2,6 +2,7 @@ import EventStream
 import LaunchModel
 import Operations
 import REST
+import Waiting
 
 extension EventPosition: CustomSchema {
     public static var schema: JSONSchema { .string() }
@@ -43,18 +44,22 @@ extension Launches {
     private func request(_ call: Call) async throws -> TrackedRequest {
         func find(_ id: String) async throws -> TrackedRequest {
             try await explaining {
-                let all = try await snapshot().requests(in: call.caller.scope)
-                let isLimited = call.caller.limits != nil
-                return try LaunchStore.request(
-                    id,
-                    among: isLimited
-                        ? all.filter { $0.value.action != .drain && call.caller.mayName($0.value.subject) } : all)
+                let current = try await snapshot()
+                var visible = current.requests(in: call.caller.personScope)
+                if call.caller.limits != nil {
+                    visible = visible.filter { tracked in
+                        let name = tracked.value.subject
+                        return tracked.value.action != .drain
+                            && call.caller.keyCovers(name, in: current.owner(of: name, at: tracked.position))
+                    }
+                }
+                return try LaunchStore.request(id, among: visible)
             }
         }
         let (found, deadline) = (try await find(call[Self.id]), Self.endOfWait(call))
         if found.value.state.isFinal || call[Self.wait] == 0 { return found }
-        while deadline > .now, await view.latest?.inventory.requests[found.id]?.value.state.isFinal == false {
-            try await Task.sleep(for: .milliseconds(50))
+        try await poll(every: .milliseconds(50), atMost: deadline - .now) {
+            await view.latest?.inventory.requests[found.id]?.value.state.isFinal != false
         }
         return try await find(found.id)
     }

@@ -34,7 +34,7 @@ extension Launches {
         }
     }
 
-    private func secrets(of assembly: String?) async throws -> [ListedSecret] {
+    func secrets(of assembly: String?) async throws -> [ListedSecret] {
         try await explaining { try await LaunchStore(client: client).secrets(of: assembly) }
     }
 

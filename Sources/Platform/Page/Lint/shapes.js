@@ -90,7 +90,7 @@
  *   usage: Usage, routes?: number, assemblies: {assembly: string, usage: Usage, lacks: string[]}[]}} OrganisationStatus
  * @typedef {{email: string, name: string, role: string}} Member
  * @typedef {{id: string, name: string, signs: boolean, expiresAt?: string, lastUsedAt?: string, assemblies?: string[],
- *   verbs?: string[]}} Key
+ *   verbs?: string[], organisations?: Record<string, string>, warning?: string}} Key
  * @typedef {{id: string, name: string, type: string, fingerprint: string}} SSHKey
  * @typedef {{organisation: string, name: string, description: string, format: string, by: string, updatedAt: string,
  *   isShipped?: boolean}} Entry

@@ -66,7 +66,7 @@ struct Exchange {
             try caller.require(route.access)
             try caller.require(oneOf: route.keyVerbs)
             for (name, value) in captures where name == "name" {
-                try caller.requireAssembly(Arguments.decode(value, field: name))
+                caller = try caller.about(Arguments.decode(value, field: name))
             }
         }
         let arguments = try Arguments(
@@ -187,9 +187,10 @@ struct Exchange {
             guard let authenticator else { return true }
             let current: Caller?
             do { current = try await authenticator.refresh(caller) } catch { return true }
-            guard let current else {
+            guard var current else {
                 throw Problem.unauthorized("the session or key has ended; log in again", cause: .init(.credentialEnded))
             }
+            current.assembly = caller.assembly
             return current == caller
         }
     }

@@ -18,12 +18,14 @@ struct KeysCommand: ParsableCommand {
             let rows: [ProgramKey] = try await gateway.list(["keys"], query: ["email": email])
             try session.print(rows, in: Table("ID", "NAME", "SIGNS", "EXPIRES", "LAST USE", "LIMITS")) { table, row in
                 let verbs = row.verbs?.map(\.rawValue).joined(separator: ",") ?? "all verbs"
-                let names = row.assemblies?.joined(separator: ",") ?? "all assemblies"
+                let names =
+                    row.assemblies.map { KeyLimits.describe($0, in: row.organisations ?? [:]) } ?? "all assemblies"
                 table.add(
                     row.id, row.name, row.signs ? "yes" : "no", Words.time(row.expiresAt, or: "never"),
                     Words.time(row.lastUsedAt, or: "never"),
                     row.verbs == nil && row.assemblies == nil ? "none" : "\(verbs) on \(names)")
             }
+            session.warn(rows.compactMap(\.warning))
         }
     }
 
@@ -34,8 +36,13 @@ struct KeysCommand: ParsableCommand {
         @Flag(help: "Let it sign requests; the database then holds the key itself.") var signs = false
         @Option(help: "Its life (default: no end).") var expiresInDays: Int?
         @Option(help: "Its last day in UTC, such as 2027-06-30, or a time in RFC 3339.") var until: String?
-        @Option(name: .customLong("assembly"), help: "Limit it to this assembly; repeat it, or use commas.")
+        @Option(
+            name: .customLong("assembly"),
+            help: "Limit it to this assembly, as NAME or ORGANISATION/NAME; repeat it, or use commas.")
         var assemblies: [String] = []
+        @Option(
+            help: "The assemblies' organisation (default: each name's owner, or else \"default\" or your only one).")
+        var organisation: String?
         @Option(name: .customLong("verb"), help: "Limit it to this; repeat it, or use commas: \(Add.verbNames).")
         var verbs: [String] = []
         @OptionGroup var global: GlobalOptions
@@ -43,10 +50,14 @@ struct KeysCommand: ParsableCommand {
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
             var new = NewProgramKey(name: name, signs: signs, expiresInDays: expiresInDays)
             new.assemblies = Self.split(assemblies)
+            new.organisation = organisation
             new.verbs = try chosenVerbs()
             new.expiresAt = try end()
             let key: ProgramKey = try await gateway.send(.post, ["keys"], body: new)
             session.report(key, key.secret ?? "")
+            if session.format == .table, let names = key.assemblies, let organisations = key.organisations {
+                session.console.complain(printable("the key is for \(KeyLimits.describe(names, in: organisations))"))
+            }
         }
 
         func validate() throws { _ = (try chosenVerbs(), try end()) }

@@ -1,4 +1,6 @@
+import AccountModel
 import ArgumentParser
+import GatewayClient
 import IncidentOperations
 
 struct StatusCommand: StoreCommand {
@@ -14,6 +16,11 @@ struct StatusCommand: StoreCommand {
     func run(in session: Session) async throws {
         let status = try await session.incidents.status()
         try session.print(status) { Words.sections(Self.sections(of: status)) }
+        // People rarely list their keys. The status counts even if the gateway's database is unreachable.
+        guard session.format == .table, case .gateway(let gateway) = session.destination,
+            let keys: [ProgramKey] = try? await gateway.list(["keys"])
+        else { return }
+        session.warn(keys.compactMap(\.warning))
     }
 
     private static func sections(of status: ClusterStatus) -> [(String, [String])] {

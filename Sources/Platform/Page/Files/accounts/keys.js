@@ -8,18 +8,31 @@ import { ask, confirmLoss, reveal } from "../parts/dialog.js";
 import { button, checkbox, choice, field, labelled, rowButton } from "../parts/forms.js";
 import { aside, loaded, section, table } from "../parts/layout.js";
 
+/** @param {Key} key */
+function limitsOf({ assemblies, organisations, verbs }) {
+  const names = assemblies?.map(name => organisations?.[name] ? `${name} (${organisations[name]})` : name);
+  return `${verbs?.join(", ") ?? "all verbs"} on ${names?.join(", ") ?? "all assemblies"}`;
+}
+
 function askKey() {
   ask({
     title: "A key for a program",
     body: () => [
-      field("Name", "title", { required: true }, "The key may do all that you may. megam keys add makes limited ones."),
+      field("Name", "title", { required: true }),
+      field("Assemblies", "assemblies", { placeholder: "shop, acme/wiki" },
+        "Without any, the key may do all that you may. megam keys add also limits its verbs."),
+      field("Organisation", "organisation", {}, "That of the assemblies. By default it is each name's owner, or else your usual one."),
       choice("Expires", "days", [["90", "In 90 days"], ["365", "In a year"], ["", "Never"]]),
       checkbox("It also signs requests (X-Megam-HMAC)", "signs"),
     ],
     verb: "Make key",
-    async submit({ title, days, signs }) {
-      const { secret } = await change("POST", "keys", { name: title, signs: Boolean(signs), expiresInDays: Number(days) || undefined });
-      reveal(`The key ${title}`, secret, "A program sends it as Authorization: Bearer KEY.");
+    async submit({ title, assemblies, organisation, days, signs }) {
+      const key = await change("POST", "keys", {
+        name: title, signs: Boolean(signs), expiresInDays: Number(days) || undefined, organisation: organisation.trim() || undefined,
+        assemblies: assemblies.trim() ? assemblies.split(/[\s,]+/).filter(Boolean) : undefined,
+      });
+      const limits = key.assemblies ? ` It has ${limitsOf(key)}.` : "";
+      reveal(`The key ${title}`, key.secret, `A program sends it as Authorization: Bearer KEY.${limits}`);
     },
   });
 }
@@ -46,8 +59,7 @@ export function keyTables(signal, email) {
   return () => [
     section("Keys for programs", loaded(keys, "the keys", ({ items }) => table(items, key => key.id, {
       Name: key => [key.name, key.signs && aside("signs requests"),
-        (key.assemblies || key.verbs)
-          && aside(`${key.verbs?.join(", ") ?? "all verbs"} on ${key.assemblies?.join(", ") ?? "all assemblies"}`)],
+        (key.assemblies || key.verbs) && aside(limitsOf(key)), key.warning && h("div.small.warned", {}, key.warning)],
       "Last used": key => key.lastUsedAt ? ago(key.lastUsedAt) : "never",
       "Expires.wide": key => key.expiresAt ? day(key.expiresAt) : "never",
       ".actions": ({ id, name }) => rowButton("Revoke…", name, () =>
