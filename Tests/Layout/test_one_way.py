@@ -16,15 +16,25 @@ WATCH_ONCE = {
 }
 RETRY = re.compile(r"sleep\(for: [^\n]*\.next\(\)")
 TIMEOUT = re.compile(r"addTask \{\s*try\?? await Task\.sleep\(")
+LITERAL_SLEEP = re.compile(r"Task\.sleep\(\s*(?:nanoseconds:|for: [^\n{]*\.(?:milli|micro|nano)?seconds\([^)]*\d)")
+MOST_LITERAL_SLEEPS = 40
+#: A loop that only sleeps, as a polling lock does.
+POLLING = re.compile(r"\b(?:while [^\n]*|repeat )\{\s*try\?? await Task\.sleep\([^\n]*\s*\}")
+#: A failure that is logged at debug level, and perhaps slept over.
+SILENT_FAILURE = re.compile(r"\bcatch\b[^{]*\{[^}]*\blogger\.debug\(")
+#: These pass the failure on in another way, or another loop reports the same fault.
+REPORTED_ELSEWHERE = {"LoginKeeper.swift", "PoolCaller.swift", "RunCredentials.swift", "SampleIntake.swift"}
+OWN_LOOP = re.compile(r"\bfor await _ in\b|\bwhile !Task\.isCancelled\b|\bwhile \(try\? await Task\.sleep")
 CAUSE = re.compile(r"(?<![\w.])(?:Failure)?Cause\((?!text:|rawValue:|json:)")
 KEY = re.compile(r'"/megam/[a-z]')
 LIBYAML = re.compile(r"\byaml_parser_parse\(")
 
 
-def files_with(pattern: re.Pattern, wings: str = "*") -> set[str]:
-    def code(path: Path) -> str:
-        return re.sub(r"(?m)(^|\s)//.*", "", path.read_text())
+def code(path: Path) -> str:
+    return re.sub(r"(?m)(^|\s)//.*", "", path.read_text())
 
+
+def files_with(pattern: re.Pattern, wings: str = "*") -> set[str]:
     return {path.name for wing in wings.split() for path in SOURCES.glob(f"{wing}/**/*.swift") if pattern.search(code(path))}
 
 
@@ -35,6 +45,26 @@ def test_only_the_follower_follows_the_store() -> None:
 def test_retries_and_timeouts_are_those_of_waiting() -> None:
     assert not files_with(RETRY), "use BackOff.retry or BackOff.sleep"
     assert files_with(TIMEOUT) == {"Within.swift"}, "use within"
+
+
+def test_few_sleeps_have_a_literal_time() -> None:
+    found = [path.name for path in SOURCES.rglob("*.swift") for _ in LITERAL_SLEEP.findall(code(path))]
+    assert len(found) <= MOST_LITERAL_SLEEPS, "use ControlLoop, poll or BackOff.retry"
+
+
+def test_no_lock_or_wait_polls_by_hand() -> None:
+    # These check a stream's credentials at each interval, or take the pause from the work.
+    assert files_with(POLLING) <= {"EventFeed.swift", "Exchange.swift", "Exporter.swift"}, "use KeyedLock or poll"
+
+
+def test_no_failure_is_only_logged_at_debug_level() -> None:
+    assert files_with(SILENT_FAILURE) <= REPORTED_ELSEWHERE, "throw it from the round of a ControlLoop"
+
+
+def test_the_controllers_run_in_the_control_loop() -> None:
+    # The campaign, the survey of the store, which cannot fail, and one login.
+    allowed = {"Engine.swift", "Notifier.swift", "GatewayVisitor.swift"}
+    assert files_with(OWN_LOOP, "Scheduling Operations Ingress Clouds") <= allowed, "use ControllerBoard.loop"
 
 
 def test_causes_come_from_their_constructors() -> None:
@@ -59,6 +89,10 @@ def test_one_file_reads_the_events_of_libyaml() -> None:
         (WATCH, "for try await update in leading.client.watch(range, from: 1) {"),
         (RETRY, "try await Task.sleep(for: pauses.next())"),
         (TIMEOUT, "group.addTask {\n try? await Task.sleep(for: limit)"),
+        (LITERAL_SLEEP, "try? await Task.sleep(for: .seconds(isIdle ? 2 : 1))"),
+        (POLLING, "while !busy.insert(id).inserted { try await Task.sleep(for: pause) }"),
+        (SILENT_FAILURE, '} catch {\n stored = nil\n logger.debug("cannot go on")'),
+        (OWN_LOOP, "for await _ in signals {"),
         (CAUSE, "return Cause(.nodeDown)"),
         (KEY, 'let key = "/megam/incidents/"'),
     ],
