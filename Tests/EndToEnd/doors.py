@@ -1,5 +1,6 @@
 """Doors on a site, with Debian's HAProxy on loopback, and a component to put behind them."""
 
+import base64
 import contextlib
 import http.client
 import os
@@ -98,6 +99,10 @@ class Door:
             return 0, repr(error)
         finally:
             connection.close()
+
+    def log_in(self, host: str, password: str) -> tuple[int, str]:
+        """Like `get`, as the user that a route has by default."""
+        return self.get(host, Authorization="Basic " + base64.b64encode(f"admin:{password}".encode()).decode())
 
     def wrk(self, host: str, *headers: str) -> list[str]:
         return wrk(f"http://127.0.0.1:{self.http}/", f"Host: {host}", *headers)

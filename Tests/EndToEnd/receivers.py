@@ -5,6 +5,7 @@ import email.policy
 import json
 import ssl
 import threading
+from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from email.message import EmailMessage
@@ -19,9 +20,16 @@ from standardwebhooks import Webhook
 
 
 class MailServer:
-    """With an identity it demands STARTTLS and the login, or speaks TLS from the start."""
+    """With an identity it demands STARTTLS and the login, or speaks TLS from the start.
 
-    def __init__(self, host: str = "127.0.0.1", identity: Identity | None = None, login: tuple[str, str] = ("", ""), implicit: bool = False) -> None:
+    It offers `mechanisms`, and answers a wrong login with `refusal` if that is set.
+    """
+
+    def __init__(
+        self, host: str = "127.0.0.1", identity: Identity | None = None, login: tuple[str, str] = ("", ""), implicit: bool = False,
+        mechanisms: Collection[str] = ("LOGIN", "PLAIN"),
+    ) -> None:  # fmt: skip
+        self.refusal: str | None = None
         self.mails: list[EmailMessage] = []
         self.recipients: list[list[str]] = []
         (port,) = free_ports(1)
@@ -31,12 +39,18 @@ class MailServer:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(identity.cert, identity.key)
             options = {"ssl_context": context} if implicit else {"tls_context": context, "require_starttls": True, "auth_required": True}
+        options["auth_exclude_mechanism"] = {"GSSAPI", "LOGIN", "PLAIN"} - set(mechanisms)
 
         def authenticate(*arguments: Any) -> AuthResult:
             given: LoginPassword = arguments[-1]
-            return AuthResult(success=(given.login.decode(), given.password.decode()) == login, handled=False)
+            is_right = (given.login.decode(), given.password.decode()) == login
+            return AuthResult(success=is_right, handled=False, message=None if is_right else self.refusal)
 
         self.controller = Controller(self, hostname=host, port=port, authenticator=authenticate, server_hostname="mail.test", ready_timeout=60, **options)
+
+    async def auth_GSSAPI(self, _server: object, _arguments: list[str]) -> AuthResult:  # noqa: N802 (aiosmtpd's name)
+        """Exchange offers it, and no engine has a ticket for it."""
+        return AuthResult(success=False, handled=False)
 
     async def handle_DATA(self, _server: object, _session: object, envelope: Envelope) -> str:  # noqa: N802 (aiosmtpd's name)
         self.recipients.append(envelope.rcpt_tos)
@@ -65,16 +79,19 @@ class Call:
 
 
 class WebReceiver:
-    """Answers every request with `status`."""
+    """Answers every request with `status`. As a chat service does, it refuses a `text` that is longer than its path's entry in `limits`."""
 
     def __init__(self, host: str = "127.0.0.1") -> None:
         self.calls: list[Call] = []
         self.status = 200
+        self.limits: dict[str, int] = {}
         receiver = self
 
         class Handler(BaseHTTPRequestHandler):
             def do_POST(self) -> None:
                 body, status = self.rfile.read(int(self.headers.get("Content-Length", 0))), receiver.status
+                if self.path in receiver.limits and len(json.loads(body)["text"]) > receiver.limits[self.path]:
+                    status = 400
                 receiver.calls.append(Call(self.path, {name.lower(): value for name, value in self.headers.items()}, body, status, datetime.now(UTC)))
                 self.send_response(status)
                 self.send_header("Location", "/redirected")

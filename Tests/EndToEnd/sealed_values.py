@@ -7,11 +7,12 @@ import ctypes
 import ctypes.util
 import hmac
 import json
+import os
 import re
 from pathlib import Path
 
 MARK = b"\0sealed:"
-SET_TAG = 0x11
+GET_TAG, SET_TAG = 0x10, 0x11
 SCOPES = [
     (r"/megam/agents/([^/]*)/(?:assignments|preflights|certificates)/.*", "node"),
     (r"/megam/reports/([^/]*)/.*", "node"),
@@ -55,17 +56,50 @@ def unseal(key: bytes | str, value: bytes, keys: list[bytes]) -> bytes:
     """Returns the plain value of a key of the store. A value that is not sealed comes back as it is."""
     if sealed_by(value) is None:
         return value
-    name = key.decode() if isinstance(key, bytes) else key
+    return decrypt(*parts(key.decode() if isinstance(key, bytes) else key, value, keys))
+
+
+def reseal(key: str, value: bytes, plain: bytes, keys: list[bytes]) -> bytes:
+    """Returns another plain value for a key of the store, sealed as its present value is."""
+    if sealed_by(value) is None:
+        return plain
+    secret, body, context = parts(key, value, keys)
+    return value.removesuffix(body) + encrypt(secret, plain, context)
+
+
+def parts(name: str, value: bytes, keys: list[bytes]) -> tuple[bytes, bytes, bytes]:
+    """Returns the cipher's key for a sealed value, its body, and the context that its tag covers."""
     kind, scope = next((kind, "/".join(found.groups())) for text, kind in SCOPES if (found := re.fullmatch(text, name)))
     root = next(each for each in keys if key_id(each) == sealed_by(value))
     header, body = value.split(b"\n", 1)
-    return decrypt(derived(derived(root, f"values of {kind}"), f"scope {scope}"), body, header + b"\n" + name.encode())
+    return derived(derived(root, f"values of {kind}"), f"scope {scope}"), body, header + b"\n" + name.encode()
+
+
+def openssl() -> ctypes.CDLL:
+    crypto = ctypes.CDLL(ctypes.util.find_library("crypto") or "libcrypto.so.3")
+    crypto.EVP_CIPHER_CTX_new.restype = crypto.EVP_aes_256_gcm.restype = ctypes.c_void_p
+    return crypto
+
+
+def encrypt(key: bytes, plain: bytes, context: bytes) -> bytes:
+    """Makes a body for `decrypt`."""
+    crypto, nonce = openssl(), os.urandom(12)
+    text, tag, count = ctypes.create_string_buffer(len(plain)), ctypes.create_string_buffer(16), ctypes.c_int()
+    cipher = ctypes.c_void_p(crypto.EVP_CIPHER_CTX_new())
+    try:
+        crypto.EVP_EncryptInit_ex(cipher, ctypes.c_void_p(crypto.EVP_aes_256_gcm()), None, key, nonce)
+        crypto.EVP_EncryptUpdate(cipher, None, ctypes.byref(count), context, len(context))
+        crypto.EVP_EncryptUpdate(cipher, text, ctypes.byref(count), plain, len(plain))
+        crypto.EVP_EncryptFinal_ex(cipher, ctypes.create_string_buffer(32), ctypes.byref(count))
+        assert crypto.EVP_CIPHER_CTX_ctrl(cipher, GET_TAG, len(tag), tag) == 1
+    finally:
+        crypto.EVP_CIPHER_CTX_free(cipher)
+    return nonce + text.raw + tag.raw
 
 
 def decrypt(key: bytes, body: bytes, context: bytes) -> bytes:
     """AES-256-GCM by the system's OpenSSL. The body is the nonce, the cipher text and the tag."""
-    crypto = ctypes.CDLL(ctypes.util.find_library("crypto") or "libcrypto.so.3")
-    crypto.EVP_CIPHER_CTX_new.restype = crypto.EVP_aes_256_gcm.restype = ctypes.c_void_p
+    crypto = openssl()
     nonce, text, tag = body[:12], body[12:-16], body[-16:]
     plain, rest, count = ctypes.create_string_buffer(len(text)), ctypes.create_string_buffer(32), ctypes.c_int()
     cipher = ctypes.c_void_p(crypto.EVP_CIPHER_CTX_new())

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from doors import Door, echo, no_request_fails, site_with_doors, update_roll_back_and_drain
+from generated_values import placeholder, specification
 from harness import Processes, Server, free_ports
 from launch_harness import Programs
 from policy_harness import top
@@ -40,14 +41,21 @@ def test_a_fixed_port_that_a_door_holds_gets_a_warning(door: Door, tmp_path: Pat
 def test_a_door_serves_hosts_paths_and_ports_beside_a_route_that_it_cannot_serve(door: Door) -> None:
     site = door.agent.site
     tcp, taken = free_ports(2)
-    web = echo("web", [{"host": "plain.test", "tls": "off"}, "shop.test", {"tcp": tcp}, {"tcp": taken}])
+    staff = {"host": "staff.test", "tls": "off", "password": "${admin-password}"}
+    web = echo("web", [{"host": "plain.test", "tls": "off"}, "shop.test", staff, {"tcp": tcp}, {"tcp": taken}])
+    api = echo("api", [{"host": "plain.test", "path": "/api", "tls": "off"}], version="api")
     with socket.create_server(("127.0.0.1", taken)):
-        name = site.launch("shop", web, echo("api", [{"host": "plain.test", "path": "/api", "tls": "off"}], version="api"))
+        name = site.launch("shop", web, api, inputs={"admin-password": {"generate": True}})
         door.wait_status(200, "plain.test")
         door.wait_status(200, "plain.test", "/api")
         wait_until(lambda: f"cannot listen at port {taken}" in (text := site.megam("why", name, expect=None).text) or Complaint(text), "why")
     versions = [json.loads(door.get("Plain.test:80", path)[1])["version"] for path in ("/", "/api", "/api/x?y", "/apis")]
     assert versions == ["1", "api", "api", "1"] and door.get("other.test")[0] == 404
+
+    # Anybody can compute the placeholder of a generated input.
+    door.wait_status(401, "staff.test")
+    words = specification(site, name)["inputs"]["admin-password"], placeholder("admin-password")
+    assert [door.log_in("staff.test", word)[0] for word in words] == [200, 401]
 
     door.wait_status(308, "shop.test")
     assert door.get("shop.test", "/a?b=c") == (308, f"https://shop.test:{door.https}/a?b=c")

@@ -1,14 +1,18 @@
 """Generated secrets, and bindings across assemblies: docs/reference/inputs.md and bindings.md."""
 
+import json
 import os
 import re
 import subprocess
 import sys
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 from harness import ROOT, Processes, Server
 from launch_harness import Programs, Site, component, running_site
+from platform_harness import Platform
+from test_secrets import member
 from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("it needs nothing of the store that other tests do not try")
@@ -88,6 +92,51 @@ def test_a_client_starts_with_its_own_login_when_the_provider_has_made_it(site: 
     site.megam("destroy", db, "--even-if-used", "--wait")
     await_cause("unknown-provider")
     assert site.runs(shop)
+
+
+@pytest.mark.long("launches")
+def test_a_foreign_client_cannot_change_what_the_providers_log_hides(site: Site) -> None:
+    db, blog = site.name("db"), site.name("blog")
+    with Platform(site) as platform:
+        (acme, provider), (other, client) = member(platform), member(platform)
+        binding = f"main.{db}.{acme}"
+
+        def upload(name: str, main: dict[str, Any]) -> dict[str, str]:
+            return {"text": site.write({"name": name, "components": [main]}).read_text()}
+
+        def lines() -> list[str]:
+            return [line["text"] for line in provider.ok("GET", f"/v2/assemblies/{db}/logs")["items"]]
+
+        def hidden() -> str:
+            return json.dumps([entry.value for entry in site.keys(f"/megam/assemblies/{db}/former-secrets").values()])
+
+        # The provider prints the logins when the file `tell` exists. It lists no client as ready, so none starts.
+        script = 'echo "ERROR with $TOKEN"; until [ -e tell ]; do sleep 0.2; done; grep MEGAM_CLIENTS "$MEGAM_BINDINGS"; exec sleep 900'
+        offer = {"env": {"PASSWORD": "${client.password}"}, "organisations": [other]}
+        provider.ok("PUT", f"/v2/secrets/{db}/token", json={"value": "the-former-secret"})
+        provider.ok("POST", "/v2/assemblies", json=upload(db, site.shell("main", script, secrets={"TOKEN": {"secret": "token"}}, offer=offer, **QUICK)))
+        site.wait_state(db, "running")
+        wait_until(lambda: lines() == ["ERROR with (secret)"], "the provider's line")
+        provider.ok("PUT", f"/v2/secrets/{db}/token", json={"value": "the-present-secret"})
+
+        # Only the launch shows that a secret is the password of a binding.
+        secret, file = f"/v2/secrets/{blog}/{binding}", upload(blog, site.shell("web", "exec sleep 900", binds=[binding], **QUICK))
+        client.ok("PUT", secret, json={"value": "ERROR"})
+        assert "at least 16 characters" in client.post("/v2/assemblies", json=file).text
+        client.ok("DELETE", secret)
+        client.ok("POST", "/v2/assemblies", json=file)
+        assert "at least 16 characters" in client.put(secret, json={"value": "ERROR"}).text
+
+        # A list of hidden values has room for 64.
+        for number in range(70):
+            password = f"the-password-number-{number:02}"
+            client.ok("PUT", secret, json={"value": password})
+            wait_until(lambda: password in hidden(), f"the engine to hide {password}")
+        wait_until(lambda: password in inside(site, db, 'cat "$MEGAM_BINDINGS"'), "the provider to have the last password")
+        inside(site, db, "touch tell")
+        wait_until(lambda: len(lines()) == 2, "the line with the logins")
+        first, logins = lines()
+        assert first == "ERROR with (secret)" and "(secret)" in logins and password not in logins
 
 
 @pytest.mark.parametrize("file", ["postgres/postgres.yaml", "redis.yaml"])

@@ -4,8 +4,10 @@ import contextlib
 import json
 import re
 import socket
+import sqlite3
 import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -47,7 +49,7 @@ def test_a_limited_key_deploys_its_assembly_and_does_nothing_else(platform: Plat
     admin = Laptop(platform.directory, MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.admin.token)
     assert "none of read, logs" in admin("keys add ci --verb deploy", 2).text
     token = admin(f"keys add ci --assembly {own} --verb launch,update --until 2035-06-30").out.strip()
-    assert re.search(rf"ci .*launch,update on {own}", admin("keys").out)
+    assert re.search(rf"ci .*launch,update on {own} \(default\)", admin("keys").out)
     job = Laptop(platform.directory, MEGAM_GATEWAY=platform.url, MEGAM_KEY=token)
     (platform.directory / "files").mkdir()
     for verb in "launch", "update":
@@ -78,8 +80,146 @@ def test_a_limited_key_deploys_its_assembly_and_does_nothing_else(platform: Plat
     assert admitted == open_to_all | {"GET /v2/session", "GET /v2/engine", "GET /v2/assemblies", "POST /v2/bundles", "PUT /v2/uploads/{id}"}
 
 
+def limited_key(platform: Platform, person: Client, *assemblies: str) -> Client:
+    return Client(platform.url, person.ok("POST", "/v2/keys", json={"name": "ci", "assemblies": assemblies})["secret"])
+
+
+def test_an_admins_key_stays_in_its_assemblys_organisation(platform: Platform) -> None:
+    name, stranger = platform.site.name("shop"), operator(platform, "strangers")
+    key = limited_key(platform, platform.admin, name)
+    refusal = key.post("/v2/assemblies", json=upload(name) | {"organisation": "strangers"})
+    assert refusal.status_code == 403 and f"is limited to {name} (default)" in refusal.text
+    stranger.ok("POST", "/v2/assemblies", json=upload(name, count=0))
+    answers = [
+        key.get(f"/v2/assemblies/{name}"), key.post(f"/v2/assemblies/{name}/commands", json={"command": ["true"]}),
+        key.put(f"/v2/secrets/{name}/token", json={"value": "of-the-key", "organisation": "strangers"}),
+    ]  # fmt: skip
+    assert [answer.status_code for answer in answers] == [403] * 3 and key.items("/v2/assemblies") == []
+
+
+@pytest.mark.long("gateway")
+@pytest.mark.parametrize("role", ["admin", "operator"])
+def test_a_key_reaches_nothing_of_its_name_in_another_organisation(platform: Platform, tmp_path: Path, role: str) -> None:
+    home, away, name = f"home-{role}", f"away-{role}", platform.site.name(f"shop-{role}")
+    person, stranger = operator(platform, home), operator(platform, away)
+    if role == "admin":
+        person = platform.admin
+    else:
+        platform.admin.ok("PUT", f"/v2/organisations/{away}/members/a@{home}.example", json={"role": "operator"})
+
+    def laptop(token: str | None) -> Laptop:
+        return Laptop(tmp_path, MEGAM_GATEWAY=platform.url, MEGAM_KEY=token or "")
+
+    megam, fields = laptop(person.token), {"secrets": {"TOKEN": {"secret": "token"}}}
+    megam.write({"shop.yaml": upload(name)["text"]})
+    if role == "operator":
+        assert f"choose one of {away}, {home}" in megam(f"keys add ci --assembly {name}", None).err
+    made = [megam(f"keys add ci {flags}") for flags in (f"--assembly {name} --organisation {home}", f"--assembly {home}/{name}")]
+    assert all(f"the key is for {name} ({home})" in each.err for each in made)
+    assert [row["organisations"] for row in person.items("/v2/keys") if row.get("assemblies") == [name]] == [{name: home}] * 2
+    jobs, key = [laptop(each.out.strip()) for each in made], Client(platform.url, made[0].out.strip())
+
+    # The name is free. Without a flag, the key launches in its own organisation.
+    for job in jobs:
+        for line in "launch shop.yaml", "plan shop.yaml", f"secrets set {name} token":
+            assert f"is limited to {name} ({home})" in job(f"{line} --organisation {away}", 1, typed="of-the-key").err, line
+    jobs[0]("launch shop.yaml --wait")
+    assert [row["organisation"] for row in key.items("/v2/assemblies")] == [home]
+    jobs[1](f"destroy {name} --wait")
+
+    # A secret keeps the name for the other organisation.
+    secret, one = f"/v2/secrets/{name}/token", f"/v2/assemblies/{name}"
+    stranger.ok("PUT", secret, json={"value": "of-the-stranger"})
+
+    def admitted(*calls: tuple[str, str, Any]) -> list[str]:
+        answers = {f"{method} {path} {body}": key.request(method, path, json=body, stream=True) for method, path, body in calls}
+        for answer in answers.values():
+            answer.close()
+        return [f"{call}: {answer.status_code}" for call, answer in answers.items() if answer.status_code not in (403, 404, 409)]
+
+    writes = [
+        ("DELETE", secret, None), ("PUT", secret, {"value": "of-the-key"}), ("PUT", secret, {"value": "of-the-key", "organisation": away}),
+        ("POST", "/v2/assemblies", upload(name, **fields)), ("POST", "/v2/assemblies", upload(name, **fields) | {"organisation": away}),
+    ]  # fmt: skip
+    assert admitted(*writes) == []
+
+    # The other organisation has launched the name.
+    launched = stranger.ok("POST", "/v2/assemblies", json=upload(name, **fields))
+    platform.site.wait_state(name, "running")
+    request = stranger.items("/v2/requests", assembly=launched["name"])[0]["id"]
+    reads = "backups events feedback file history policies progress schedules timeline why workflows logs logs/stream logs/download routes/log"
+    number = platform.site.keys(f"/megam/assemblies/{name}/")[f"/megam/assemblies/{name}/spec"].create_revision
+    reads += f" rollback-preview destroy-preview progress/stream?launch={number}&after={number}"
+    assert admitted(
+        *writes, ("GET", one, None), *(("GET", f"{one}/{part}", None) for part in reads.split()), ("GET", f"/v2/requests/{request}", None),
+        ("POST", "/v2/plan", upload(name)), ("POST", "/v2/logs/stream", {"subject": name}), ("PUT", one, upload(name)), ("DELETE", one, None),
+        ("POST", f"{one}/commands", {"command": ["true"]}), ("POST", f"/v2/instances/{name}.web.0/backup", {}),
+        *(("POST", f"{one}/{action}", {}) for action in ("stop", "start", "restart", "rollback", "cancel")),
+    ) == []  # fmt: skip
+    command = f"exec -n {name}.web.0 -- printenv TOKEN"
+    for job in jobs:
+        assert job("list -o json").json == [] and "of-the-stranger" not in job(command, None).text
+
+    # A new key follows the name's owner, and works there.
+    rightful = megam(f"keys add ci --assembly {name}")
+    assert f"the key is for {name} ({away})" in rightful.err
+    assert laptop(rightful.out.strip())(command).out.strip() == "of-the-stranger"
+
+
+@pytest.mark.long("gateway")
+def test_a_key_of_release_0_4_gets_the_organisation_that_it_was_made_for(platform: Platform, tmp_path: Path) -> None:
+    first, second = operator(platform, "first"), operator(platform, "second")
+    kept, lost, later, free = map(platform.site.name, ("kept", "lost", "later", "free"))
+
+    def old_key(person: Client, *names: str) -> tuple[str, Client]:
+        """Release 0.4 stored the bare names."""
+        made = person.ok("POST", "/v2/keys", json={"name": "old", "assemblies": names})
+        with contextlib.closing(sqlite3.connect(platform.database, timeout=60)) as database, database:
+            row = "credential = (SELECT digest FROM credentials WHERE key_id = ?)"
+            database.execute(f"UPDATE key_limits SET limits = ? WHERE {row}", (json.dumps({"assemblies": sorted(names)}), made["id"]))
+        return made["id"], Client(platform.url, made["secret"])
+
+    def audited(person: Client, key_id: str) -> dict[str, str]:
+        return {each["organisation"]: each["detail"] for each in person.items("/v2/audit", subject=key_id) if each["by"] == "(upgrade)"}
+
+    for name in kept, lost:
+        first.ok("POST", "/v2/assemblies", json=upload(name, count=0))
+    key_id, key = old_key(platform.admin, kept, lost, later, free)
+    platform.site.megam("destroy", lost, "--wait")
+    for name in lost, later:
+        second.ok("POST", "/v2/assemblies", json=upload(name, count=0))
+
+    # A gateway that starts needs no call of the key or of its person.
+    upgraded = platform.add_gateway()
+    start = "old, of admin@localhost, is limited to"
+    entries = {"first": f"{start} {kept} (first), {lost} (first)", "default": f"{start} {free} (default), {later} (default)"}
+    wait_until(lambda: audited(platform.admin, key_id) == entries, "an entry of the audit for each organisation")
+    upgraded.kill()
+    assert [key.get(f"/v2/assemblies/{name}").status_code for name in (kept, lost, later)] == [200, 403, 403]
+    assert key.post("/v2/assemblies", json=upload(free, count=0) | {"organisation": "second"}).status_code == 403
+    assert [row["name"] for row in key.items("/v2/assemblies")] == [kept]
+    admin = Laptop(tmp_path, MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.admin.token)
+    warning = f"the key old named no organisation, and is now limited to {free} (default), {kept} (first), {later} (default), {lost} (first)"
+    for command in "keys list", "status":
+        assert warning in admin(command).err, command
+    assert audited(platform.admin, key_id) == entries
+
+    # A gateway of 0.4 may make a key after that. Its first use migrates it, here to its person's only organisation.
+    key_id, key = old_key(second, free)
+    assert key.ok("POST", "/v2/assemblies", json=upload(free, count=0))["name"] == free
+    assert audited(platform.admin, key_id) == {"second": f"old, of a@second.example, is limited to {free} (second)"}
+    (listed,) = second.items("/v2/keys")
+    assert listed["organisations"] == {free: "second"} and f"{free} (second)" in listed["warning"]
+    assert second.get(f"/v2/assemblies/{free}").ok
+
+
 @pytest.mark.parametrize(
-    "fields", [{"assemblies": []}, {"assemblies": [""]}, {"verbs": []}, {"signs": True, "verbs": ["read"]}, {"expiresAt": "2020-01-01T00:00:00Z"}])
+    "fields",
+    [
+        {"assemblies": []}, {"assemblies": [""]}, {"assemblies": ["a/shop", "b/shop"]}, {"organisation": "default"}, {"verbs": []},
+        {"signs": True, "verbs": ["read"]}, {"expiresAt": "2020-01-01T00:00:00Z"},
+    ],
+)  # fmt: skip
 def test_wrong_limits_name_their_field(platform: Platform, fields: dict[str, Any]) -> None:
     answer = platform.admin.post("/v2/keys", json={"name": "ci", **fields})
     assert answer.status_code == 400 and answer.json()["errors"][0]["field"] == next(iter(fields))

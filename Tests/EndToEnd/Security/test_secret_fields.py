@@ -1,11 +1,14 @@
 """A secret input stays sealed and hidden in every field of a specification, or its launch is refused: docs/reference/secrets.md."""
 
 import json
+import re
 import secrets
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import pytest
+from generated_values import GENERATED, password_hash, placeholder
 from live_folder import paths_in
 from test_sealing import assert_nowhere, contents
 from test_secure_components import running  # noqa: F401
@@ -141,47 +144,83 @@ def test_every_text_field_has_a_row(walls: Walls) -> None:  # noqa: F811
     assert fields == {*KEPT, *REFUSED, *DERIVED.split(), *ELSEWHERE.split()}
 
 
-def test_a_secret_in_any_field_is_found_nowhere(walls: Walls, tmp_path: Path) -> None:  # noqa: F811
-    operator, viewer = walls.person("fields"), walls.person("fields", "viewer")
-    walls.admin("organisations", "grant", "fields", "container-engine", "root")
-    (walls.folder / "context").mkdir()
+def stored_specification(walls: Walls, name: str) -> dict[str, Any]:  # noqa: F811
+    """The specification with its secrets, and without the notes on how it came about."""
+    stored = json.loads(walls.scene.megam("show", name, "-o", "json"))["specification"]
+    return {field: value for field, value in stored.items() if field not in ("revision", "givenInputs")}
+
+
+@pytest.mark.parametrize("origin", ["given", "generated"])
+def test_a_secret_in_any_field_is_in_effect_and_found_nowhere(walls: Walls, tmp_path: Path, origin: str) -> None:  # noqa: F811
+    own, is_generated = f"fields-{origin}", origin == "generated"
+    operator, viewer = walls.person(own), walls.person(own, "viewer")
+    walls.admin("organisations", "grant", own, "container-engine", "root")
+    (walls.folder / "context").mkdir(exist_ok=True)
     (walls.folder / "context/Dockerfile").write_text("FROM localhost/busybox\n")
 
-    def send(verb: str, components: dict[str, Any], top: dict[str, Any], succeeds: bool | None) -> str:
+    def send(verb: str, components: dict[str, Any], top: dict[str, Any], succeeds: bool | None, given: str = "" if is_generated else MARKER) -> str:
         components = {name: {"command": ["sleep", "3000"], **QUICK, **fields} for name, fields in components.items()}
-        file = operator.write({"name": "fields", "inputs": {"password": None}, "components": components, **top})
-        return operator(verb, file, "--input", f"password={MARKER}", succeeds=succeeds)
+        inputs = {"password": {"generate": True} if is_generated else None}
+        file = operator.write({"name": own, "inputs": inputs, "components": components, **top})
+        said = operator(verb, file, *(["--input", f"password={given}"] if given else []), succeeds=succeeds)
+        # The value of a refused launch is stored nowhere, so only its shape can show it.
+        assert not re.search(rf"\b{GENERATED}\b", said), said
+        return said
 
     for name, fields in REFUSED.items():
         said = send("launch", {"main": {key: value for key, value in fields.items() if key != "top"}}, fields.get("top", {}), None)
-        if "launched fields" in said:
-            assert "inputs.password: is never used" in said, name
-            operator("destroy", "fields", "--wait")
+        if f"launched {own}" in said:
+            # A generated input may be meant only as a stored secret, so it gets no warning.
+            assert is_generated or "inputs.password: is never used" in said, name
+            unused = stored_specification(walls, own)
+            value, text = unused.pop("inputs")["password"], json.dumps(unused).lower()
+            assert value.lower() not in text and placeholder("password") not in text, name
+            operator("destroy", own, "--wait")
     assert "routes.host: this field is stored and shown unsealed" in send("plan", {"main": REFUSED["routes.host"]}, {}, succeeds=False)
 
-    operator("secrets", "set", "fields", "word", text="the-password-of-the-repository")
+    operator("secrets", "set", own, "word", text="the-password-of-the-repository")
     kept = {name.replace(".", "-").lower(): fields for name, fields in KEPT.items()}
-    send("launch", {**kept, "bound": {"binds": ["environment"]}}, {}, succeeds=True)
-    saved = "fields.backup-before.0"
+    # A host belongs to the first organisation that uses it.
+    kept["routes-password-hash"] = kept["routes-password-hash"] | {"routes": [{"host": f"{own}.example", "password": S}]}
+    whole = {**kept, "bound": {"binds": ["environment"]}}
+    send("launch", whole, {}, succeeds=True)
+    launched = stored_specification(walls, own)
+    secret = launched["inputs"]["password"]
+    assert re.fullmatch(GENERATED, secret) if is_generated else secret == MARKER
+    assert placeholder("password") not in json.dumps(launched).lower()
+    for component in launched["components"]:
+        if component["name"] == "routes-password-hash":
+            stored = component["routes"][0]["password"]["hash"]
+            assert stored == password_hash(secret, stored.partition(":")[0])
+        elif component["name"] != "bound":
+            assert secret in json.dumps(component), component["name"]
+
+    saved = f"{own}.backup-before.0"
     wait_until(lambda: operator.run("backups", "run", saved, "--wait").returncode == 0, "a backup")
     operator("backups", "restore", saved)
     wait_until(lambda: "-replaced-" in operator("volumes"), "the restore")
-    wait_until(lambda: operator.run("exec", "-n", saved, "--", "touch", "broken", MARKER).returncode == 0, "a command")
-    assert "cannot use" in operator("backups", "run", saved, "--wait", succeeds=False)
+    wait_until(lambda: operator.run("exec", "-n", saved, "--", "touch", "broken", secret).returncode == 0, "a command")
+    assert "cannot use ***" in operator("backups", "run", saved, "--wait", succeeds=False)
     assert "unsealed" in send("update", {**kept, "main": REFUSED["routes.path"]}, {}, succeeds=False)
     # A run that is not the primary has not failed.
     for name in {name for name in kept if not name.startswith("primary")} - {"backup-before"}:
-        wait_until(lambda name=name: f"{name}.0" in viewer("why", "fields", succeeds=None), f"{name} to fail")
-    wait_until(lambda: "cannot use" in viewer.get("/v2/search/logs?assembly=fields"), "a line in the analytics")
+        wait_until(lambda name=name: f"{name}.0" in viewer("why", own, succeeds=None), f"{name} to fail")
+    wait_until(lambda: "cannot use (secret)" in viewer.get(f"/v2/search/logs?assembly={own}"), "a line in the analytics")
 
     parts = " /events /timeline /history /why /logs /feedback /file /backups /progress /policies /destroy-preview".split(" ")
-    paths = [f"assemblies/fields{part}" for part in parts] + "assemblies overview events requests volumes routes audit search/logs".split()
-    assert not [path for path in paths if MARKER in viewer.get(f"/v2/{path}")]
-    operator("destroy", "fields", "--wait")
+    paths = [f"assemblies/{own}{part}" for part in parts] + "assemblies overview events requests volumes routes audit search/logs".split()
+    assert not [path for path in paths if secret.lower() in viewer.get(f"/v2/{path}").lower()]
+    operator("destroy", own, "--wait")
+    if is_generated:
+        # A field that was derived from the placeholder would differ.
+        send("launch", whole, {}, succeeds=True, given=secret)
+        assert stored_specification(walls, own) == launched
+        operator("destroy", own, "--wait")
     walls.scene.control("snapshot", "save", str(tmp_path / "snapshot.db"))
     logs = [walls.folder / f"{name}.log" for name in ("voter", "worker", "engine", "megam-gateway", "megam-analytics")]
     # The instances' own directories have their secrets, and are gone by now.
-    wait_until(lambda: not paths_in(walls.agent(), "runs/fields.*"), "the instances' directories to go")
+    wait_until(lambda: not paths_in(walls.agent(), f"runs/{own}.*"), "the instances' directories to go")
     machines = [walls.scene.data("voter"), walls.scene.data("worker")]
-    assert_nowhere({"the marker": MARKER.encode()}, tmp_path, walls.database.parent, walls.archive, *machines, *logs)
-    assert any(b"/megam/assemblies/fields/spec" in content for content in contents(tmp_path).values())
+    forms = {"the secret": secret.encode(), "the secret in lower case": secret.lower().encode()}
+    assert_nowhere(forms, tmp_path, walls.database.parent, walls.archive, *machines, *logs)
+    assert any(f"/megam/assemblies/{own}/spec".encode() in content for content in contents(tmp_path).values())
