@@ -2,13 +2,16 @@
 
 import json
 import re
+import sqlite3
 import subprocess
 from collections.abc import Iterator
+from contextlib import closing
 from typing import Any
 
 import pytest
 from browser import Browser
 from certificates import Authority
+from etcd3.etcdrpc import rpc_pb2
 from harness import ROOT, Processes, Server
 from launch_harness import Programs, Site, running_site, tidy
 from page_scene import FLAGS, faults_of_views
@@ -201,6 +204,54 @@ def test_a_failed_release_and_a_failed_job_are_told_with_their_last_lines(site: 
     wait_until(lambda: web.story("/late", late) == ["opened job-failed"], "the new channel to hear of it")
 
 
+def test_a_failing_controller_warns_and_is_an_incident_that_outlasts_the_leader(site: Site) -> None:
+    store, key, task = site.store.members[0].kv, b"/megam/upkeep/rollout", "go on with the rollout"
+    first = site.leading_engine()
+    store.Put(rpc_pb2.PutRequest(key=key, value=b"damaged"))
+    try:
+        incident = open_incident(site, "controller-failing")
+        assert incident["text"] == f"megamd on {first.name} cannot {task}: a stored record cannot be read"
+        assert "the rollout controller keeps failing" in site.megam("status").out
+        assert re.search(f"(?i)warn.*cannot {task}", first.log)
+
+        first.stop()
+        second = wait_until(site.leading_engine, "another engine to lead")
+        wait_until(lambda: open_incident(site, "controller-failing")["cause"]["names"] == [second.name], "the new leader's failure")
+    finally:
+        store.DeleteRange(rpc_pb2.DeleteRangeRequest(key=key))
+    wait_until(lambda: not site.megam("incidents", "--json").json, "the incident to close")
+    ended = [each for each in site.megam("incidents", "--all", "--json").json if each.get("name") == "rollout"]
+    assert [(each["id"], each["relapses"]) for each in ended] == [(incident["id"], 0)]
+    assert f"can {task} again" in second.log
+
+
+@pytest.mark.long("gateway")
+def test_the_failing_controllers_of_agents_and_gateways_are_written_once(site: Site, platform: Platform) -> None:
+    def hosts() -> dict[str, int]:
+        return {each["name"]: each["cause"]["count"] for each in site.megam("incidents", "--json").json}
+
+    def rename_table(old: str, new: str) -> None:
+        with closing(sqlite3.connect(platform.database, timeout=60)) as database:
+            database.execute(f"ALTER TABLE {old} RENAME TO {new}")
+
+    for agent in site.agents[:2]:
+        agent.stop()
+        (agent.data / "messaging").unlink()
+        (agent.data / "messaging").mkdir()
+        agent.start()
+    rename_table("generation", "hidden")
+    try:
+        wait_until(lambda: hosts() == {"queues": 2, "accounts": 1}, "one incident for each controller")
+        revision = site.revision()
+        holds_for(lambda: site.revision() != revision, 12, "a lasting failure must cause no writes")
+    finally:
+        rename_table("hidden", "generation")
+        for agent in site.agents[:2]:
+            (agent.data / "messaging").rmdir()
+    wait_until(lambda: not hosts(), "the incidents to close")
+    assert not site.keys("/megam/incidents/gateways/")
+
+
 def test_a_heartbeat_writes_nothing_and_ends_with_the_last_engine(site: Site, web: WebReceiver) -> None:
     site.megam("notify", "add", "heartbeat", f"{web.url}/ping", "--every", "1s")
     revision, count = site.revision(), len(web.calls)
@@ -241,6 +292,57 @@ def test_a_channel_that_cannot_work_says_why(site: Site, platform: Platform, web
         for server, flags in (plain, ["--no-tls"]), (implicit, []):
             site.megam("notify", "add", "mail", server.url, "--from=a@b.test", "--to=a@b.test", "--replace", *flags)
         assert (len(plain.mails), len(strict.mails), len(implicit.mails)) == (1, 0, 1)
+
+
+@pytest.mark.long("gateway")
+def test_a_refused_mail_login_names_its_cause(site: Site, authority: Authority) -> None:
+    (password := site.processes.directory / "mail-password").write_text(SECRET)
+    identity = authority.issue("mail-3", ("IP:127.0.0.1",))
+
+    def add(server: MailServer, expect: int) -> str:
+        flags = ["--login=a@b.test", "--to=a@b.test", "--secret-file", password, "--replace"]
+        said = site.megam("notify", "add", "mail", server.url, *flags, expect=expect).err
+        assert SECRET not in said + site.megam("notify", "--json").out and "exit code" not in said
+        return said
+
+    with MailServer(identity=identity) as strict:
+        for strict.refusal, advice in [
+            ("534-5.7.9 Application-specific password required.\r\n534 5.7.9 Learn more", "make an app password"),
+            ("535 5.7.139 Authentication unsuccessful, SmtpClientAuthentication is disabled for the Tenant.", "turned passwords for SMTP off"),
+            ("535 5.7.139 Authentication unsuccessful, the user credentials were incorrect.", "check its name and password"),
+            (f"535 5.7.8 {SECRET} is wrong", "check its name and password"),
+        ]:
+            said = add(strict, expect=1)
+            assert f'refuses the login with SMTP {strict.refusal[:3]} "5.7.' in said and advice in said
+            assert ("check its name and password" in said) == advice.startswith("check")
+
+    login = ("a@b.test", SECRET)
+    with MailServer(identity=identity, login=login, mechanisms=["GSSAPI", "LOGIN"]) as exchange:
+        add(exchange, expect=0)
+        assert exchange.subjects == ["Test: this channel works"]
+    with MailServer(identity=identity, login=login, mechanisms=["GSSAPI"]) as kerberos:
+        assert "takes no login by password, and offers GSSAPI" in add(kerberos, expect=1)
+
+
+@pytest.mark.long("gateway")
+def test_a_long_incident_arrives_at_chat_services_that_limit_its_length(site: Site, web: WebReceiver) -> None:
+    web.limits = {"/usual": 2_000, "/strict": 600}
+    for path in web.limits:
+        site.megam("notify", "add", "slack", web.url + path, "--name", path[1:])
+    secret = add_webhook(site, web, "whole")
+    # Slack's form has five characters for each `&`.
+    script = f'for number in 1 2 3 4 5 6 7 8 9; do echo "line $number {"a & b " * 60}"; done; echo the last line; exit 3'
+    name = site.launch("shop", site.shell("web", script), wait=False)
+    number = open_incident(site, "crash-loop")["id"]
+    wait_until(lambda: web.story("/whole", secret) and all(len(web.accepted(path)) > 1 for path in web.limits), "the messages")
+    assert len(web.events("/whole", secret)[-1]["data"]["text"]) > 2_000
+
+    usual, brief = (json.loads(web.accepted(path)[1].body)["text"] for path in web.limits)
+    for text in usual, brief:
+        assert text.startswith(f"Incident: {name} keeps crashing") and f"Incident {number}, open since" in text and "is shortened" in text
+    assert "| the last line" in usual and "Last lines" not in brief
+    assert {call.status for call in web.calls if call.path == "/usual"} == {200}
+    assert "HTTP 400" not in site.megam("notify").out
 
 
 def test_the_page_shows_the_status_silences_an_incident_and_adds_a_channel(site: Site, platform: Platform, web: WebReceiver) -> None:
