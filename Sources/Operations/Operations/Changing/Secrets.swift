@@ -12,6 +12,8 @@ public struct ListedSecret: Codable, Sendable {
     public var key: String
     public var updatedAt: Timestamp
     public var by: String?
+    /// After a change: says that the assembly has a secret input of this name, whose value a restart keeps.
+    public var warning: String?
 
     init(_ id: SecretID, _ record: SecretRecord) {
         assembly = id.assembly
@@ -49,7 +51,16 @@ extension LaunchStore {
     /// - Parameter organisation: the organisation that must have the assembly's name, or gets it; nil for the one that
     ///   has it, and else `default`.
     public func setSecret(_ id: SecretID, to value: String, organisation: String?) async throws -> ListedSecret {
-        ListedSecret(id, try await storeSecret(id, value, organisation: organisation, replaces: { _ in true }))
+        let stored = try await client.get(.key(Keys.specification(id.assembly))).first
+        let record = try await storeSecret(id, value, organisation: organisation, replaces: { _ in true })
+        var listed = ListedSecret(id, record)
+        // It does not depend on the value, so that a key which may only set secrets cannot test a guess.
+        if stored.flatMap({ try? AssemblySpecification(json: $0.value) })?.declaredSecrets?[id.name] == true {
+            listed.warning =
+                "the input \(id.name) keeps its value, also at a restart; if it is generated, "
+                + "megam update \(id.assembly) --reset-input \(id.name) takes the new one"
+        }
+        return listed
     }
 
     /// - Parameter replaces: judges a secret that exists. If false, that secret is returned as it is.
