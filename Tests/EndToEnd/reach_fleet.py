@@ -64,6 +64,7 @@ class ReachFleet(Fleet):
         self.calls = list(calls)
         # Nodes usually close some addresses. This one is in the test's own network, and nothing calls it.
         self.closed_addresses = "10.77.0.99"
+        self.calls_engines_by_tcp = False
         self.keys: dict[str, str] = {}
         self.published: dict[str, dict[str, int]] = {}
         self.bridged: dict[str, str] = {}
@@ -76,7 +77,8 @@ class ReachFleet(Fleet):
         self.start_agent(self.first)
 
     def start_agent(self, host: Host) -> None:
-        flags = ["--agent-container-engine", self.engines[host.name].address, "--agent-metadata-addresses", self.closed_addresses]
+        engine = ContainerEngine.TCP if self.calls_engines_by_tcp else self.engines[host.name].address
+        flags = ["--agent-container-engine", engine, "--agent-metadata-addresses", self.closed_addresses]
         argv = ["nsenter", f"--target={host.holder.pid}", "--net", "--uts", *self.flags(host), *flags]
         self.agents[host.name] = self.processes.start(argv, host.name)
 

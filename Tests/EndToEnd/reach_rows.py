@@ -9,7 +9,7 @@ CHECKS = ["health-tcp", "health-http", "health-host", "health-named", "primary-t
 CLIENTS = ["binding", "name", "offer"]
 PORT_CALLS = [*ROUTES, *CHECKS, *CLIENTS, "why"]
 #: The organisation names a whole address.
-TRANSFERS = ["backup", "restore", "look-up", "pull", "preflight", "build-from", "build-add", "build-run", "build-unclosed"]
+TRANSFERS = ["backup", "restore", "look-up", "pull", "plain-pull", "preflight", "build-from", "build-add", "build-run", "build-unclosed"]
 CHANNELS = ["mail", "slack", "ntfy", "webhook", "heartbeat"]
 #: Root's calls show that each place leads to its listener, and a component's show the organisation's limit.
 COMPARISONS = ["root", "component"]
@@ -26,7 +26,7 @@ CALLED = {
     "Offer.environment": ["offer"],
     "query.probe": ["why"],
     "BackupSpecification.to": ["backup", "restore"],
-    "ContainerSpecification.image": ["look-up", "pull", "preflight"],
+    "ContainerSpecification.image": ["look-up", "pull", "plain-pull", "preflight"],
     "ImageBuild.dockerfile": ["build-from", "build-add", "build-run", "build-unclosed"],
     "NewRegistryLogin.registry": ["login"],
     "ChannelOrder.url": CHANNELS,

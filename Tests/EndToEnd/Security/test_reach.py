@@ -386,19 +386,41 @@ def test_a_step_of_a_build_reaches_no_other_organisation(fleet: ReachFleet) -> N
     check(fleet, "build-run", {name: places[name] for name in ("machine-near", "machine-far", "outside")})
 
 
-@pytest.mark.usefixtures("may_build")
-def test_a_node_that_closes_no_address_builds_behind_the_walls_too(fleet: ReachFleet) -> None:
+def restart_voter(fleet: ReachFleet) -> None:
     def starts() -> int:
         return (fleet.processes.directory / "vm1.log").read_text().count(READY)
 
     before = starts()
     fleet.agents["vm1"].terminate()
     fleet.agents["vm1"].wait(120)
-    fleet.closed_addresses = "none"
     fleet.start_agent(fleet.first)
     wait_until(lambda: starts() > before, "the voter")
     wait_until(lambda: "is-back" in fleet.by("caller", "exec", "-n", "own.own-vm1", "--", "echo", "is-back", check=False), "its agent")
+
+
+@pytest.mark.usefixtures("may_build")
+def test_a_node_that_closes_no_address_builds_behind_the_walls_too(fleet: ReachFleet) -> None:
+    fleet.closed_addresses = "none"
+    restart_voter(fleet)
     check_builds(fleet, "build-unclosed", ADD)
+
+
+def test_an_engine_without_a_second_service_pulls_only_from_what_a_component_reaches(fleet: ReachFleet) -> None:
+    """An agent has no second service for Docker, nor for a podman that it calls by TCP."""
+
+    def is_over(name: str, report: str) -> bool:
+        is_refused = "takes no connection from this organisation" in report
+        return "cannot pull image" in report and is_refused == (owner_of(name) in VICTIMS)
+
+    def unfinished() -> dict[str, str]:
+        return {name: str(report) for name, report in fleet.reports("plain").items() if not is_over(name, str(report))}
+
+    fleet.calls_engines_by_tcp = True
+    restart_voter(fleet)
+    places = few(fleet, "plain-pull", "vm1")
+    fleet.by("caller", "launch", fleet.write("plain", {name: image_at(place, "vm1") for name, place in places.items()}))
+    wait_until(lambda: no_complaint(unfinished()), "each pull to fail")
+    check(fleet, "plain-pull", places)
 
 
 def test_nothing_has_arrived_late(fleet: ReachFleet) -> None:
