@@ -54,6 +54,9 @@ def manifest(targets, package):
     """A Package.swift for these targets, each of which may ask which variant is chosen."""
     lines, products = [], set()
     for target in targets:
+        if target["type"] == "system":
+            lines.append(f'        .systemLibrary(name: "{target["name"]}", path: "{target["path"]}"),')
+            continue
         names = ['"CPlanted"']
         for given in target["dependencies"]:
             if "byName" in given:

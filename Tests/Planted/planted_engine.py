@@ -15,7 +15,7 @@ from variant import Variant, VariantError, chooser, edited, edits_by_file, read_
 
 # Each target may import the ones before it.
 FOLDERS = {
-    **{name: f"Sources/Shared/{name}" for name in ["HostPort", "Release", "Retry", "SeededRandom"]},
+    **{name: f"Sources/Shared/{name}" for name in ["COpenSSL", "Digests", "HostPort", "Release", "Retry", "SeededRandom"]},
     **{name: f"Sources/Launch/{name}" for name in ["LaunchRecords", "LaunchModel", "CloudModel", "HostModel", "SecretHiding", "Timetable"]},
     **{name: f"Sources/Scheduling/{name}" for name in ["Planning", "PoolPlanning", "Incidents"]},
     "PoolSimulation": "Tests/Scheduling/SchedulingLogicTests/PoolPlanning/Simulation",
@@ -44,7 +44,7 @@ print(#"{"seed": \#(seed), "failure": \#(failure)}"#)
 
 def sources(folder: str) -> dict[str, str]:
     """The texts of a module's files in the copy, by path."""
-    paths = {str(path.relative_to(ROOT)): path for path in (ROOT / folder).rglob("*.swift")}
+    paths = {str(path.relative_to(ROOT)): path for path in (ROOT / folder).rglob("*") if path.suffix in (".swift", ".h", ".modulemap")}
     return {file: path.read_text() for file, path in paths.items() if file not in LEFT_OUT}
 
 
@@ -54,7 +54,7 @@ def build(variants: list[Variant], directory: Path) -> Simulator:
     for file, changes in edits_by_file(variants).items():
         contents[file] = "import CPlanted\n" + edited(contents[file], changes)
     targets = [
-        {"name": name, "path": folder, "type": "executable" if name == "simulate" else "regular",
+        {"name": name, "path": folder, "type": {"simulate": "executable", "COpenSSL": "system"}.get(name, "regular"),
          "dependencies": [{"byName": [other]} for other in list(FOLDERS)[:index]]}
         for index, (name, folder) in enumerate(FOLDERS.items())]
     contents["Package.swift"] = manifest(targets, {"dependencies": []})
