@@ -12,6 +12,8 @@ READS_A_SENTENCE = re.compile(
 READERS = {
     "Client/EtcdClient/EtcdError+Reason.swift",
     "Launch/LaunchRecords/Causes/ReleasedSentences.swift",
+    "Launch/Offsite/BucketRefusal.swift",
+    "Operations/Notifier/Sending/MailOutcome.swift",
     "Formats/AssemblyFile/Reading/YAMLDocument.swift",
     "Clouds/Provisioners/OpenStack/OpenStackError.swift",
     "Formats/TOSCA/Syntax/Composer.swift",

@@ -75,7 +75,9 @@ def test_such_work_is_found(line: str) -> None:
 
 
 def test_one_function_turns_permissions_into_a_user_and_a_reach() -> None:
-    deciding = {path.name for path in SOURCES.rglob("*.swift") if re.search(r"allows\(\.(root|metadata|containerEngine|user)\b", code_of(path))}
+    # A `Reach` is made from a Confinement, and has a method of the same name.
+    permission = re.compile(r"(?<!reach\.)allows\(\.(root|metadata|containerEngine|user)\b")
+    deciding = {path.name for path in SOURCES.rglob("*.swift") if permission.search(code_of(path))}
     # NeededPermissions.swift says which fields need one, and MachineBoot.swift who may log in to a machine.
     assert deciding == {"Confinement.swift", "NeededPermissions.swift", "MachineBoot.swift"}, "ask Confinement"
     changing = {path.name for path in (SOURCES / "Node").rglob("*.swift") if "--reuid" in code_of(path)}

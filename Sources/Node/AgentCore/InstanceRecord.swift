@@ -46,7 +46,7 @@ package struct InstanceRecord: Record {
     var bound: BoundVariables?
     var rebinding: Rebinding?
     package internal(set) var ports: [String: Int]?
-    /// Who listens at the live run's TCP ports; nil if the node does not watch them.
+    /// The listeners at the live run's TCP ports; nil if the node does not watch them.
     var portHolders: [Int: PortHolder]?
     var image: ImageTraits?
     /// The names of the last run's volumes, or the ids of those that another instance holds; nil if they are not known.

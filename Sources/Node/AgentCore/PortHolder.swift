@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// Who would accept a connection to a port that a run names as its own.
+/// The program that would accept a connection to a port that a run names as its own.
 package enum PortHolder: String, Codable, Sendable {
     /// The run, or another program that the platform may call for it.
     case own

@@ -9,7 +9,7 @@ package enum Reach: Hashable, Sendable {
     /// The engine sends a message to a channel; the organisation is nil for the admins.
     case channel(organisation: String?)
 
-    /// Whose an address is.
+    /// The owner of an address.
     package enum Destination: Hashable, Sendable, CaseIterable {
         /// A component of the same organisation.
         case own

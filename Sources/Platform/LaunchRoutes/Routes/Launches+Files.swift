@@ -150,7 +150,7 @@ extension Launches {
     }
 
     private func launchUpload(_ call: Call, _ upload: Upload) async throws -> Launched {
-        // Whoever may not launch is refused before the file is read. Only a limited key's rights depend on the name in it.
+        // A caller who may not launch is refused before the file is read. Only a limited key's rights depend on the name in it.
         if call.caller.limits?.assemblies == nil { _ = try await choose(upload.organisation, for: call.caller) }
         var loaded = try await explaining(hiding: upload.redaction) { try await upload.load() }
         if upload.ownMachines == true { loaded.specification.reserveMachines() }

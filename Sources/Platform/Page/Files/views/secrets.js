@@ -28,7 +28,8 @@ function askSecret(known, organisations) {
     ],
     verb: "Set",
     async submit({ assembly = known.assembly, title = known.name ?? "", organisation, value }) {
-      const { warning } = await change("PUT", path`secrets/${assembly.trim()}/${title.trim()}`, { value, organisation: organisation || undefined });
+      const body = { value, organisation: organisation || undefined };
+      const { warning } = await change("PUT", path`secrets/${assembly.trim()}/${title.trim()}`, body);
       tell(warning ? `The secret is set, but ${warning}.` : "The secret is set. Each instance gets it at its next start.");
     },
   });
