@@ -112,8 +112,9 @@ def test_a_folder_launches_through_a_gateway_and_its_conversion_wants_the_same(
         # A word that names both an assembly and a folder means the assembly, and megam says so.
         remote.write({"my-shop/compose.yaml": "services: {other: {image: a}}"})
         for laptop, command in (direct, "plan"), (remote, "update"):
-            both = laptop(f"{command} my-shop")
-            assert "nothing to change" in both.out and "write ./my-shop for the folder" in both.err
+            both = laptop(f"{command} my-shop -o json")
+            assert not both.json["changed"]
+            assert "write ./my-shop for the folder" in both.err
             assert "the folder" not in laptop(f"{command} --name my-shop").err
 
 

@@ -131,6 +131,16 @@ def test_a_compose_file_launches_with_a_generated_password(door: Door, site: Sit
     wait_only(door, name, word, PUBLIC, status=503)
 
 
+def test_a_new_secret_says_which_command_puts_it_into_effect(door: Door, site: Site, megam: Laptop, name: str) -> None:
+    megam.write({"shop.yaml": own_file(name)})
+    megam("launch shop.yaml --wait")
+    drawn, advice = word_of(site, name), f"update {name} --reset-input WORD"
+    assert advice in megam(f"secrets set {name} WORD", typed=GIVEN).err
+    assert advice not in megam(f"secrets set {name} other", typed=GIVEN).text
+    megam(f"{advice} --wait")
+    wait_only(door, name, GIVEN, drawn)
+
+
 def test_a_given_value_lasts_as_long_as_the_volumes(door: Door, site: Site, megam: Laptop, name: str) -> None:
     megam.write({"shop.yaml": own_file(name, volumes=["data"])})
     megam("launch shop.yaml --input WORD=the-word-of-the-launch --wait")

@@ -2,10 +2,13 @@
 
 import re
 import time
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 import pytest
-from launch_harness import Agent, live_runs, running_site, tidy
+from etcd3.etcdrpc import rpc_pb2
+from launch_harness import Agent, Site, live_runs, running_site, tidy
 from waiting import holds_for, no_complaint, wait_until
 
 # A launch, its assignments, states, events and reports; some instances more than once.
@@ -39,6 +42,15 @@ class Writes:
         if not any(error):
             spent = self.site.revision() - self.start
             assert spent <= self.most, f"{spent} revisions were written, more than {self.most}"
+
+
+@contextmanager
+def nothing_stored(site: Site) -> Iterator[None]:
+    """Only the keys of commands count, because the engine may still be closing an incident of an earlier test."""
+    start = site.revision()
+    yield
+    written = site.ask(rpc_pb2.RangeRequest(key=b"/megam/", range_end=b"/megam0", keys_only=True, min_mod_revision=start + 1)).kvs
+    assert not [kv.key for kv in written if kv.key.startswith((b"/megam/assemblies/", b"/megam/requests/", b"/megam/secrets/"))]
 
 
 def assert_quiet(site):
@@ -149,7 +161,7 @@ def test_a_crash_loop_that_may_go_on_writes_ever_more_seldom(site):
 def test_of_two_assemblies_of_one_name_the_second_is_refused(site):
     name = site.launch("twice", site.stamper("first"))
     before = site.wait_settled(name)
-    with Writes(site, most=0):
+    with nothing_stored(site):
         other = site.write({"name": name, "components": [site.stamper("second", 2)]})
         answer = site.megam("launch", other, expect=1)
         assert name in answer.err and "destroy" in answer.err, answer.err
@@ -192,7 +204,7 @@ def test_of_a_bad_file_the_line_and_the_field_are_named_and_nothing_is_stored(si
     text, words = BAD_FILES[case]
     path = site.processes.directory / "bad.yaml"
     path.write_text(f"name: {site.name('bad')}\n{text}")
-    with Writes(site, most=0):
+    with nothing_stored(site):
         answer = site.megam("launch", path, "--wait", expect=2)
     assert all(word in answer.err for word in ["bad.yaml", *words]), answer.err
     assert not site.keys("/megam/assemblies/")
@@ -201,7 +213,7 @@ def test_of_a_bad_file_the_line_and_the_field_are_named_and_nothing_is_stored(si
 def test_a_file_that_is_not_there_and_a_name_that_is_not_there_are_said_so(site):
     answer = site.megam("launch", site.processes.directory / "absent.yaml", expect=2)
     assert "absent.yaml" in answer.err
-    with Writes(site, most=0):
+    with nothing_stored(site):
         for command in ("show", "stop", "start", "destroy", "events"):
             answer = site.megam(command, site.name("nobody"), expect=1)
             assert site.name("nobody") in answer.err, answer.err

@@ -34,7 +34,7 @@ class Run:
             self.process = subprocess.Popen(
                 # A shell that was itself started in the background ignores SIGINT, and so would all it starts. (Not by
                 # preexec_fn: Python then forks, and gRPC's handlers of forks sometimes abort the child.)
-                ["env", "--default-signal=INT", "bash", ROOT / "cluster/run.sh"],
+                ["env", "--default-signal=INT,HUP", "bash", ROOT / "cluster/run.sh"],
                 stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, start_new_session=True,
                 env=clean_environment(
                     GULPD=server.binary, MEGAMD=os.environ.get("MEGAMD", f"{beside}/megamd"),

@@ -1,6 +1,7 @@
 """Clients of etcd's Go library keep their watches, leases and locks while members and proxies are restarted with SIGTERM."""
 
 import signal
+import subprocess
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
@@ -8,7 +9,7 @@ import grpc
 import pytest
 from command_line import Client, Running
 from etcd3.etcdrpc import rpc_pb2 as pb
-from harness import Cluster, Member, current_etcd_program
+from harness import Cluster, Member, clean_environment, current_etcd_program
 from proxy_harness import Proxy, metric
 from waiting import wait_until
 
@@ -52,7 +53,10 @@ def test_a_restart_ends_no_watch_lease_or_lock(make_cluster: MakeCluster, start:
     # Each client knows one address, so it has to come back to the very program that was restarted.
     clients = [etcdctl(proxy or cluster.members[number % len(cluster.members)]) for number in range(12)]
     watches = [start(client, *ROOT, "watch", "key", "--rev=1") for client in clients]
-    keepers = [start(client, *ROOT, "lease", "keep-alive", ask(first, "lease", "grant", "30").split()[1].decode()) for client in clients[:3]]
+    # The output of `ask` has the ids masked.
+    grant = [current_etcd_program("etcdctl"), "--endpoints", first.endpoint, *ROOT, "lease", "grant", "30"]
+    leases = [subprocess.check_output(grant, text=True, env=clean_environment()).split()[1] for _ in range(3)]
+    keepers = [start(client, *ROOT, "lease", "keep-alive", lease) for client, lease in zip(clients, leases)]
     locks = []
     for client in clients[:3]:
         locks.append(start(client, *ROOT, "lock", "--ttl=30", "lock"))

@@ -154,6 +154,7 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
     }
 
     @Test mutating func aControllerIsOneSymptomOnAllLiveNodes() throws {
+        cluster = SimulatedCluster.calm(nodes: 4, [part("web")])
         for name in ["n1", "n2", "n3"] {
             var node: NodeRecord = try #require(cluster.store.value(Keys.node(name)))
             node.failingControllers = [ControllerKind.names, .images, .rollout, .other].map { .init($0, reason: "no") }
