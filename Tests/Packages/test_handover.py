@@ -6,7 +6,8 @@ from database_scene import Database, db, slim_debian  # noqa: F401
 from guide import Guide
 from internet import ADDRESS
 from laptop import PATIENCE
-from test_rollouts import rebuild, wait_for_build, write_sums
+from package_site import write_sums
+from test_rollouts import rebuild, wait_for_build
 from waiting import wait_until
 
 pytestmark = pytest.mark.long("handover")
