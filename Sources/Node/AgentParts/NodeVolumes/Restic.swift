@@ -35,7 +35,11 @@ struct Restic: Sendable {
         guard words.first == "backup" || words.first == "forget" else { return }
         var brief = self
         brief.tool.timeout = .seconds(30)
-        _ = await brief.attempt(["unlock"], in: "/", cache: nil)
+        // A late refusal of one of the killed restic's other requests may end the first attempt.
+        for _ in 0..<2 {
+            guard case .failure(let failure) = await brief.attempt(["unlock"], in: "/", cache: nil), failure.isRefusal
+            else { return }
+        }
     }
 
     private func attempt(_ words: [String], in directory: String, cache descriptor: CInt?) async -> Outcome {
