@@ -56,8 +56,10 @@ def generated_route_password(laptop: Laptop, visitor: Visitor) -> Iterator[None]
     with visitor.load(host, clients=1) as without_password:
         yield
         wait_until(lambda: statuses() == ["200", "401"], "the route to take only the generated password")
-    assert {answer[:3] for answer in without_password} == {"401"}
+    # A route with a new guard answers 503 until its door has reloaded.
+    assert {answer[:3] for answer in without_password} - {"503"} == {"401"}
     wait_until(lambda: "public password" in laptop.megam("status").stdout, "the owner to be told")
+    assert "anybody could compute" in laptop.megam("events", "--all").stdout
     laptop.megam("rollback", "staff", *WAIT)
     assert statuses() == ["200", "401"]
 
@@ -103,8 +105,8 @@ def test_a_cluster_of_0_4_is_upgraded_under_load(previous_packages: Packages, pa
         assert upgrade.returncode == 0
         assert laptop.megam("nodes").stdout.count(packages["gulpd"].name.split("_")[1]) == 3
         # The megam of 0.4 must read the records that are new to it.
-        for command in ("status", "incidents", "events"):
-            laptop.megam(command)
+        for command in ("status", "incidents", "events --all"):
+            laptop.megam(*command.split())
         laptop.program = PROGRAMS / "megam"
 
     laptop.megam("clusters", "destroy", "shop", "--yes")
