@@ -35,7 +35,7 @@ SUBJECTS = {
     "seeds": "Core Member/Storage Proof/Simulation Proof/Linearizability Programs/simulate /Tests/CrashPoints",
     "planted": "Core Proof/Simulation Scheduling/*Planning/* Scheduling/Incidents /Tests/Planted /Tests/Scheduling/*/Simulation/*",
     "debug": "Shared Core Wire Member API Proof /Package.swift",
-    "walls": "Node Launch/LaunchModel",
+    "walls": "Node Launch/LaunchModel Operations/Notifier",
     "servers": f"{CREATION} {PACKAGING} /cluster/samples/guestbook /docs/guides/postgres.md",
     "upkeep": f"{CREATION} {PACKAGING} Operations/Caretaker",
     "failover": DATABASE,
