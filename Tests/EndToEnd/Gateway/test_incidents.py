@@ -236,8 +236,8 @@ def test_the_failing_controllers_of_agents_and_gateways_are_written_once(site: S
 
     for agent in site.agents[:2]:
         agent.stop()
-        (agent.data / "messaging").unlink()
-        (agent.data / "messaging").mkdir()
+        (agent.data / "agent/messaging").unlink()
+        (agent.data / "agent/messaging").mkdir()
         agent.start()
     rename_table("generation", "hidden")
     try:
@@ -247,7 +247,7 @@ def test_the_failing_controllers_of_agents_and_gateways_are_written_once(site: S
     finally:
         rename_table("hidden", "generation")
         for agent in site.agents[:2]:
-            (agent.data / "messaging").rmdir()
+            (agent.data / "agent/messaging").rmdir()
     wait_until(lambda: not hosts(), "the incidents to close")
     assert not site.keys("/megam/incidents/gateways/")
 
