@@ -64,8 +64,10 @@ public final class Accounts: Sendable {
     }
 
     /// Runs a write that changes a person or ends a credential. It holds here at once, and elsewhere within a second.
-    func changeGrants<T: Sendable>(_ body: @escaping @Sendable (Transaction) throws -> T) async throws -> T {
-        let (result, generation) = try await database.write { sql in
+    func changeGrants<T: Sendable>(for call: Call?, _ body: @escaping @Sendable (Transaction) throws -> T)
+        async throws -> T
+    {
+        let (result, generation) = try await write(for: call) { sql in
             (try body(sql), try sql.integer("UPDATE generation SET number = number + 1 RETURNING number"))
         }
         cache.withLock { $0.store([:], for: [], generation: generation, now: now) }

@@ -47,6 +47,15 @@ extension Accounts: Auditor {
         }
     }
 
+    /// Makes a change, and names its subject in the call's entry in the same transaction. The outcome may get lost later.
+    func write<T: Sendable>(for call: Call?, _ body: @escaping @Sendable (Transaction) throws -> T) async throws -> T {
+        try await database.write { sql in
+            let result = try body(sql)
+            if let (number, notes) = call?.auditEntry { try sql.describe(notes, in: number) }
+            return result
+        }
+    }
+
     var auditRoute: Route {
         .json(
             .get, "/v2/audit", "Lists who did what, newest first.", parameters: Filter.all + Paging.parameters,

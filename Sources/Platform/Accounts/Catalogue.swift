@@ -82,7 +82,7 @@ extension Accounts {
         try call.caller.require(.operator, in: organisation)
         let checked = try await entry(new, in: organisation, by: call.caller.email)
         call.audit(subject: checked.summary.name)
-        try await database.write { try $0.store(checked) }
+        try await write(for: call) { try $0.store(checked) }
         return checked.summary
     }
 
@@ -135,7 +135,7 @@ extension Accounts {
     private func removeEntry(_ call: Call) async throws -> NoContent {
         call.audit(subject: call[entryInPath])
         let (condition, missing) = try addressedEntry(call)
-        try await database.write { sql in
+        try await write(for: call) { sql in
             guard try sql.finds("DELETE FROM catalogue WHERE \(sql: condition) RETURNING name") else { throw missing }
         }
         return NoContent()

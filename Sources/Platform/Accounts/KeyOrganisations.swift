@@ -71,7 +71,7 @@ extension Accounts {
             guard let limits = try row.keyLimits(), !limits.bareNames.isEmpty else { continue }
             var histories: [String: NameHistory] = [:]
             for name in limits.bareNames { histories[name] = try await history(ofName: name) }
-            let change = try await changeGrants { [histories] sql in
+            let change = try await changeGrants(for: nil) { [histories] sql in
                 try sql.migrate(key: row, limits, by: histories)
             }
             if let change { logger.warning("a limited key has got its organisations", metadata: ["key": "\(change)"]) }

@@ -30,7 +30,7 @@ extension Accounts {
         let email = call[emailInPath].lowercased()
         call.audit(subject: email, detail: change.role.rawValue)
         let organisation = try call.organisation(requiring: .owner)
-        return try await changeGrants { sql in
+        return try await changeGrants(for: call) { sql in
             let id = try sql.personID(email)
             try sql.setRole(change.role, of: id, in: organisation)
             return OrganisationMember(email: email, name: try sql.person(id).name, role: change.role)
@@ -41,7 +41,7 @@ extension Accounts {
         let email = call[emailInPath].lowercased()
         call.audit(subject: email)
         let organisation = try call.organisation(requiring: .owner)
-        try await changeGrants { sql in
+        try await changeGrants(for: call) { sql in
             let id = try sql.personID(email)
             let wasMember = try sql.finds(
                 "DELETE FROM members WHERE person = \(id) AND organisation = \(organisation) RETURNING person")

@@ -42,7 +42,7 @@ extension Accounts {
     private func addOrganisation(_ call: Call, _ new: NewOrganisation) async throws -> Organisation {
         let (name, time) = (try Rules.name(new.name), Timestamp.now)
         call.audit(subject: name, organisation: name)
-        try await database.write { sql in
+        try await write(for: call) { sql in
             if try sql.hasOrganisation(name) {
                 throw Problem.taken(.organisation, name, field: "name", "the organisation \(name) exists already")
             }
@@ -81,7 +81,7 @@ extension Accounts {
                 "\(name) still has assemblies, such as \(first); destroy them first",
                 cause: .init(.inUse, .assembly, first, organisation: name))
         }
-        try await changeGrants { sql in
+        try await changeGrants(for: call) { sql in
             try sql.requireOrganisation(name)
             if try sql.finds("SELECT 1 FROM catalogue WHERE organisation = \(name)") {
                 throw Problem.conflict(

@@ -38,7 +38,7 @@ extension Accounts {
         call.audit(
             subject: email, organisation: organisation,
             detail: isAdmin ? "admin" : organisation.map { _ in role.rawValue })
-        return try await database.write { sql in
+        return try await write(for: call) { sql in
             try sql.requireUnused(email)
             let id = try sql.integer(
                 """
@@ -52,7 +52,7 @@ extension Accounts {
 
     private func renewLink(_ call: Call) async throws -> Invitation {
         call.audit(subject: call[emailInPath].lowercased())
-        return try await database.write { sql in
+        return try await write(for: call) { sql in
             let id = try sql.personID(call[emailInPath])
             try sql.run("DELETE FROM credentials WHERE person = \(id) AND kind = 'link'")
             return try sql.invite(id, baseURL: call.head.linkURL ?? call.head.baseURL)
@@ -67,7 +67,7 @@ extension Accounts {
         ]
         call.audit(subject: call[emailInPath].lowercased(), detail: fields.compactMap { $0 }.joined(separator: ", "))
         let subject = try call.caller.acting(for: call[emailInPath])
-        return try await changeGrants { sql in
+        return try await changeGrants(for: call) { sql in
             let id = try sql.personID(subject)
             let old = try sql.person(id)
             let (email, name) = (newEmail ?? old.email, newName ?? old.name)
@@ -92,7 +92,7 @@ extension Accounts {
     private func removePerson(_ call: Call) async throws -> NoContent {
         let email = call[emailInPath].lowercased()
         call.audit(subject: email)
-        try await changeGrants { sql in
+        try await changeGrants(for: call) { sql in
             try sql.run("DELETE FROM people WHERE id = \(sql.personID(email))")
             try sql.requireAdminLeft(after: email)
         }

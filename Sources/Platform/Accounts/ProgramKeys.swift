@@ -36,7 +36,7 @@ extension Accounts {
         // Checking an HMAC takes the secret itself, so only keys that must sign are stored in full.
         let secret =
             new.signs == true ? try await sealed.seal(text: token, named: SealedColumns.name(ofSigningKey: id)) : nil
-        return try await database.write { sql in
+        return try await write(for: call) { sql in
             let person = try sql.session(of: call.caller, to: "create keys").integer("person")
             guard try sql.keys(where: "person = \(person)").count < maximumKeys else {
                 throw Problem.conflict(
@@ -58,7 +58,7 @@ extension Accounts {
 
     private func revokeKey(_ call: Call) async throws -> NoContent {
         let id = call[keyInPath]
-        try await changeGrants { sql in
+        try await changeGrants(for: call) { sql in
             guard let key = try sql.keys(where: "key_id = \(id) AND \(sql: call.caller.ownRows)").first else {
                 throw Problem.missing(.key, nil, "you have no key with this id; megam keys lists the ids")
             }

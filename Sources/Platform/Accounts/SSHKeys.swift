@@ -32,7 +32,7 @@ extension Accounts {
             email: call.caller.email, type: pasted.type, bits: pasted.bits, fingerprint: pasted.fingerprint,
             publicKey: pasted.line, createdAt: .now)
         call.audit(subject: key.id, detail: key.fingerprint)
-        try await changeGrants { sql in
+        try await changeGrants(for: call) { sql in
             let person = try sql.personID(key.email)
             let present = try sql.sshKeys(where: "person = \(person)")
             if let twin = present.first(where: { $0.fingerprint == key.fingerprint }) {
@@ -55,7 +55,7 @@ extension Accounts {
 
     private func removeSSHKey(_ call: Call) async throws -> NoContent {
         let id = call[keyInPath]
-        try await changeGrants { sql in
+        try await changeGrants(for: call) { sql in
             guard let key = try sql.sshKeys(where: "ssh_keys.id = \(id) AND \(sql: call.caller.ownRows)").first else {
                 throw Problem.missing(.sshKey, nil, "you have no SSH key with this id; megam ssh-keys lists the ids")
             }

@@ -61,7 +61,7 @@ extension Accounts {
     }
 
     private func logOut(_ call: Call) async throws -> NoContent {
-        _ = try await changeGrants { sql in
+        _ = try await changeGrants(for: call) { sql in
             try sql.run("DELETE FROM credentials WHERE digest = \(call.caller.credentialID) AND kind = 'session'")
         }
         call.setSessionCookie(nil)
@@ -82,7 +82,7 @@ extension Accounts {
             guard try await passwords.verify(current, against: old) else { throw wrong }
         }
         let hash = try await passwords.hash(password)
-        try await changeGrants { sql in
+        try await changeGrants(for: call) { sql in
             let person = try sql.session(of: caller, to: "set a password").integer("person")
             try attempt.succeed(in: sql)
             try sql.run("UPDATE people SET password = \(hash) WHERE id = \(person)")

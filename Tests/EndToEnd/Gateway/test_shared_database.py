@@ -103,6 +103,18 @@ def refusal(gateway: Gateway) -> str:
     return done.stderr
 
 
+def test_a_change_is_named_in_the_audit_although_its_outcome_is_lost(fleet: Fleet) -> None:
+    gateway = fleet.gateway("alone", None).start()
+    client = Client(gateway.url, token_of(gateway))
+    with contextlib.closing(sqlite3.connect(gateway.database, timeout=60)) as database:
+        database.execute("CREATE TRIGGER lose BEFORE UPDATE ON audit WHEN new.status IS NOT NULL BEGIN SELECT RAISE(ABORT, 'lost'); END")
+    client.ok("POST", "/v2/organisations", json={"name": "acme"})
+    key = client.ok("POST", "/v2/keys", json={"name": "deploy"})
+    client.ok("DELETE", f"/v2/keys/{key['id']}")
+    lost = [(each["method"], each.get("subject")) for each in client.items("/v2/audit") if each["outcome"] == "unknown"]
+    assert lost == [("DELETE", key["id"]), ("POST", key["id"]), ("POST", "acme")]
+
+
 def test_a_used_database_is_taken_over_and_outlasts_its_gateway(fleet: Fleet) -> None:
     alone = fleet.gateway("first", None).start()
     token = token_of(alone)

@@ -14,14 +14,16 @@ public final class Call: Sendable {
     public let caller: Caller
     private let arguments: Arguments
     let notes: Mutex<Notes>
-    private let record: @Sendable (AuditedCall) async throws -> Void
+    private let entry: Int64?
+    private let auditor: (any Auditor)?
 
-    /// - Parameter record: amends the call's entry in the audit.
+    /// - Parameter entry: the number of the call's entry in the audit, if it has one yet.
     init(
         head: CallHead, body: [UInt8], caller: Caller, arguments: Arguments, audit: AuditedCall,
-        record: @escaping @Sendable (AuditedCall) async throws -> Void
+        entry: Int64?, auditor: (any Auditor)?
     ) {
-        self.record = record
+        self.entry = entry
+        self.auditor = auditor
         self.head = head
         self.body = body
         self.caller = caller
@@ -68,7 +70,12 @@ public final class Call: Sendable {
 
     /// Writes what ``audit(subject:organisation:detail:who:)`` has added, without waiting for the end of the call. If
     /// this throws, the change must not be made.
-    public func writeAudit() async throws { try await record(notes.withLock { $0.audit }) }
+    public func writeAudit() async throws {
+        if let (number, notes) = auditEntry { try await auditor?.amend(notes, entry: number) }
+    }
+
+    /// The call's entry in the audit, with what the handler has added so far; nil if it has none yet.
+    package var auditEntry: (number: Int64, notes: AuditedCall)? { entry.map { ($0, notes.withLock { $0.audit }) } }
 
     /// Adds to the call's entry in the audit. On a route that is open to anyone, `who` makes the entry.
     public func audit(subject: String? = nil, organisation: String? = nil, detail: String? = nil, who: String? = nil) {

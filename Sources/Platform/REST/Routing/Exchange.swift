@@ -39,9 +39,9 @@ struct Exchange {
             let (caller, arguments, bytes) = try await admit()
             let slot = try takeSlot(for: caller)
             if route.access != .anyone { entry = try await auditor?.begin(audit) }
-            let call = Call(head: head, body: bytes, caller: caller, arguments: arguments, audit: audit) { [entry] in
-                if let entry { try await auditor?.amend($0, entry: entry) }
-            }
+            let call = Call(
+                head: head, body: bytes, caller: caller, arguments: arguments, audit: audit, entry: entry,
+                auditor: auditor)
             reply = await handle(call, holding: slot)
         } catch {
             reply = Reply(Problem(error, report: report))
