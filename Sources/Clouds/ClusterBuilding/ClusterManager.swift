@@ -68,7 +68,10 @@ package struct ClusterManager: Sendable {
                     report(.fine)
                 }
                 return isDone ? .stop : .after(Self.blockedPause)
-            } catch  where hasStepped { return .after(.seconds(1)) }
+            } catch  where hasStepped && !Task.isCancelled {
+                logger.info("the work on a cluster goes on from its last step", metadata: ["reason": "\(error)"])
+                return .after(.seconds(1))
+            }
         }
     }
 
