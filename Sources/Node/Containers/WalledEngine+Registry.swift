@@ -7,10 +7,9 @@ import WebClient
 
 extension WalledEngine {
     /// The ranges in which a name, a container or a node may be.
-    private static let innerRanges = [
-        "0.0.0.0/8", "127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10",
-        "\(NameRecord.network).0.0.0/8", "::/127", "fc00::/7",
-    ].compactMap(IPNetwork.init)
+    private static let innerRanges =
+        (Reach.privateRanges + ["0.0.0.0/8", "127.0.0.0/8", "\(NameRecord.network).0.0.0/8", "::/127"])
+        .compactMap(IPNetwork.init)
 
     /// Throws unless the walls let an organisation connect to an image's registry.
     ///

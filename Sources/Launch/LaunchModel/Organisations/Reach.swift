@@ -22,6 +22,9 @@ package enum Reach: Hashable, Sendable {
         case outside
     }
 
+    /// No public service has an address in these ranges.
+    package static let privateRanges = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
+
     package func allows(_ destination: Destination) -> Bool {
         switch (self, destination) {
         case (_, .own): true

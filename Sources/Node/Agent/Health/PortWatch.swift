@@ -110,7 +110,7 @@ final class PortWatch: Sendable {
     }
 
     private func keepLooking() async {
-        while (try? await Task.sleep(for: Self.interval)) != nil { await look() }
+        for await _ in Ticks(every: Self.interval) { await look() }
     }
 
     /// Two looks may overlap, and the later one counts.

@@ -20,9 +20,7 @@ struct ClosedAddresses: Sendable {
     private static let loopback = ["127.0.0.0/8", "::1", "64:ff9b::/96", "::/96"]
     /// Public receivers use these, so a worker must not close them by claiming a receiver's address.
     private static let usualPorts = [443, 465, 587]
-    /// No public receiver is in these ranges.
-    private static let privateRanges = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]
-        .compactMap(IPNetwork.init)
+    private static let privateRanges = Reach.privateRanges.compactMap(IPNetwork.init)
 
     private let reach: Reach
     private var machines: [IPNetwork] = []
