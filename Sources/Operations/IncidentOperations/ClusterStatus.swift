@@ -14,6 +14,10 @@ package struct ClusterStatus: Codable, Sendable {
         package var time: Timestamp?
         /// Whether the last attempt has failed.
         package var hasFailed: Bool
+        /// The component makes and reports them itself, and ``instance`` is its first; nil for false.
+        package var isOwn: Bool?
+        /// Such backups are more than five minutes behind; nil for false.
+        package var isBehind: Bool?
     }
 
     package var nodes, nodesUp: Int
@@ -28,6 +32,8 @@ package struct ClusterStatus: Codable, Sendable {
     package var incidents: [IncidentReport]
     /// The cluster's own first, then the oldest first.
     package var backups: [Backup]
+    /// The components with a volume that is in no known backup, as `ASSEMBLY.COMPONENT`; nil from release 0.4.
+    package var withoutBackup: [String]?
     /// The number of channels that get messages, and the names of those that fail, each after its organisation.
     package var channels: Int
     package var failingChannels: [String]
@@ -54,6 +60,8 @@ package struct ClusterStatus: Codable, Sendable {
         incidents = book.reports(for: reader, all: false)
         backups = offsite.flatMap { reader.isAdmin ? [Backup(time: $0.time, hasFailed: $0.failure != nil)] : nil } ?? []
         backups += Self.backups(in: inventory).filter { sees($0.instance?.assembly ?? "") }
+        let unsaved = Set(inventory.unsavedVolumes().map(\.instance.first)).filter { sees($0.assembly) }
+        withoutBackup = unsaved.sorted().map { "\($0.assembly).\($0.component)" }
         let listed = book.listedChannels(for: reader)
         channels = listed.count { $0.kind != .heartbeat }
         failingChannels = listed.filter { $0.status.failure != nil }.map { channel in
@@ -62,15 +70,21 @@ package struct ClusterStatus: Codable, Sendable {
         self.outlook = outlook?.shown(at: .now, sees: sees)
     }
 
-    /// Returns the last backup of each instance that has a `backup`, the oldest first.
+    /// Returns the last backup of each instance that has a `backup`, and the components' own ones, the oldest first.
     package static func backups(in inventory: Inventory) -> [Backup] {
-        inventory.assignments.filter { slot, stored in
+        let own = inventory.ownBackups.sorted { $0.key < $1.key }.map { first, own in
+            Backup(
+                instance: first, time: own.until, hasFailed: own.fault != nil, isOwn: true,
+                isBehind: Cause.trouble(of: own, at: .now)?.kind == .ownBackupBehind ? true : nil)
+        }
+        let saved = inventory.assignments.filter { slot, stored in
             stored.value.component.backup != nil && !stored.value.component.backedUpVolumes(of: slot.instance).isEmpty
         }.sorted { $0.key < $1.key }.map { slot, stored in
             let status = inventory.backupStatus(of: slot.instance, stored.value.component, on: slot.node)
             return Backup(
                 instance: slot.instance, time: status?.snapshots.map(\.time).max(), hasFailed: status?.failure != nil)
-        }.sorted { $0.time?.milliseconds ?? .min < $1.time?.milliseconds ?? .min }
+        }
+        return (own + saved).sorted { $0.time?.milliseconds ?? .min < $1.time?.milliseconds ?? .min }
     }
 }
 

@@ -4,6 +4,7 @@ import json
 import re
 import sqlite3
 import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import closing
 from typing import Any
@@ -202,6 +203,60 @@ def test_a_failed_release_and_a_failed_job_are_told_with_their_last_lines(site: 
     holds_for(lambda: web.story("/late", late), 2, "a silenced incident must not be told")
     site.megam("incidents", "silence", incident["id"], "--cancel")
     wait_until(lambda: web.story("/late", late) == ["opened job-failed"], "the new channel to hear of it")
+
+
+def test_a_component_reports_its_own_backups_and_faults(site: Site, platform: Platform) -> None:
+    client = site.shell("web", "exec sleep 1000", ready_after="10ms", binds=["db"])
+    name = site.launch("ledger", site.shell("db", "exec sleep 1000", ready_after="10ms", count=2, volumes=["data"], ports=["sql"]), client)
+
+    def say(index: int, **outputs: object) -> None:
+        lines = [f"MEGAM_{key.upper()}={value}" for key, value in outputs.items()]
+        site.megam("exec", "-n", f"{name}.db.{index}", "--", "sh", "-c", 'printf "%s\\n" "$@" >"$MEGAM_OUTPUTS"', "sh", *lines)
+
+    def instances() -> dict[str, dict[str, Any]]:
+        return {each["instance"].removeprefix(f"{name}."): each for each in site.megam("show", name, "--json").json["instances"]}
+
+    def await_calm() -> None:
+        wait_until(lambda: not site.megam("incidents", "--json").json, "the incident to close")
+
+    before = instances()
+    assert re.search(rf"no backup +{name}\.db\n", site.megam("status").out)
+    say(0, restorable_until=int(time.time()) - 3600)
+    say(1, restorable_until="unknown")
+    assert open_incident(site, "backup-overdue")["cause"]["kind"] == "own-backup-behind"
+    assert re.search(rf"{name}\.db: its own, up to .* ago; they fall behind", site.megam("status").out)
+    assert platform.admin.ok("GET", "/v2/status")["withoutBackup"] == []
+    [lost, *_] = site.megam("what-if", "lose", before["db.1"]["node"], "--json").json["volumes"]
+    assert lost["hours"] == 1 and lost["lastBackup"]
+
+    say(0, restorable_until="unknown")
+    wait_until(lambda: "not said yet" in site.megam("backups", "list", name).out, "the report to arrive")
+    holds_for(lambda: open_incident(site, "backup-overdue").get("recoveredAt"), 3, "a report without a time ends no incident")
+    say(1, restorable_until=int(time.time()))
+    await_calm()
+    assert "backups of its own" in site.megam("backups", "restore", f"{name}.db.0", expect=1).err
+
+    say(1, restorable_until=int(time.time()), backup_fault="<b>denied</b>")
+    say(0, restorable_until=10**30, fault="writes hang")
+    assert open_incident(site, "backup-failed")["text"] == f"{name}.db.1 reports that its backups fail: <b>denied</b>"
+    assert open_incident(site, "reported-fault")["text"] == f"{name}.db.0 reports a fault: writes hang"
+    assert all(words in site.megam("why", name, expect=None).out for words in ("denied", "writes hang"))
+    with Browser(site.processes) as page:
+        page.log_in(platform.login_link())
+        page.see(f"{name}.db: up to")
+        page.go(f"#/assemblies/{name}/data")
+        page.see("<b>denied</b>")
+    say(0)
+    say(1)
+    await_calm()
+    assert instances()["web.0"] == before["web.0"], "a report has restarted a client"
+
+
+def test_a_plan_foresees_that_the_cluster_has_no_bucket(site: Site) -> None:
+    file = site.write({"name": site.name("saved"), "components": [site.shell("db", "true", volumes=["data"], backup={"schedule": "0 3 * * *"})]})
+    planned = site.megam("plan", file, expect=None)
+    assert "will be refused: components.db.backup: the cluster has no bucket" in planned.out + planned.err
+    assert "the cluster has no bucket" in site.megam("launch", file, expect=1).err
 
 
 def test_a_failing_controller_warns_and_is_an_incident_that_outlasts_the_leader(site: Site) -> None:

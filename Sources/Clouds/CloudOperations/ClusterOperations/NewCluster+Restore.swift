@@ -85,6 +85,7 @@ extension NewCluster {
             let saver = assembly.specification.saver(of: stored.value.component)
             guard let backup = saver?.backup, backup.holder == nil else {
                 report.lost.append(instance)
+                if stored.value.component.hasCopies { report.lostCopies = (report.lostCopies ?? []) + [instance] }
                 continue
             }
             do {

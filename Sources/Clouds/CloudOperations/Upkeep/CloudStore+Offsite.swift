@@ -8,23 +8,19 @@ import Operations
 extension CloudStore {
     package func offsite() async throws -> OffsiteNews {
         var news = OffsiteNews(status: try await client.get(.key(OffsiteStatus.key)).first.map { try decode($0) })
-        var (used, saved) = (Set<VolumeRecord.ID>(), Set<VolumeRecord.ID>())
         var waiting: Set<VolumeRecord.ID> = []
-        let inventory = try await store.inventory([.prefix(Keys.agents), .prefix(Keys.volumes)])
+        let inventory = try await store.inventory([Keys.agents, Keys.volumes, Keys.reports].map { .prefix($0) })
         for (slot, stored) in inventory.assignments {
             let component = stored.value.component
-            used.formUnion(component.volumeIDs(of: slot.instance))
             guard component.backup?.holder == nil else { continue }
             let ids = component.backedUpVolumes(of: slot.instance).map {
                 component.volumeID($0.name, of: slot.instance)
             }
             waiting.formUnion(ids.filter { inventory.volumes[slot.node]?[$0]?.backups?.snapshots.isEmpty != false })
-            let names = component.backedUpVolumes(of: slot.instance).flatMap { [$0.name, $0.copy ?? $0.name] }
-            saved.formUnion(names.map { component.volumeID($0, of: slot.instance) })
         }
         news.waitingVolumes = waiting.sorted().map(\.description)
         news.lacksAccounts = try await client.get(.key(OffsiteStatus.accountsKey)).first == nil
-        news.unsavedVolumes = used.subtracting(saved).sorted().map(\.description)
+        news.unsavedVolumes = inventory.unsavedVolumes { $0.holder == nil }.map(\.description)
         return news
     }
 

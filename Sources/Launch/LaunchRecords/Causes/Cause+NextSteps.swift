@@ -108,6 +108,7 @@ extension Cause {
         case .routeWithoutInstances: [NextStep(.explain, assembly: names?.first)]
         case .backupOverdue: [instance == nil ? NextStep(.backUpCluster) : NextStep(.backUp, instance: instance)]
         case .offsiteFailed: [NextStep(.backUpCluster)]
+        case .ownBackupFailed, .ownBackupBehind, .reportsFault: [NextStep(.readLogs, instance: instance)]
         case .controllerFailing:
             [
                 NextStep(

@@ -359,6 +359,9 @@ extension Cause {
         case .backupOverdue:
             "the backup of \(instance?.description ?? "the cluster") was due at \(when), and is not done"
         case .offsiteFailed: "the cluster's backup has failed on \(place)\(details)"
+        case .ownBackupFailed: "\(who) reports that its backups fail\(details)"
+        case .ownBackupBehind: "the backups of \(who) reach only up to \(when)"
+        case .reportsFault: "\(who) reports a fault\(details)"
         case .controllerFailing: controllerFailure
         case .diskFilling: "\(place) is running out of \(named) at \(detail ?? "")"
         case .storeNearQuota:

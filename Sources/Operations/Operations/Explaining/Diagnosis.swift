@@ -46,6 +46,9 @@ struct Diagnosis {
             examinePlacement()
             let instances = dryRun.view.assemblies[name]?.assignments.keys.sorted() ?? []
             for holding in instances.flatMap(dryRun.holdings) where !holding.isCompleted { examine(holding) }
+            for (_, own) in (dryRun.view.assemblies[name]?.ownBackups ?? [:]).sorted(by: { $0.key < $1.key }) {
+                if let cause = Cause.trouble(of: own, at: .now) { add(.failing, cause) }
+            }
             for node in Set(instances.flatMap(dryRun.holdings).map(\.node)).sorted() where isPrivate(node) {
                 if let cause = inventory.networkCause(of: node) { add(.notReachable, cause) }
             }
@@ -162,6 +165,7 @@ struct Diagnosis {
         // Nothing waits for a scheduled run, so only its trouble is a finding.
         if holding.isScheduled, holding.latest?.state != .waiting, holding.latest?.failures == nil { return }
         guard let report = holding.latest else { return add(.waiting, Cause.notReported(of: holding)) }
+        if let fault = report.ownFault { add(.failing, Cause.reportsFault(of: holding, detail: fault)) }
         for port in report.foreignPorts ?? [] { add(.notReachable, Cause.foreignListener(of: holding, port: port)) }
         if let job = holding.unfinishedJob {
             add(.waiting, job, steps: [NextStep(.wait), NextStep(.readLogs, instance: holding.instance)])

@@ -91,6 +91,9 @@ extension LaunchStore {
             objections += try await claim(for: goal, organisation: owner, replacing: current).objections.prefix(20)
             plan.refusals = objections.isEmpty ? nil : objections
             plan.warnings += objections.map { "this will be refused: \($0.sentence)" }
+            if let complaint = try await bucketComplaint(about: goal) {
+                plan.warnings.append("this will be refused: \(complaint)")
+            }
         }
         let dryRun = inventory.dryRun
         let forecast = dryRun.forecast(goal, isChange: plan.changed, organisation: owner)

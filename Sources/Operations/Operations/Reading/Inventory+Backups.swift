@@ -10,4 +10,27 @@ extension Inventory {
         }
         return status?.repository == component.backup?.to ? status : nil
     }
+
+    /// The backups that components report, by their first instances.
+    package var ownBackups: [InstanceID: OwnBackups] {
+        OwnBackups.among(reports.lazy.filter { assignments[$0.key] != nil }.map { ($0.key.instance, $0.value) })
+    }
+
+    /// Returns the volumes in use that are in no backup. A copy on another node is none.
+    ///
+    /// - Parameter counts: chooses the backups that count. Those that a component reports always do.
+    package func unsavedVolumes(counting counts: (BackupSpecification) -> Bool = { _ in true }) -> [VolumeRecord.ID] {
+        var (used, saved) = (Set<VolumeRecord.ID>(), Set<VolumeRecord.ID>())
+        let own = ownBackups
+        for (slot, stored) in assignments {
+            let component = stored.value.component
+            let ids = component.volumeIDs(of: slot.instance)
+            used.formUnion(ids)
+            if own[slot.instance.first] != nil { saved.formUnion(ids) }
+            guard component.backup.map(counts) == true else { continue }
+            let names = component.backedUpVolumes(of: slot.instance).flatMap { [$0.name, $0.copy ?? $0.name] }
+            saved.formUnion(names.map { component.volumeID($0, of: slot.instance) })
+        }
+        return used.subtracting(saved).sorted()
+    }
 }

@@ -21,6 +21,13 @@ public struct InstanceBackups: Codable, Sendable {
     /// Why the last attempt has failed.
     public var failure: BackupStatus.Failure?
     public var warnings: [String] = []
+    /// Set if the entry is about backups that the component makes itself. It then lists none, and has no schedule.
+    public var own: OwnBackups?
+
+    init(_ own: OwnBackups, of first: InstanceID) {
+        self.own = own
+        (instance, schedule, to, backups, isRunning) = (first, "", "own", [], false)
+    }
 
     init(
         _ instance: InstanceID, _ component: ComponentSpecification, _ backup: BackupSpecification,
@@ -65,13 +72,27 @@ extension Inventory {
         }
         return found
     }
+
+    fileprivate func requireBackup(of component: ComponentSpecification, in assembly: String) throws
+        -> BackupSpecification
+    {
+        if let backup = component.backup { return backup }
+        if ownBackups[InstanceID(assembly: assembly, component: component.name, index: 0)] != nil {
+            throw OperationError(
+                .refused,
+                "\(component.name) keeps backups of its own, and only it can make or restore one; "
+                    + "for the catalogue's PostgreSQL, see docs/guides/postgres.md")
+        }
+        throw OperationError(.refused, "\(component.name) has no `backup`; add it to the file, and megam update FILE")
+    }
 }
 
 extension LaunchStore {
-    /// Lists the backups of each instance of an assembly whose component has `backup`.
+    /// Lists the backups of each instance of an assembly whose component has `backup`, and then those that components report.
     public func backups(of name: String) async throws -> [InstanceBackups] {
         let (assembly, inventory) = try await read(name, with: Self.volumeRanges)
-        return assembly.steered.instances.compactMap { instance in
+        let own = inventory.ownBackups.filter { $0.key.assembly == name }.sorted { $0.key < $1.key }
+        let saved: [InstanceBackups] = assembly.steered.instances.compactMap { instance in
             guard let component = assembly.steered.component(instance.component), let backup = component.backup,
                 !component.backedUpVolumes(of: instance).isEmpty
             else {
@@ -79,6 +100,7 @@ extension LaunchStore {
             }
             return InstanceBackups(instance, component, backup, in: inventory)
         }
+        return saved + own.map { InstanceBackups($0.value, of: $0.key) }
     }
 
     /// Begins a backup outside the schedule.
@@ -90,7 +112,7 @@ extension LaunchStore {
                 "\(component.name) has no `backup`, but shares volumes with \(saver.name); run megam backups run "
                     + "\(InstanceID(assembly: instance.assembly, component: saver.name, index: 0))")
         }
-        _ = try Self.requireBackup(component)
+        _ = try inventory.requireBackup(of: component, in: instance.assembly)
         guard let node = inventory.node(of: instance) else {
             throw OperationError(.refused, "\(instance) is on no node; megam why \(instance.assembly) says why")
         }
@@ -113,8 +135,9 @@ extension LaunchStore {
         async throws -> Moving
     {
         let deferral = mayWait ? MoveOrder.Deferral(restores: true, upTo: limit) : nil
-        let (component, assembly, _) = try await component(of: instance)
-        let backup = try Self.requireBackup(assembly.steered.saver(of: component) ?? component)
+        let (component, assembly, records) = try await component(of: instance)
+        let saver = assembly.steered.saver(of: component) ?? component
+        let backup = try records.requireBackup(of: saver, in: instance.assembly)
         return try await reseed(instance, to: node, mayStay: true, avoiding: backup.holder, deferral: deferral) {
             inventory, target, members in
             var sources: [VolumeRecord.ID: VolumeSeed.Source] = [:]
@@ -195,11 +218,6 @@ extension LaunchStore {
             (sources[index].saver, sources[index].backup) = (instance, component.backup?.place)
         }
         return (sources, notes)
-    }
-
-    private static func requireBackup(_ component: ComponentSpecification) throws -> BackupSpecification {
-        if let backup = component.backup { return backup }
-        throw OperationError(.refused, "\(component.name) has no `backup`; add it to the file, and megam update FILE")
     }
 }
 

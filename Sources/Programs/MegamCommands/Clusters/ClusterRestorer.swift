@@ -206,7 +206,14 @@ struct ClusterRestorer {
     }
 
     private func judge(_ report: RefillReport) throws {
-        for instance in report.lost {
+        let copies = Set(report.lostCopies ?? [])
+        for first in Set(copies.map(\.first)).sorted() {
+            desk.console.complain(
+                "warning: \(first.assembly).\(first.component) waits, because the cluster's backup does not hold its data. "
+                    + "The catalogue's PostgreSQL comes back from its archive: "
+                    + "see \"After the loss of the cluster\" in docs/guides/postgres.md")
+        }
+        for instance in report.lost where !copies.contains(instance) {
             desk.console.complain(
                 "warning: \(instance) had no backup outside the cluster, and waits; megam move \(instance) --without-data starts it empty"
             )

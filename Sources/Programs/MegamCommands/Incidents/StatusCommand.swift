@@ -23,6 +23,17 @@ struct StatusCommand: StoreCommand {
         session.warn(keys.compactMap(\.warning))
     }
 
+    private static func line(for backup: ClusterStatus.Backup) -> String {
+        let age = backup.time.map { "\(Words.age(since: $0)) ago" }
+        guard backup.isOwn == true, let instance = backup.instance else {
+            return "\(backup.instance?.description ?? "the cluster"): \(age ?? "none yet")"
+                + (backup.hasFailed ? "; the last attempt has failed" : "")
+        }
+        return "\(instance.assembly).\(instance.component): its own, "
+            + (age.map { "up to \($0)" } ?? "whose reach is not known yet")
+            + (backup.hasFailed ? "; they fail" : backup.isBehind == true ? "; they fall behind" : "")
+    }
+
     private static func sections(of status: ClusterStatus) -> [(String, [String])] {
         func first(_ rows: [String], else none: String) -> [String] {
             rows.isEmpty
@@ -33,11 +44,8 @@ struct StatusCommand: StoreCommand {
                 + ($0.recoveredAt != nil
                     ? " (recovered; it closes if that lasts)" : $0.silencedUntil == nil ? "" : " (silenced)")
         }
-        let backups = status.backups.map { backup in
-            "\(backup.instance?.description ?? "the cluster"): "
-                + (backup.time.map { "\(Words.age(since: $0)) ago" } ?? "none yet")
-                + (backup.hasFailed ? "; the last attempt has failed" : "")
-        }
+        let backups = status.backups.map(line)
+        let unsaved = status.withoutBackup ?? []
         let failing =
             status.failingChannels.isEmpty
             ? "" : "; failing: \(status.failingChannels.joined(separator: ", ")) (see megam notify)"
@@ -61,6 +69,7 @@ struct StatusCommand: StoreCommand {
                 ]
             ),
             ("backups", first(backups, else: "none are set up")),
+            ("no backup", unsaved.isEmpty ? [] : [first(unsaved, else: "").joined(separator: ", ")]),
             (
                 "what if",
                 [status.outlook?.summary ?? "the gateway is computing its first forecast; ask again in a minute"]

@@ -30,6 +30,7 @@ struct BackupsListCommand: StoreCommand {
     }
 
     private static func text(_ one: InstanceBackups) -> String {
+        if let own = one.own { return text(own, of: one.instance) }
         var lines = ["\(one.instance) to \(one.to) at \(one.schedule)"]
         if let next = one.next { lines.append("next      \(Words.time(next))") }
         if one.isRunning { lines.append("running   since \(one.attemptedAt.map(Words.time) ?? "-")") }
@@ -37,6 +38,13 @@ struct BackupsListCommand: StoreCommand {
         if let time = one.verifiedAt { lines.append("verified  \(Words.time(time))") }
         let none = one.isListed == false ? "the repository has not been read yet" : "no backup yet"
         lines += one.backups.isEmpty ? [none] : one.backups.map { "backup    \(Words.time($0))" }
+        return lines.map(printable).joined(separator: "\n    ") + "\n"
+    }
+
+    private static func text(_ own: OwnBackups, of instance: InstanceID) -> String {
+        var lines = ["\(instance.assembly).\(instance.component) keeps backups of its own"]
+        if let fault = own.fault { lines.append("failed    \(fault)") }
+        lines.append(own.until.map { "reach     up to \(Words.time($0))" } ?? "it has not said yet how far they reach")
         return lines.map(printable).joined(separator: "\n    ") + "\n"
     }
 }
@@ -52,10 +60,12 @@ struct BackupsRunCommand: StoreCommand {
     @OptionGroup var global: GlobalOptions
 
     func run(in session: Session) async throws {
+        let earlier = waiting.wait ? try await Self.state(of: instance, session) : nil
         let started = try await session.cluster.backUp(instance)
         if session.format == .table { session.progress("backing \(instance) up on \(started.node)") }
         guard waiting.wait else { return session.conclude(started) }
-        guard let ended = try await within(waiting.waitTimeout, { try await Self.end(of: started, session) }) else {
+        let ended = try await within(waiting.waitTimeout) { try await Self.end(of: started, after: earlier, session) }
+        guard let ended else {
             throw CommandFailure(
                 .timedOut,
                 "the backup was not done within \(Words.duration(waiting.waitTimeout)); it goes on, and "
@@ -70,15 +80,24 @@ struct BackupsRunCommand: StoreCommand {
         session.conclude(ended)
     }
 
-    private static func end(of started: StartedBackup, _ session: Session) async throws -> InstanceBackups {
+    private static func state(of instance: InstanceID, _ session: Session) async throws -> InstanceBackups? {
+        try await session.cluster.backups(of: instance.assembly).first { $0.instance == instance }
+    }
+
+    /// - Parameter earlier: its times may lie in the future, if the node's clock was wrong. So only new ones count.
+    private static func end(of started: StartedBackup, after earlier: InstanceBackups?, _ session: Session)
+        async throws -> InstanceBackups
+    {
+        func isNew(_ time: Timestamp?, _ former: Timestamp?) -> Bool {
+            time.map { $0 >= started.time && $0 != former } ?? false
+        }
         while true {
-            let all = try await session.cluster.backups(of: started.instance.assembly)
-            guard let now = all.first(where: { $0.instance == started.instance }), now.node == started.node else {
+            guard let now = try await state(of: started.instance, session), now.node == started.node else {
                 throw CommandFailure(
                     .failed, "\(started.instance) has left \(started.node), or has no `backup` any more")
             }
-            let isOver = now.failure != nil || now.verifiedAt ?? .init(milliseconds: 0) >= started.time
-            if let time = now.attemptedAt, time >= started.time, !now.isRunning, isOver { return now }
+            let isOver = now.failure != nil || isNew(now.verifiedAt, earlier?.verifiedAt)
+            if isNew(now.attemptedAt, earlier?.attemptedAt), !now.isRunning, isOver { return now }
             try await Task.sleep(for: backupPollInterval)
         }
     }

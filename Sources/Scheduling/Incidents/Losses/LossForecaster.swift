@@ -140,20 +140,25 @@ package struct LossForecaster: Sendable {
     private func addData(of holdings: [Holding], to forecast: inout LossForecast) {
         let lost = Set(forecast.nodes)
         var seen: Set<VolumeRecord.ID> = []
+        var reported: [String: [InstanceID: OwnBackups]] = [:]
         for holding in holdings {
             if holding.hasCopyElsewhere(in: view, without: lost) {
                 forecast.copies = (forecast.copies ?? []) + [holding.instance]
                 continue
             }
+            let name = holding.instance.assembly
+            if reported[name] == nil { reported[name] = view.assemblies[name]?.ownBackups }
+            let ownBackup = reported[name]?[holding.instance.first]?.until
             // A volume that only takes a dump for the backup has nothing of its own.
             let dumps = Set(holding.component.backedUpVolumes.compactMap(\.copy))
             for id in holding.component.volumeIDs(of: holding.instance) where !dumps.contains(id.name) {
                 guard let record = view.assemblies[id.instance.assembly]?.volumes[id]?[holding.node]?.value,
                     seen.insert(id).inserted
                 else { continue }
-                let last =
+                let saved =
                     record.backupHolder.map { lost.contains($0) || view.alive[$0] == nil } == true
                     ? nil : record.backups?.snapshots.map(\.time).max()
+                let last = [saved, ownBackup].compactMap(\.self).max()
                 let minutes = max(0, now.milliseconds - (last ?? record.since).milliseconds) / 60_000
                 forecast.volumes.append(
                     .init(

@@ -11,6 +11,8 @@ package struct Incident: Record {
         case rolledBack = "rolled-back"
         case routeWithoutInstances = "route-without-instances"
         case routePassword = "route-password"
+        /// An instance says that something is wrong with it.
+        case reportedFault = "reported-fault"
         case jobFailed = "job-failed"
         case backupFailed = "backup-failed"
         case backupOverdue = "backup-overdue"

@@ -82,7 +82,7 @@ extension IncidentReport {
         case .poolBlocked: "the trouble of the pool \(subject)"
         case .cloudCredentials: "the trouble with the credentials for the cloud \(subject)"
         case .controllerFailing: "the failure of the \(subject) controller"
-        case .other: "the fault of \(subject)"
+        case .reportedFault, .other: "the fault of \(subject)"
         }
     }
 }
@@ -110,6 +110,7 @@ extension Incident.Finding {
         case .poolBlocked: "the pool \(subject) cannot make machines"
         case .cloudCredentials: "the credentials for the cloud \(subject) fail"
         case .controllerFailing: "the \(subject) controller keeps failing"
+        case .reportedFault: "\(subject) reports a fault"
         case .other: "\(subject) has a fault"
         }
     }

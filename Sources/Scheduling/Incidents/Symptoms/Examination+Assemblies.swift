@@ -45,6 +45,7 @@ extension Examination {
         examinePasswords(of: launch)
         examineJobs(of: launch)
         examineBackups(of: launch)
+        examineSelfReports(of: launch)
     }
 
     /// Hands the instances that are left on lost nodes to those nodes' symptoms, and returns them.
@@ -241,6 +242,25 @@ extension Examination {
             instance.index < component.count
         else { return }
         add(subject, finding, .endless, assembly: launch.name)
+    }
+
+    private mutating func examineSelfReports(of launch: Launch) {
+        for holding in launch.holdings {
+            guard let fault = holding.latest?.ownFault else { continue }
+            let finding = launch.finding(.reportedFault, Cause.reportsFault(of: holding, detail: fault))
+            add(launch.subject("fault"), finding, .brief, assembly: launch.name)
+            break
+        }
+        for (first, own) in launch.view.ownBackups.sorted(by: { $0.key < $1.key }) {
+            let subject = launch.subject("own-backup") + "/\(first.component)"
+            if let cause = Cause.trouble(of: own, at: now) {
+                let finding = launch.finding(own.fault == nil ? .backupOverdue : .backupFailed, cause)
+                add(subject, finding, .brief, assembly: launch.name)
+            } else if own.until == nil, let finding = openFindings[subject] {
+                // A new primary has not looked yet, so nothing shows that the trouble has ended.
+                add(subject, finding, .endless, assembly: launch.name)
+            }
+        }
     }
 
     /// Returns the due time of a backup that has not begun, or the start of one that has passed all its limits.

@@ -71,7 +71,8 @@ struct Directory {
         return Endpoints.Instance(
             instance: holding.instance, host: nodes.address(holding.node) ?? "",
             port: first.flatMap { report.ports?[$0.name] ?? $0.number },
-            ports: report.ports?.filter { NetworkPort($0.key) == nil } ?? [:], outputs: report.outputs)
+            ports: report.ports?.filter { NetworkPort($0.key) == nil } ?? [:],
+            outputs: report.outputs.filter { !SelfReport.names.contains($0.key) })
     }
 
     /// Returns the result of the job's last completion; nil if it has never completed.

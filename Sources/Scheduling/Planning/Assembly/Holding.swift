@@ -96,6 +96,12 @@ extension AssemblyView {
         (assignments[instance] ?? [:]).keys.compactMap { holding(of: instance, on: $0) }.sorted { $0.token < $1.token }
     }
 
+    /// The backups that its components report, by their first instances.
+    package var ownBackups: [InstanceID: OwnBackups] {
+        OwnBackups.among(
+            assignments.keys.flatMap(holdings).compactMap { holding in holding.latest.map { (holding.instance, $0) } })
+    }
+
     /// Returns nil if there is no such assignment, or it cannot be read or names another instance.
     func holding(of instance: InstanceID, on node: String) -> Holding? {
         guard let stored = assignments[instance]?[node], let assignment = stored.value, assignment.instance == instance

@@ -9,6 +9,19 @@ extension Cause {
         Cause(.backupOverdue, instance: instance, time: time)
     }
 
+    /// Returns the trouble of a component's own backups; nil if they are fine, or say nothing yet.
+    package static func trouble(of own: OwnBackups, at now: Timestamp) -> Cause? {
+        if let fault = own.fault { return Cause(.ownBackupFailed, instance: own.instance, detail: fault) }
+        guard let until = own.until, now.milliseconds - until.milliseconds > OwnBackups.mostLagMilliseconds else {
+            return nil
+        }
+        return Cause(.ownBackupBehind, instance: own.instance, time: until)
+    }
+
+    package static func reportsFault(of run: some PlacedInstance, detail: String) -> Cause {
+        Cause(.reportsFault, instance: run.instance, node: run.node, detail: detail)
+    }
+
     /// - Parameter hosts: the first of the `count` machines on which it fails.
     package static func controllerFailing(_ controller: ControllerKind, on hosts: [String], count: Int, detail: String?)
         -> Cause

@@ -11,7 +11,8 @@ import { mayChange } from "./actions.js";
 
 /**
  * @typedef {{instance: string, node?: string, schedule: string, to: string, next?: string, backups: string[], isRunning: boolean,
- *   verifiedAt?: string, failure?: {step: string, detail: string}, warnings: string[]}} Backups
+ *   verifiedAt?: string, failure?: {step: string, detail: string}, warnings: string[], own?: OwnBackups}} Backups
+ * @typedef {{until?: string, fault?: string}} OwnBackups
  */
 
 /** @param {Backups} item */
@@ -43,16 +44,25 @@ function condition({ backups: [newest], isRunning, failure, verifiedAt, warnings
   ];
 }
 
+/** @param {OwnBackups} own */
+function reach({ until, fault }) {
+  return [
+    state(fault ? "bad" : "idle", until ? `up to ${ago(until)}` : "not known yet"),
+    fault && h("div.small.failed", {}, plain(fault)),
+  ];
+}
+
 /** @param {Visit} visit @returns {(assembly: Assembly) => Content} */
 export function backupSection({ signal, name }) {
   /** @type {Loaded<List<Backups>>} */
   const list = watched(signal, name, () => get(path`assemblies/${name}/backups`), 5);
   const start = (/** @type {string} */ instance) => report(change("POST", path`instances/${instance}/backup`), "The backup has started.");
   return assembly => assembly.specification.components.some(each => each.volumes?.length) && section("Backups",
-    loaded(list, "the backups", ({ items }) => table(items, each => each.instance, {
-      Instance: each => [shortName(each.instance), aside(`${count(each.backups.length, "backup")} at ${each.to}`)],
-      Latest: condition,
-      "Schedule.wide": each => [h("code", {}, each.schedule), each.next && aside(`next ${when(each.next)}`)],
+    loaded(list, "the backups", ({ items }) => table(items, each => `${each.instance} ${each.to}`, {
+      Instance: each => each.own ? [shortName(each.instance).replace(/\.0$/, ""), aside("keeps backups of its own")]
+        : [shortName(each.instance), aside(`${count(each.backups.length, "backup")} at ${each.to}`)],
+      Latest: each => each.own ? reach(each.own) : condition(each),
+      "Schedule.wide": each => !each.own && [h("code", {}, each.schedule), each.next && aside(`next ${when(each.next)}`)],
       ".actions": mayChange(assembly) && (each => [
         each.node && !each.isRunning && rowButton("Back up", shortName(each.instance), () => start(each.instance)),
         each.backups.length > 0 && rowButton("Restore…", shortName(each.instance), () => askRestore(each)),

@@ -15,14 +15,19 @@ function first(rows, ifNone) {
     rows.length > shownRows && aside(`and ${rows.length - shownRows} more`)];
 }
 
+/** @param {ClusterStatus["backups"][number]} backup */
+function drawBackup({ instance, time, hasFailed, isOwn, isBehind }) {
+  const text = isOwn ? `${instance?.replace(/\.0$/, "")}: ${time ? `up to ${ago(time)}` : "not known yet"}`
+    : `${instance ?? "The cluster"}: ${time ? ago(time) : "none yet"}`;
+  return state(hasFailed || isBehind ? "bad" : time ? "good" : "warn", `${text}${hasFailed ? ", then failed" : ""}`);
+}
+
 /** @param {ClusterStatus} status */
-function drawStatus({ incidents, channels, failingChannels, addresses, domain, backups, outlook }) {
+function drawStatus({ incidents, channels, failingChannels, addresses, domain, backups, withoutBackup = [], outlook }) {
   const fact = (/** @type {string} */ title, /** @type {Content} */ content) => h("div", {}, h("dt", {}, title), h("dd", {}, content));
   const open = incidents.map(each =>
     state(each.silencedUntil || each.recoveredAt ? "idle" : "bad", link(path`#/incidents/${each.id}`, each.title)));
-  const saved = backups.map(({ instance, time, hasFailed }) =>
-    state(hasFailed ? "bad" : time ? "good" : "warn",
-      `${instance ?? "The cluster"}: ${time ? ago(time) : "none yet"}${hasFailed ? ", then failed" : ""}`));
+  const unsaved = withoutBackup.map(name => state("warn", `${name}: no backup`));
   return h("dl.sheet.padded.status", { "aria-label": "The cluster's status" },
     fact("Incidents", [
       first(open, state("good", "None open")),
@@ -30,7 +35,7 @@ function drawStatus({ incidents, channels, failingChannels, addresses, domain, b
       failingChannels.length > 0 && aside(link("#/incidents", `${count(failingChannels.length, "channel")} failing`)),
     ]),
     fact("Address", [first(addresses, "No node is a door"), domain && aside(`*.${domain}`)]),
-    fact("Last backups", first(saved, "None are set up")),
+    fact("Last backups", [first(backups.map(drawBackup), "None are set up"), first(unsaved, "")]),
     fact("If a machine is lost",
       outlook ? state(outlook.risks.length ? "warn" : "good", `The cluster ${outlook.summary}.`) : "Being computed…"));
 }
