@@ -14,7 +14,7 @@ inputs:
   archive-password: {default: "", secret: true, description: Encrypts the archive. Keep it outside the cluster}
   archive-authority: {default: "", secret: false, description: The certificate of a private authority that signs the bucket's}
   archive-days: {default: 14, description: How far back a restore can go}
-  restore-from: {default: "", description: The assembly from whose archive this one begins}
+  restore-from: {default: "", description: "The assembly from whose archive this one begins; its own name after a loss"}
   restore-to: {default: "", description: "The moment to restore, such as 2027-01-31T09:30:00Z; empty for the latest"}
   # The data knows these two from its first start on, so they must not change.
   superuser-password: {generate: true}
@@ -56,13 +56,5 @@ components:
         PGDATABASE: ${client.name}
         PGUSER: ${client.name}
         PGPASSWORD: ${client.password}
-  # Its failure opens an incident.
-  archive-check:
-    kind: job
-    schedule: {cron: "17 * * * *", timeout: 10m}
-    build: {context: image, args: {IMAGE_DATE: "${image-date}"}}
-    network: bridge
-    command: [database, check-archive]
-    env: {PGHOST: postgres, PGPASSWORD: "${superuser-password}"}
 policies:
   one-each: {components: [postgres], apart: node}

@@ -1,111 +1,141 @@
 """The archive in S3, which pgBackRest keeps: base backups, and the write-ahead log between them."""
 
 import json
-import os
 import re
 import subprocess
-import time
-from datetime import datetime
-from pathlib import Path
+from dataclasses import dataclass
+from typing import Any
 from urllib.parse import urlsplit
 
-from settings import DATA, PRIVATE, RESTORING, SOCKETS, InputError, variable
+import lives
+from history import HISTORY, SEGMENT, Backup, position
+from settings import ARCHIVE_CONFIGURATION, DATA, PRIVATE, PUSH_SCRIPT, SOCKETS, replace_file, variable
 
-CONFIGURATION = Path("/etc/pgbackrest/pgbackrest.conf")
-DAY_SECONDS = 86_400
+SECRETS = ("ARCHIVE_ACCESS_KEY", "ARCHIVE_SECRET_KEY", "ARCHIVE_PASSWORD")
+# The status of `pgbackrest info` for an archive that it cannot read.
+UNREADABLE = 99
+# The major version is pinned, so an archive never gets a second folder for the log.
+LOG = "archive/postgres/17-1"
+# PostgreSQL names a file by a relative path. Patroni names it in full when a former primary sends its last files, before it may
+# rejoin. The next primary has those too, so that must not wait for a bucket that is down, file after file.
+PUSH = f"""case $1 in /*) ;; *) exec pgbackrest archive-push --archive-timeout=20 "$1" ;; esac
+[ ! -e {PRIVATE}/given-up ] && timeout 15 pgbackrest archive-push --no-archive-async "$1" && exit
+touch {PRIVATE}/given-up
+exit 1
+"""
+
+
+class ArchiveError(RuntimeError):
+    """pgBackRest has failed. The text is one line, without the archive's secrets."""
+
+    def __init__(self, output: str) -> None:
+        for name in SECRETS:
+            output = output.replace(variable(name), "(secret)") if variable(name) else output
+        # A failed request is printed with all its headers. People need its first line, and the store's own words.
+        lines = [line.strip() for line in output.splitlines() if line.strip()] or ["no reason"]
+        first = next((line for line in lines if "ERROR: " in line), lines[0]).rpartition("ERROR: ")[2]
+        super().__init__(" ".join([first, *dict.fromkeys(re.findall("<(?:Code|Message)>(.*?)</", output))]))
 
 
 def is_wanted() -> bool:
     return bool(variable("ARCHIVE_URL"))
 
 
-def path_of(assembly: str) -> str:
-    """The folder of an assembly's archive in the bucket."""
-    return "/" + "/".join([*urlsplit(variable("ARCHIVE_URL")).path.strip("/").split("/")[1:], assembly])
+def run(*words: str) -> str:
+    done = subprocess.run(["pgbackrest", *words], capture_output=True, text=True, errors="replace", stdin=subprocess.DEVNULL)
+    if done.returncode:
+        raise ArchiveError(done.stderr or done.stdout)
+    return done.stdout
 
 
-def restore_target() -> list[str]:
-    """The options of pgBackRest for the input restore-to."""
-    if not variable("RESTORE_TO"):
-        return []
-    try:
-        moment = datetime.fromisoformat(variable("RESTORE_TO"))
-    except ValueError:
-        moment = None
-    if not moment or not moment.tzinfo:
-        raise InputError("restore-to: write a time with its zone, such as 2027-01-31T09:30:00Z or 2027-01-31 10:30:00+01")
-    return ["--type=time", f"--target={moment:%Y-%m-%d %H:%M:%S.%f%z}", "--target-action=promote"]
+@dataclass(frozen=True)
+class Folder:
+    """The archive of one life."""
+
+    assembly: str
+    life: str
+
+    @staticmethod
+    def own() -> "Folder":
+        return Folder(variable("MEGAM_ASSEMBLY"), lives.Life.read(DATA).name)
+
+    @property
+    def path(self) -> str:
+        prefix = urlsplit(variable("ARCHIVE_URL")).path.strip("/").split("/")[1:]
+        return "/" + "/".join(filter(None, [*prefix, self.assembly, self.life]))
+
+    def run(self, command: str, *words: str) -> str:
+        return run(command, f"--repo1-path={self.path}", *words)
+
+    def listing(self, *inner: str) -> dict[str, dict[str, Any]]:
+        """The files and folders in one folder, by name."""
+        return {name: entry for name, entry in json.loads(self.run("repo-ls", "--output=json", *inner)).items() if name != "."}
+
+    def try_writing(self) -> None:
+        self.run("repo-put", "probe")
+        self.run("repo-rm", "probe")
+
+    def info(self) -> dict[str, Any]:
+        # With a wrong password, its message quotes raw bytes.
+        [stanza] = json.loads(self.run("info", "--output=json"), strict=False)
+        if stanza["status"]["code"] == UNREADABLE:
+            raise ArchiveError(" ".join(each["status"]["message"] for each in stanza["repo"]))
+        return stanza
+
+    def owners(self) -> list[int]:
+        """The system identifier of the database that has begun this archive; empty before that."""
+        return [each["system-id"] for each in self.info()["db"]]
+
+    def backups(self) -> list[Backup]:
+        """The base backups, the oldest first."""
+        return [
+            Backup(
+                each["label"], each["type"] == "full", each["timestamp"]["start"], each["timestamp"]["stop"],
+                int(each["archive"]["start"][:8], 16), position(each["lsn"]["start"]), position(each["lsn"]["stop"]))
+            for each in self.info()["backup"]
+        ]  # fmt: skip
+
+    def log(self, since: int) -> dict[str, dict[str, Any]]:
+        """The history files and the segments, by their names in pg_wal. It leaves out the folders before the position `since`."""
+        files = {}
+        for name, entry in self.listing(LOG).items():
+            if HISTORY.fullmatch(name):
+                files[name] = entry
+            elif re.fullmatch("[0-9A-F]{16}", name) and int(name[8:], 16) >= since >> 32:
+                # A checksum follows a segment's name. Partial segments and the labels of backups have a dot there.
+                files |= {file[:24]: entry for file, entry in self.listing(f"{LOG}/{name}").items() if SEGMENT.fullmatch(file.partition("-")[0])}
+        return files
+
+    def read(self, name: str) -> str:
+        """The text of a history file."""
+        return self.run("repo-get", f"{LOG}/{name}")
 
 
-def check_inputs() -> None:
-    if variable("RESTORE_TO") and not variable("RESTORE_FROM"):
-        raise InputError("restore-to: also give restore-from, and launch under a new name")
-    if variable("RESTORE_FROM") and not (is_wanted() and re.fullmatch("[a-z0-9-]+", variable("RESTORE_FROM"))):
-        raise InputError("restore-from: name an assembly, and give the inputs of its archive too")
-    restore_target()
-    if not is_wanted():
-        return
-    url = urlsplit(variable("ARCHIVE_URL"))
-    if url.scheme != "https" or not url.hostname or url.username or not url.path.strip("/"):
-        raise InputError("archive-url: write https://HOST/BUCKET with an optional /PREFIX; pgBackRest needs HTTPS")
-    for name in ("access-key", "secret-key", "password", "region", "days"):
-        if not re.fullmatch(r"\S(.*\S)?", variable(f"ARCHIVE_{name.upper().replace('-', '_')}")):
-            raise InputError(f"archive-{name}: an archive needs it, as one line without spaces at its ends")
-    if not re.fullmatch("[1-9][0-9]{0,3}", variable("ARCHIVE_DAYS")):
-        raise InputError("archive-days: write a number from 1 to 9999")
+def lives_of(assembly: str) -> list[str]:
+    """The lives under a name that have begun a base backup, the oldest first. Listing them needs no password."""
+    names = ["", *sorted(filter(lives.NAME.fullmatch, Folder(assembly, "").listing()))]
+    return [life for life in names if any(name[:1].isdigit() for name in Folder(assembly, life).listing("backup/postgres"))]
 
 
-def configure() -> None:
+def configure(own: Folder | None) -> None:
+    """Without `own`, as before a replica has its data, pgBackRest is led to a folder that never has an archive."""
     url = urlsplit(variable("ARCHIVE_URL"))
     options = {
         "repo1-type": "s3", "repo1-s3-uri-style": "path", "repo1-s3-endpoint": url.hostname, "repo1-storage-port": url.port or 443,
-        "repo1-s3-bucket": url.path.strip("/").split("/")[0], "repo1-path": path_of(variable("MEGAM_ASSEMBLY")),
+        "repo1-s3-bucket": url.path.strip("/").split("/")[0], "repo1-path": (own or Folder(variable("MEGAM_ASSEMBLY"), "none")).path,
         "repo1-s3-region": variable("ARCHIVE_REGION"),
         "repo1-s3-key": variable("ARCHIVE_ACCESS_KEY"), "repo1-s3-key-secret": variable("ARCHIVE_SECRET_KEY"),
         "repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": variable("ARCHIVE_PASSWORD"),
         "repo1-retention-full-type": "time", "repo1-retention-full": variable("ARCHIVE_DAYS"),
         "repo1-bundle": "y", "compress-type": "zst", "start-fast": "y", "log-level-file": "off",
+        # Segments are small, so a busy database needs several on their way at once.
+        "archive-async": "y", "spool-path": PRIVATE / "spool",
     }  # fmt: skip
     if variable("ARCHIVE_AUTHORITY"):
-        (PRIVATE / "authority.pem").write_text(variable("ARCHIVE_AUTHORITY") + "\n")
-        options["repo1-storage-ca-file"] = str(PRIVATE / "authority.pem")
-    lines = ["[global]", *(f"{name}={value}" for name, value in options.items()), "[postgres]", f"pg1-path={DATA}", f"pg1-socket-path={SOCKETS}"]
-    CONFIGURATION.write_text("\n".join(lines) + "\n")
-
-
-def run(*words: str) -> str:
-    done = subprocess.run(["pgbackrest", *words], capture_output=True, text=True)
-    if done.returncode:
-        raise RuntimeError(f"pgbackrest {words[0]}: {' '.join((done.stderr or done.stdout).split())}")
-    return done.stdout
-
-
-def backups() -> list[dict]:
-    """The base backups, the oldest first."""
-    return [backup for stanza in json.loads(run("info", "--output=json")) for backup in stanza["backup"]]
-
-
-def back_up_if_due(timeline: int) -> None:
-    """Makes a full backup each week, and one of the changes since then each day.
-
-    A failover brings one too, because the former primary may have left a gap in the archived log.
-    """
-    run("stanza-create")
-    kept = backups()
-    ages = [(backup["type"], time.time() - backup["timestamp"]["start"]) for backup in kept]
-    if not any(kind == "full" and age < 7 * DAY_SECONDS for kind, age in ages):
-        kind = "full"
-    elif not any(age < DAY_SECONDS for _, age in ages) or int(kept[-1]["archive"]["start"][:8], 16) != timeline:
-        kind = "diff"
-    else:
-        return
-    run("backup", f"--type={kind}")
-    print(f"archive: a backup of the type {kind} is done")
-
-
-def restore() -> None:
-    """Fills the empty data directory. PostgreSQL then replays the log from the same place."""
-    RESTORING.touch()
-    os.sync()
-    DATA.mkdir(mode=0o700, exist_ok=True)
-    run("restore", f"--repo1-path={path_of(variable('RESTORE_FROM'))}", *restore_target())
+        replace_file(PRIVATE / "authority.pem", variable("ARCHIVE_AUTHORITY") + "\n")
+        options["repo1-storage-ca-file"] = PRIVATE / "authority.pem"
+    lines = ["[global]", *(f"{name}={value}" for name, value in options.items())]
+    lines += ["[global:archive-push]", "process-max=4", "[global:archive-get]", "process-max=4"]
+    lines += ["[postgres]", f"pg1-path={DATA}", f"pg1-socket-path={SOCKETS}"]
+    replace_file(PUSH_SCRIPT, PUSH)
+    replace_file(ARCHIVE_CONFIGURATION, "\n".join(lines) + "\n")

@@ -1,10 +1,21 @@
 """Gives each assembly that binds the database a user and a database of its own. Nothing here deletes either."""
 
+import os
+from pathlib import Path
+
 from psycopg2.extensions import cursor as Cursor
 from psycopg2.sql import SQL, Identifier
+from settings import NEIGHBOURS
 
 # It tells the clients' users from all others, so that an assembly named `postgres` does not become the superuser.
 MARK = "a client of megam"
+POSTGIS = Path("/usr/share/postgresql/17/extension/postgis.control")
+TRUSTED = "trusted = true\n"
+
+
+def is_guest(name: str) -> bool:
+    """Only another organisation's client has the form ORGANISATION_ASSEMBLY."""
+    return "_" in name
 
 
 def users(sql: Cursor) -> dict[str, bool]:
@@ -24,11 +35,33 @@ def create(sql: Cursor, name: str) -> None:
     if is_client is None:
         sql.execute(SQL("CREATE ROLE {0}; COMMENT ON ROLE {0} IS %s").format(own), [MARK])
     if owner is None:
-        sql.execute(SQL("CREATE DATABASE {0} OWNER {0}").format(own))
+        sql.execute(SQL("CREATE DATABASE {0} OWNER {0} ALLOW_CONNECTIONS false").format(own))
+    sql.execute(SQL("REVOKE CONNECT ON DATABASE {0} FROM PUBLIC; ALTER DATABASE {0} ALLOW_CONNECTIONS true").format(own))
+
+
+def close_databases(sql: Cursor) -> None:
+    """Every user may connect to a new database. This leaves it to its owner, and to the user of its name."""
+    sql.execute(
+        "SELECT datname, EXISTS (SELECT FROM pg_roles WHERE rolname = datname) FROM pg_database"
+        " WHERE datallowconn AND datconnlimit <> -2 AND datname <> 'postgres' AND has_database_privilege('public', oid, 'CONNECT')")  # fmt: skip
+    for name, has_user in sql.fetchall():
+        grant = "; GRANT CONNECT ON DATABASE {0} TO {0}" if has_user else ""
+        sql.execute(SQL("REVOKE CONNECT ON DATABASE {0} FROM PUBLIC" + grant).format(Identifier(name)))
+        end_former_sessions(sql)
+
+
+def trust_postgis(is_trusted: bool) -> None:
+    """Lets the owner of a database create PostGIS. Its script runs as the superuser, and is too large to be safe from a guest's traps."""
+    if os.access(POSTGIS, os.W_OK):
+        POSTGIS.write_text(POSTGIS.read_text().replace(TRUSTED, "") + (TRUSTED if is_trusted else ""))
 
 
 def set_up(sql: Cursor, name: str, password: str) -> None:
     create(sql, name)
+    if not is_guest(name):
+        if NEIGHBOURS not in users(sql):
+            sql.execute(SQL("CREATE ROLE {}").format(Identifier(NEIGHBOURS)))
+        sql.execute(SQL("ALTER ROLE {0} CREATEDB; GRANT {1} TO {0}").format(Identifier(name), Identifier(NEIGHBOURS)))
     sql.execute(SQL("ALTER ROLE {} LOGIN PASSWORD %s").format(Identifier(name)), [password])
 
 
@@ -53,6 +86,6 @@ def end_former_sessions(sql: Cursor) -> None:
     """A replica has sessions of its own, so every instance does this."""
     sql.execute(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity JOIN pg_roles ON usesysid = pg_roles.oid"
-        " WHERE NOT rolcanlogin AND shobj_description(pg_roles.oid, 'pg_authid') = %s",
+        " WHERE NOT (rolcanlogin AND has_database_privilege(usesysid, datid, 'CONNECT')) AND shobj_description(pg_roles.oid, 'pg_authid') = %s",
         [MARK],
     )

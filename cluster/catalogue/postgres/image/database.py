@@ -6,8 +6,8 @@ database hand-over       makes the synchronous replica the primary
 database archive         on the primary: puts all that is committed into the archive now, and lists its backups
 database import NAME     on the primary: reads a dump of `pg_dump -Fc` into the database of the assembly NAME;
                          further words are options of pg_restore
-database check-archive   fails if the archive has fallen behind
-database restore         Patroni's first step with the input restore-from
+database check-archive   on the primary: fails if the archive has a gap, or has fallen behind
+database found           Patroni's first step in a new database
 """
 
 import json
@@ -16,57 +16,76 @@ import re
 import subprocess
 import sys
 import time
-import urllib.error
 from contextlib import closing, suppress
 
 import archive
+import archivist
 import clients
+import founding
+import inputs
 import keeper
+import local
 import psycopg2
+import pulse
 import settings
+from history import DAY_SECONDS
+
+# The time that `database archive` waits while no file is sent.
+PATIENCE_SECONDS = 90
 
 
 def set_unfinished_data_aside() -> None:
     """Patroni would wait for ever on half a copy, and would promote half a restore. Both begin again instead."""
     data = settings.DATA
-    if data.exists() and any(data.iterdir()) and (settings.RESTORING.exists() or not (data / "global/pg_control").exists()):
+    if data.exists() and any(data.iterdir()) and (settings.RESTORING.exists() or not settings.has_data()):
         print(f"a copy or a restore was interrupted; its files are now in {data.rename(data.with_name(f'unfinished-{time.time():.0f}'))}")
     settings.RESTORING.unlink(missing_ok=True)
 
 
-def publish_shared_settings() -> None:
+def publish_shared_settings() -> bool:
     """It comes before PostgreSQL's start, which alone applies them. It fails before the first one, and that takes them from the file."""
     options = [f"--pg={name}={value}" for name, value in settings.shared_settings().items()]
     with suppress(subprocess.TimeoutExpired):
-        subprocess.run(["patronictl", "edit-config", "--quiet", "--force", *options], capture_output=True, timeout=30)
+        return subprocess.run(["patronictl", "edit-config", "--quiet", "--force", *options], capture_output=True, timeout=60).returncode == 0
+    return False
+
+
+def make_certificate() -> None:
+    """It signs itself, which serves clients that demand TLS and do not verify it, as with sslmode=require."""
+    files = ["-keyout", f"{settings.PRIVATE}/server.key", "-out", f"{settings.PRIVATE}/server.crt"]
+    key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc"]
+    subprocess.run(["openssl", "req", "-x509", *key, "-days", "7300", "-subj", "/CN=postgres", *files], check=True, capture_output=True)
 
 
 def start() -> None:
     os.umask(0o077)
-    archive.check_inputs()
+    inputs.check_form()
+    set_unfinished_data_aside()
+    inputs.require_same_passwords()
     if archive.is_wanted():
-        archive.configure()
+        archive.configure(archive.Folder.own() if settings.has_data() else None)
+    changes = inputs.Changes()
+    changes.check()
+    make_certificate()
     file = settings.PRIVATE / "patroni.json"
     file.write_text(json.dumps(settings.patroni(archive.is_wanted())))
-    set_unfinished_data_aside()
-    settings.require_same_passwords()
-    publish_shared_settings()
+    if not publish_shared_settings() and changes.has("settings") and settings.has_data():
+        raise settings.InputError("settings: the store has not taken them; update again when megam status shows it well")
+    changes.accept()
     if os.fork() == 0:
         keeper.Keeper().run()
-    os.execvp("patroni", ["patroni", str(file)])
+    # A traceback would push the reason for a failure out of the last lines, which megam shows.
+    program = "import sys; sys.tracebacklimit = 0; from patroni.__main__ import main; main()"
+    os.execv(sys.executable, [sys.executable, "-c", program, str(file)])
 
 
 def hand_over() -> None:
-    if not keeper.role():
-        return
-    try:
-        print(keeper.ask_patroni("POST", "/switchover", {"leader": settings.member_name()}, timeout=60))
-    except urllib.error.HTTPError as error:
-        sys.exit(error.read().decode())
+    if local.primary_status():
+        print(local.ask_patroni("POST", "/switchover", {"leader": settings.member_name()}, timeout=60))
 
 
 def require_primary() -> None:
-    if not keeper.role():
+    if not local.primary_status():
         sys.exit("this instance is not the primary; leave its number out, and megam exec chooses the primary")
 
 
@@ -74,7 +93,7 @@ def import_dump(name: str, *options: str) -> None:
     if not re.fullmatch("[a-z0-9][a-z0-9_-]{0,62}", name):
         sys.exit("name the assembly that gets the data; for another organisation's, write ORGANISATION_ASSEMBLY")
     require_primary()
-    with closing(keeper.connect()) as connection, connection.cursor() as sql:
+    with closing(local.connect()) as connection, connection.cursor() as sql:
         clients.admit_locally(sql, name)
     if name not in json.loads(settings.current_variables().get("MEGAM_CLIENTS", "{}")):
         print(f"{name} does not bind this database yet; it finds the data when it does")
@@ -86,28 +105,44 @@ def archive_now() -> None:
     if not archive.is_wanted():
         sys.exit("there is no archive; give the input archive-url")
     require_primary()
-    with closing(keeper.connect()) as connection, connection.cursor() as sql:
-        # A restore stops at the first commit after its moment, so the archive needs one.
-        sql.execute("SELECT pg_current_xact_id()")
-    archive.run("check")
+    survey = archivist.Survey.take()
+    # A restore stops at the first commit after its moment, which has whole seconds.
+    time.sleep(1)
+    _, _, moment = pulse.commit()
+    pulse.switch_log()
+    unsent, deadline = set(archivist.waiting()), time.monotonic() + PATIENCE_SECONDS
+    while unsent:
+        time.sleep(0.5)
+        if (rest := unsent.intersection(archivist.waiting())) != unsent:
+            unsent, deadline = rest, time.monotonic() + PATIENCE_SECONDS
+        if time.monotonic() > deadline:
+            sys.exit(f"{len(unsent)} files of the log cannot be sent; see the primary's log")
     print(archive.run("info"))
+    if survey.lost:
+        print(f"warning: the archive lacks {len(survey.lost)} files of the log from {survey.lost[0]} on")
+    if survey.base:
+        print(f"it can be restored up to {settings.shown(moment)}")
+    else:
+        print("warning: this moment cannot be restored, because a base backup is still due")
 
 
 def check_archive() -> None:
-    with closing(psycopg2.connect(connect_timeout=60)) as connection, connection.cursor() as sql:
-        sql.execute("SELECT pg_read_file(%s, 0, 20, true), extract(epoch FROM now() - pg_postmaster_start_time())", [str(keeper.ARCHIVE_NOTE)])
-        note, up_seconds = sql.fetchone()
-        if note is None:
-            print("there is no archive; give the input archive-url to get one")
-            return
-        sql.execute("SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready' AND modification < now() - interval '10 min'")
+    if not archive.is_wanted():
+        print("there is no archive; give the input archive-url to get one")
+        return
+    require_primary()
+    survey = archivist.Survey.take()
+    if survey.lost:
+        sys.exit(f"the archive lacks {len(survey.lost)} files of the log from {survey.lost[0]} on")
+    if not survey.base or time.time() - survey.base.ended_at > 2 * DAY_SECONDS:
+        sys.exit("the archive has no recent base backup; see the primary's log")
+    with closing(local.connect()) as connection, connection.cursor() as sql:
+        sql.execute("SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready' AND modification < now() - interval '5 min'")
         if late := sql.fetchone()[0]:
             sys.exit(f"{late} files of the write-ahead log wait for the archive, and fill the disk; see the primary's log")
-        if min(time.time() - int(note or 0), up_seconds) > archive.DAY_SECONDS:
-            sys.exit("no backup has succeeded for a day; see the primary's log")
 
 
-COMMANDS = {"start": start, "hand-over": hand_over, "archive": archive_now, "check-archive": check_archive, "restore": archive.restore}
+COMMANDS = {"start": start, "hand-over": hand_over, "archive": archive_now, "check-archive": check_archive, "found": founding.found}
 
 if __name__ == "__main__":
     try:
@@ -118,5 +153,5 @@ if __name__ == "__main__":
                 COMMANDS[command]()
             case _:
                 sys.exit(__doc__)
-    except (settings.InputError, RuntimeError, psycopg2.Error) as error:
+    except (settings.InputError, RuntimeError, psycopg2.Error, subprocess.CalledProcessError) as error:
         sys.exit(f"ERROR: {error}")

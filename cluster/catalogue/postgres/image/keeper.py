@@ -1,167 +1,199 @@
-"""Works beside Patroni. On the primary it keeps the mode of replication, the clients and the archive as they should be."""
+"""Works beside Patroni. It keeps the replication, the settings, the clients and the archive as they should be, and reports to the cluster."""
 
-import base64
 import json
 import threading
 import time
-import urllib.request
 from collections.abc import Callable
 from contextlib import closing
 from pathlib import Path
-from typing import Any
 
 import archive
 import clients
 import psycopg2
-from psycopg2.extensions import connection as Connection
+from archivist import SLOT, Archivist
+from local import Status, ask_patroni, connect, primary_status, status
 from psycopg2.extras import PhysicalReplicationConnection
-from settings import RESTORING, SOCKETS, current_variables, variable
+from pulse import Pulse
+from replica import Progress
+from settings import RESTORING, current_variables, has_data, shared_settings, variable
 
-# `check-archive` runs elsewhere, and reads the time of the last good look at the archive from this file of the primary.
-ARCHIVE_NOTE = Path("/tmp/archive-checked")
-# A replica that has got nothing from a primary for this long lacks a part of the log that the primary no longer has.
-STUCK_SECONDS = 180
-
-
-def ask_patroni(method: str, path: str, body: Any = None, timeout: float = 10) -> str:
-    login = base64.b64encode(f"patroni:{variable('API_PASSWORD')}".encode()).decode()
-    data = None if body is None else json.dumps(body).encode()
-    request = urllib.request.Request(f"http://127.0.0.1:8008{path}", data, {"Authorization": f"Basic {login}"}, method=method)
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=timeout) as answer:
-        return answer.read().decode()
+# An election is over sooner.
+LEADERLESS_SECONDS = 60
 
 
-def role() -> dict[str, Any] | None:
-    """Patroni's status if this instance is the primary and takes writes."""
-    try:
-        status = json.loads(ask_patroni("GET", "/primary"))
-    except OSError:
-        return None
-    return status if (status.get("role"), status.get("state")) == ("primary", "running") else None
-
-
-def connect() -> Connection:
-    # A failed statement would put a password into the log.
-    connection = psycopg2.connect(host=SOCKETS, user="postgres", options="-c log_min_error_statement=panic -c log_statement=none")
-    connection.autocommit = True
-    return connection
-
-
-def repeat(subject: str, work: Callable[[], float]) -> None:
-    """Calls `work` for ever, with the pause that it returns. A failure that lasts is logged once."""
+def repeat(subject: str, work: Callable[[], object], pause: float) -> None:
+    """Calls `work` for ever. A failure that lasts is logged once."""
     last = ""
     while True:
         try:
-            pause, last = work(), ""
+            work()
+            last = ""
         except Exception as error:
             if str(error) != last:
                 print(f"ERROR: {subject}: {error}")
-            pause, last = 5, str(error)
-        time.sleep(pause)
+            last = str(error)
+        time.sleep(max(pause, 5) if last else pause)
 
 
-class Keeper:
-    def __init__(self) -> None:
-        # The passwords that this run has set since it became the primary.
+class Turn:
+    """One turn of this instance as the primary."""
+
+    def __init__(self, said: Status) -> None:
+        self.status = said
+        self.pulse = Pulse(switches=archive.is_wanted())
+        self.archivist = Archivist(self.pulse) if archive.is_wanted() else None
+        # The passwords that this turn has set.
         self.ready: dict[str, str] = {}
         self.refusals: dict[str, str] = {}
         self.settled_count: int | None = None
         self.settled_clients: dict[str, str] | None = None
-        self.archive_due = 0.0
-        # The position of a replica that does not stream, and since when it is there.
-        self.stuck: tuple[int | None, float] | None = None
 
-    def run(self) -> None:
-        if archive.is_wanted():
-            ARCHIVE_NOTE.write_text("0")
-            threading.Thread(target=repeat, args=("archive", self.keep_archive), daemon=True).start()
-        threading.Thread(target=repeat, args=("sessions", self.end_sessions), daemon=True).start()
-        threading.Thread(target=repeat, args=("replica", self.keep_replica), daemon=True).start()
-        repeat("clients", self.keep_primary)
+    def keep(self) -> None:
+        variables = current_variables()
+        is_settled = self.keep_replication(int(variables["MEGAM_COUNT"]))
+        with closing(connect()) as connection, connection.cursor() as sql:
+            clients.close_databases(sql)
+            self.keep_clients(sql, json.loads(variables.get("MEGAM_CLIENTS", "{}")), admits=is_settled)
 
-    def keep_primary(self) -> float:
-        status, variables = role(), current_variables()
-        if not status:
-            self.ready, self.settled_count, self.settled_clients = {}, None, None
-        else:
-            RESTORING.unlink(missing_ok=True)
-            is_settled = self.keep_replication(int(variables["MEGAM_COUNT"]), status)
-            self.keep_clients(json.loads(variables.get("MEGAM_CLIENTS", "{}")), admits=is_settled)
-        self.write_output("CLIENTS", ",".join(sorted(self.ready)))
-        return 1
-
-    def keep_replication(self, count: int, status: dict[str, Any]) -> bool:
+    def keep_replication(self, count: int) -> bool:
         """Returns whether the mode suits the number of instances. Until then no new client gets the database."""
         if count == self.settled_count:
             return True
         present = json.loads(ask_patroni("GET", "/config"))
         # A single instance that gets replicas takes writes while the first one is copied.
-        has_replica = any(each.get("sync_state") == "sync" for each in status.get("replication", []))
+        has_replica = any(each.get("sync_state") == "sync" for each in self.status.get("replication", []))
         is_strict = count > 1 and (has_replica or present.get("synchronous_mode_strict", False))
-        ask_patroni("PATCH", "/config", {"synchronous_mode_strict": is_strict})
+        slots = {SLOT: {"type": "physical"}} if archive.is_wanted() else None
+        ask_patroni("PATCH", "/config", {"synchronous_mode_strict": is_strict, "slots": slots})
         if is_strict == (count > 1):
             self.settled_count = count
         return self.settled_count == count
 
-    def keep_clients(self, wanted: dict[str, str], admits: bool) -> None:
+    def keep_clients(self, sql: clients.Cursor, wanted: dict[str, str], admits: bool) -> None:
         if wanted == self.settled_clients:
             return
-        with closing(connect()) as connection, connection.cursor() as sql:
-            clients.shut_out(sql, set(wanted))
-            self.ready = {name: password for name, password in self.ready.items() if wanted.get(name) == password}
-            for name in sorted(wanted.keys() - self.ready.keys()) if admits else []:
-                try:
-                    clients.set_up(sql, name, wanted[name])
-                    self.ready[name] = wanted[name]
-                except (RuntimeError, psycopg2.ProgrammingError) as error:
-                    # A client whose name is taken must not keep the others out.
-                    if self.refusals.get(name) != str(error):
-                        print(f"ERROR: clients: {error}")
-                    self.refusals[name] = str(error)
+        clients.shut_out(sql, set(wanted))
+        clients.trust_postgis(not any(map(clients.is_guest, wanted)))
+        self.ready = {name: password for name, password in self.ready.items() if wanted.get(name) == password}
+        for name in sorted(wanted.keys() - self.ready.keys()) if admits else []:
+            try:
+                clients.set_up(sql, name, wanted[name])
+                self.ready = self.ready | {name: wanted[name]}
+            except (RuntimeError, psycopg2.ProgrammingError) as error:
+                # A client whose name is taken must not keep the others out.
+                if self.refusals.get(name) != str(error):
+                    print(f"ERROR: clients: {error}")
+                self.refusals[name] = str(error)
         self.settled_clients = wanted if wanted == self.ready else None
 
-    def keep_replica(self) -> float:
-        """Has a replica copied anew that cannot catch up. That deletes its files, so a primary must have let it in first."""
-        try:
-            status = json.loads(ask_patroni("GET", "/replica"))
-        except OSError:
-            status = {"replication_state": "streaming"}
-        if status.get("replication_state") == "streaming" or status.get("cluster_unlocked"):
-            self.stuck = None
-            return 10
-        position = status["xlog"].get("replayed_location")
-        if not self.stuck or self.stuck[0] != position:
-            self.stuck = position, time.monotonic()
-        if time.monotonic() - self.stuck[1] > STUCK_SECONDS:
-            self.stuck = None
-            [leader] = [each for each in json.loads(ask_patroni("GET", "/cluster"))["members"] if each["role"] == "leader"]
-            login = {"user": "replicator", "password": variable("REPLICATION_PASSWORD"), "connect_timeout": 10}
-            psycopg2.connect(host=leader["host"], port=leader["port"], connection_factory=PhysicalReplicationConnection, **login).close()
-            print("replica: it cannot catch up with the primary, and is copied anew")
-            ask_patroni("POST", "/reinitialize", {})
-        return 10
 
-    def end_sessions(self) -> float:
-        try:
-            ask_patroni("GET", "/health")
-        except OSError:
-            return 5
-        with closing(connect()) as connection, connection.cursor() as sql:
-            clients.end_former_sessions(sql)
-        return 10
+class Keeper:
+    def __init__(self) -> None:
+        self.turn: Turn | None = None
+        self.progress = Progress()
+        self.led_at = time.monotonic()
+        self.restart_due = 0.0
+        self.configured: archive.Folder | None = None
 
-    def keep_archive(self) -> float:
-        if not (status := role()):
-            self.archive_due = 0
-        elif time.monotonic() >= self.archive_due:
-            archive.back_up_if_due(status["timeline"])
-            ARCHIVE_NOTE.write_text(str(int(time.time())))
-            self.archive_due = time.monotonic() + 600
-        return 2
+    def run(self) -> None:
+        """Each duty has a thread, since a commit or the bucket may hang."""
+        duties: dict[str, tuple[Callable[[], object], float]] = {
+            "clients": (lambda: self.as_primary(Turn.keep), 1),
+            "writes": (lambda: self.as_primary(lambda turn: turn.pulse.beat()), 10),
+            "archive": (lambda: self.as_archivist(Archivist.keep_log), 3),
+            "archive: a base backup": (lambda: self.as_archivist(Archivist.keep_backups), 2),
+            "instance": (self.keep_instance, 5),
+        }
+        for subject, (work, pause) in duties.items():
+            threading.Thread(target=repeat, args=(subject, work, pause), daemon=True).start()
+        repeat("report", self.observe, 1)
 
-    @staticmethod
-    def write_output(name: str, value: str) -> None:
-        file, line = Path(variable("MEGAM_OUTPUTS")), f"{name}={value}\n" if value else ""
-        if (file.read_text() if file.exists() else "") != line:
-            file.with_suffix(".new").write_text(line)
-            file.with_suffix(".new").rename(file)
+    def as_primary(self, work: Callable[[Turn], None]) -> None:
+        if turn := self.turn:
+            work(turn)
+
+    def as_archivist(self, work: Callable[[Archivist], None]) -> None:
+        if (turn := self.turn) and turn.archivist:
+            work(turn.archivist)
+
+    def observe(self) -> None:
+        said = primary_status()
+        if said:
+            RESTORING.unlink(missing_ok=True)
+        if archive.is_wanted() and has_data() and not RESTORING.exists() and self.configured != (own := archive.Folder.own()):
+            archive.configure(own)
+            self.configured = own
+        if said and self.turn and said.get("timeline") == self.turn.status.get("timeline"):
+            self.turn.status = said
+        elif said or not self.is_only_slow():
+            self.turn = Turn(said) if said else None
+        self.report()
+
+    def is_only_slow(self) -> bool:
+        """A busy primary may miss a check. Its turn, with all that it knows of the archive, ends only with its role."""
+        return self.turn is not None and status().get("role", "primary") == "primary"
+
+    def report(self) -> None:
+        turn = self.turn
+        archivist = turn and turn.archivist
+        until = archivist and archivist.restorable_until
+        is_leaderless = not turn and time.monotonic() - self.led_at > LEADERLESS_SECONDS
+        no_primary = "no instance is the primary, and this one may lack the last commits; bring the others back, or see docs/guides/postgres.md"
+        write_outputs({
+            "CLIENTS": turn and ",".join(sorted(turn.ready)),
+            "MEGAM_RESTORABLE_UNTIL": archive.is_wanted() and (str(int(until)) if until else "unknown"),
+            "MEGAM_BACKUP_FAULT": archivist and (archivist.fault or "")[:400],
+            "MEGAM_FAULT": no_primary if is_leaderless else turn and turn.pulse.fault,
+        })  # fmt: skip
+
+    def keep_instance(self) -> None:
+        said = status()
+        if not said.get("cluster_unlocked") or RESTORING.exists() or not has_data():
+            self.led_at = time.monotonic()
+        if self.progress.is_hopeless(said, time.monotonic()):
+            copy_anew()
+        elif said.get("state") == "running":
+            with closing(connect()) as connection, connection.cursor() as sql:
+                clients.end_former_sessions(sql)
+            self.apply_lower_limits(said)
+
+    def apply_lower_limits(self, said: Status) -> None:
+        """A replica cannot run with a lower limit than its primary. So an update leaves all with the old one, until the primary restarts."""
+        wanted = shared_settings()
+        if not wanted.keys() & said.get("pending_restart_reason", {}).keys() or time.monotonic() < self.restart_due:
+            return
+        published = json.loads(ask_patroni("GET", "/config"))["postgresql"]["parameters"]
+        # An instance of the former revision is about to be replaced anyway.
+        if any(str(published.get(name)).lower() not in spellings(value) for name, value in wanted.items()):
+            return
+        primary = leader()
+        if said["role"] == "primary" or (primary and not wanted.keys() & primary.get("pending_restart_reason", {}).keys()):
+            print(f"settings: PostgreSQL restarts for {', '.join(said['pending_restart_reason'])}")
+            self.restart_due = time.monotonic() + 60
+            ask_patroni("POST", "/restart", {"restart_pending": True}, timeout=600)
+
+
+def spellings(value: str) -> tuple[str, ...]:
+    """patronictl reads values as YAML, so `on` is stored as true."""
+    return next((words for words in (("on", "true", "yes"), ("off", "false", "no")) if value.lower() in words), (value.lower(),))
+
+
+def leader() -> Status | None:
+    return next((each for each in json.loads(ask_patroni("GET", "/cluster"))["members"] if each["role"] == "leader"), None)
+
+
+def copy_anew() -> None:
+    """That deletes the replica's files, so a primary must have let it in first."""
+    if primary := leader():
+        login = {"user": "replicator", "password": variable("REPLICATION_PASSWORD"), "connect_timeout": 10}
+        psycopg2.connect(host=primary["host"], port=primary["port"], connection_factory=PhysicalReplicationConnection, **login).close()
+        print("replica: it cannot catch up with the primary, and is copied anew")
+        ask_patroni("POST", "/reinitialize", {})
+
+
+def write_outputs(values: dict[str, object]) -> None:
+    file = Path(variable("MEGAM_OUTPUTS"))
+    text = "".join(f"{name}={' '.join(str(value).split())}\n" for name, value in values.items() if value)
+    if (file.read_text() if file.exists() else "") != text:
+        file.with_suffix(".new").write_text(text)
+        file.with_suffix(".new").rename(file)

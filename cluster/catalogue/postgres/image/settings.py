@@ -1,8 +1,12 @@
 """Turns the instance's variables into the configuration of Patroni."""
 
-import hashlib
 import os
+import re
 import shlex
+import subprocess
+import sys
+import time
+from functools import cache
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -13,10 +17,19 @@ DATA = VOLUME / "data"
 RESTORING = VOLUME / "restoring"
 PRIVATE = Path("/run/database")
 SOCKETS = "/var/run/postgresql"
+ARCHIVE_CONFIGURATION = Path("/etc/pgbackrest/pgbackrest.conf")
+# pgBackRest makes no backup unless the command has its name.
+PUSH_SCRIPT = PRIVATE / "pgbackrest-push.sh"
+ARCHIVE_COMMAND = f"sh {PUSH_SCRIPT} %p"
+# The official image's, so that an application sorts here as it does there.
+LOCALE = "en_US.utf8"
+# Its members may come to any database that grants it: the clients of the database's own organisation.
+NEIGHBOURS = "megam.neighbours"
 # Patroni takes these only from the store, because all instances must agree on them.
 SHARED_SETTINGS = {
     "max_connections": "100", "max_locks_per_transaction": "64", "max_worker_processes": "8", "max_prepared_transactions": "0",
     "max_wal_senders": "10", "max_replication_slots": "10", "wal_level": "replica", "track_commit_timestamp": "off",
+    "wal_keep_size": "128MB",
 }  # fmt: skip
 
 
@@ -34,30 +47,53 @@ def current_variables() -> dict[str, str]:
     return dict(line.split("=", 1) for line in lines if line)
 
 
+def shown(seconds: float) -> str:
+    """A time since 1970 in the form that restore-to takes."""
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
+
+
+def replace_file(file: Path, text: str) -> None:
+    """Neither a reader nor a crash finds half of it."""
+    draft = file.with_name(f"{file.name}.{os.getpid()}")
+    with open(draft, "w") as new:
+        new.write(text)
+        new.flush()
+        os.fsync(new.fileno())
+    draft.rename(file)
+
+
+def has_data() -> bool:
+    """A copy and a restore write this file last."""
+    return (DATA / "global/pg_control").exists()
+
+
+def system_identifier() -> int:
+    return int.from_bytes((DATA / "global/pg_control").read_bytes()[:8], sys.byteorder)
+
+
+@cache
+def segment_bytes() -> int:
+    """The size of the log's files, which is fixed when a database is founded."""
+    fields = subprocess.check_output(["pg_controldata", DATA], text=True, env=os.environ | {"LC_ALL": "C"})
+    return int(re.findall(r"Bytes per WAL segment: +(\d+)", fields)[0])
+
+
+def has_locale() -> bool:
+    """An image that somebody has changed may lack it."""
+    return LOCALE in subprocess.check_output(["locale", "-a"], text=True).split()
+
+
 def member_name() -> str:
     """Names the data, and not the instance. An instance that is rebuilt elsewhere must not pass for the replica that it was."""
     file = VOLUME / "member"
     if not file.exists():
-        with open(VOLUME / "member.new", "w") as new:
-            new.write(f"postgres-{variable('MEGAM_INDEX')}-{variable('MEGAM_FENCING_TOKEN')}")
-            new.flush()
-            os.fsync(new.fileno())
-        (VOLUME / "member.new").rename(file)
+        replace_file(file, f"postgres-{variable('MEGAM_INDEX')}-{variable('MEGAM_FENCING_TOKEN')}")
     return file.read_text()
-
-
-def require_same_passwords() -> None:
-    """With another password, a replica would look healthy and get nothing. Failing here has the update rolled back."""
-    file, digest = VOLUME / "passwords", hashlib.sha256(f"{variable('SUPERUSER_PASSWORD')} {variable('REPLICATION_PASSWORD')}".encode()).hexdigest()
-    if not (DATA.exists() and file.exists() and file.read_text()):
-        file.write_text(digest)
-    elif file.read_text() != digest:
-        raise InputError("superuser-password and replication-password cannot change after the first start; give the former values")
 
 
 def own_settings() -> dict[str, str]:
     try:
-        return dict(word.split("=", 1) for word in shlex.split(variable("SETTINGS")))
+        return {name.lower(): value for name, value in (word.split("=", 1) for word in shlex.split(variable("SETTINGS")))}
     except ValueError:
         raise InputError("settings: write NAME=VALUE with spaces between them, and quotes around a value with spaces") from None
 
@@ -88,11 +124,16 @@ def patroni(has_archive: bool) -> dict[str, Any]:
         "max_slot_wal_keep_size": "4GB",
         # With `on` from the start, adding an archive needs no second restart.
         "archive_mode": "on",
-        "archive_command": "pgbackrest archive-push %p" if has_archive else "true",
-        "archive_timeout": "60s" if has_archive else "0",
+        "archive_command": ARCHIVE_COMMAND if has_archive else "true",
+        # The keeper switches the log each minute. This holds while it cannot.
+        "archive_timeout": "4min" if has_archive else "0",
+        "ssl": "on",
+        "ssl_cert_file": str(PRIVATE / "server.crt"),
+        "ssl_key_file": str(PRIVATE / "server.key"),
     }
     bootstrap: dict[str, Any] = {
-        "initdb": ["data-checksums", {"encoding": "UTF8"}, {"locale-provider": "builtin"}, {"locale": "C.UTF-8"}],
+        "method": "found",
+        "found": {"command": "database found", "no_params": True},
         "dcs": {
             # These are the shortest times that Patroni allows for the lock.
             "ttl": 20, "loop_wait": 2, "retry_timeout": 9,
@@ -100,9 +141,6 @@ def patroni(has_archive: bool) -> dict[str, Any]:
             "postgresql": {"use_pg_rewind": True, "use_slots": True, "parameters": shared_settings()},
         },
     }  # fmt: skip
-    if variable("RESTORE_FROM"):
-        restore = {"command": "database restore", "no_params": True, "keep_existing_recovery_conf": True}
-        bootstrap |= {"method": "archive", "archive": restore}
     return {
         "namespace": variable("MEGAM_PREFIX"),
         "scope": "patroni",
@@ -135,7 +173,8 @@ def patroni(has_archive: bool) -> dict[str, Any]:
                 "local replication all trust",
                 "host replication replicator all scram-sha-256",
                 "host all postgres all scram-sha-256",
-                "host sameuser all all scram-sha-256",
+                "host sameuser,postgres all all scram-sha-256",
+                f"host all +{NEIGHBOURS} all scram-sha-256",
             ],
             "parameters": parameters | {name: value for name, value in own_settings().items() if name not in SHARED_SETTINGS},
         },
