@@ -76,9 +76,9 @@ dist: deb
 
 # Real processes under faults, judged by what their clients saw: see docs/internals/chaos.md. Needs root.
 ifeq ($(WORKLOAD),postgres)
-chaos: release deps-packages
+chaos: release deps-long deps-packages
 	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 GULP_FAULTS=$(FAULTS) GULP_STRIKES=$(or $(STRIKES),21) \
-		$(PYTHON) -m pytest Tests/Packages/test_failover.py --tier failover -s
+		$(PYTHON) -m pytest Tests/Packages/test_restores.py Tests/Packages/test_failover.py -s
 else
 chaos: release deps-test
 	$(PYTHON) chaos/run.py $(MINUTES:%=--minutes %) $(SEED:%=--seed %) $(MEMBERS:%=--members %) $(TARGET:%=--target %) $(FAULTS:%=--faults %) \

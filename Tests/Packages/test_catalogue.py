@@ -57,8 +57,10 @@ def serve_bucket(db: Database) -> None:  # noqa: F811
 
 def restore_a_dropped_table(db: Database) -> None:  # noqa: F811
     guide = Guide(db.laptop, "postgres", db.laptop.folder, {"--name db2": "--name db2 --input instances=1"})
+    assert db.laptop.json("status")["withoutBackup"] == ["db.postgres"]
     guide.type("update db --inputs")
-    wait_until(lambda: "full backup" in db.run("db", "pgbackrest", "info", code=None), "a base backup to be made", seconds=PATIENCE)
+    wait_until(lambda: "up to" in guide.type("backups list"), "a restorable time", seconds=PATIENCE)
+    assert db.laptop.json("status")["withoutBackup"] == []
     db.sql("SET ROLE shop; CREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
     # The moment has whole seconds, and must lie between the two statements.
     time.sleep(2)
@@ -66,19 +68,24 @@ def restore_a_dropped_table(db: Database) -> None:  # noqa: F811
     time.sleep(1)
     db.sql("DROP TABLE orders")
     guide.type("database archive")
-    guide.type("restore-from")
+    guide.type("restore-to")
     guide.type("--table=orders")
     guide.type("<~/orders.dump")
     assert db.sql("SET ROLE shop; SELECT count(*) FROM orders").split()[-1] == "1000"
     db.judge()
-    db.laptop.megam("start", "db", "--again", "archive-check")
-
-    def last_check() -> str:
-        return next((run["state"] for run in db.laptop.json("schedules", "db")["items"][0]["runs"] if run.get("isManual")), "running")
-
-    wait_until(lambda: last_check() not in ("waiting", "running"), "the archive's check to end", seconds=PATIENCE)
-    assert last_check() == "succeeded"
     db.laptop.megam("destroy", "db2", "--volumes", *WAIT)
+
+
+def restore_under_the_same_name(db: Database) -> None:  # noqa: F811
+    guide = Guide(db.laptop, "postgres", db.laptop.folder, {"--name db --inputs": "--name db --input instances=1 --inputs"})
+    acks = list(db.client.acks)
+    db.run("db", "database", "archive")
+    guide.type("destroy db")
+    guide.type("instances=1 --inputs")
+    db.client.judge(set(db.sql("SELECT id FROM rows").split()), acks)
+    # The rows between the archive's end and the loss are gone, so the client's count begins again.
+    db.client.acks.clear()
+    db.client.await_writes(time.monotonic())
 
 
 def admit_another_organisation(db: Database) -> None:  # noqa: F811
@@ -124,7 +131,7 @@ def outrun_a_replica(db: Database) -> None:  # noqa: F811
 
             def is_outrun() -> bool:
                 db.run("db", "psql", "-c", "SELECT pg_current_xact_id()", "-c", "SELECT pg_switch_wal()", "-c", "CHECKPOINT", code=None)
-                return db.sql("SELECT count(*) FROM pg_replication_slots WHERE wal_status = 'lost'", code=None) not in ("", "0")
+                return db.sql("SELECT count(*) FROM pg_replication_slots WHERE wal_status = 'lost' AND slot_name <> 'archive'", code=None) not in ("", "0")
 
             wait_until(is_outrun, "the primary to drop the log", seconds=PATIENCE)
             db.run("db", "database", "archive")
@@ -159,6 +166,7 @@ def test_the_small_form_its_archive_a_guest_and_redis(db: Database) -> None:  # 
     db.launch("db", "--input", "instances=1")
     db.client.launch()
     restore_a_dropped_table(db)
+    restore_under_the_same_name(db)
     admit_another_organisation(db)
     enlarge(db)
     refuse_a_new_password(db)

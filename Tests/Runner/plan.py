@@ -63,10 +63,10 @@ def conformance(tier: str) -> Part:
     return Part("conformance", f"{PYTEST} Tests/Conformance --tier {tier} -n 2 --dist loadfile")
 
 
-def packages(tier: str, variables: str = "PROGRAMS=.build/release") -> Part:
+def packages(tier: str, variables: str = "PROGRAMS=.build/release", workers: int = 0) -> Part:
     return Part("packages", f"""
         bash cluster/install-deps.sh packages
-        {AS_ROOT}env PYTHONDONTWRITEBYTECODE=1 {variables} {PYTEST} Tests/Packages --tier {tier}""")
+        {AS_ROOT}env PYTHONDONTWRITEBYTECODE=1 {variables} {PYTEST} Tests/Packages --tier {tier} -n {workers}""")
 
 
 BUILD = Part("build", "cluster/quick-swift build --target TestedPrograms")
@@ -81,7 +81,7 @@ BUILD_DEBUG = Part("build-debug", f"""
 # That build has only the tests.
 QUICK_PROGRAMS = 'GULPD="$PWD/.build/release/gulpd" SIMULATE="$PWD/.build/release/simulate"'
 LINT = Part("lint", "make --no-print-directory lint")
-LAYOUT = Part("layout", f"{PYTEST} Tests/Layout Tests/Runner Tests/Planted; python3 Tests/Planted/planted.py --check")
+LAYOUT = Part("layout", f"{PYTEST} Tests/Layout Tests/Catalogue Tests/Runner Tests/Planted; python3 Tests/Planted/planted.py --check")
 UNIT_COMPUTING, UNIT_WAITING = unit_tests()
 LONG_COMPUTING, LONG_WAITING = unit_tests(variables="GULP_LONG=1")
 # The engine's simulations take as long as all other long Swift tests together.
@@ -154,4 +154,5 @@ SHARDS = {
     "handover": Shard(READY_FOR_LONG, [packages("handover")], minutes=25),
     "catalogue": Shard(READY_FOR_LONG, [packages("catalogue")], minutes=20),
     "buckets": Shard(READY_FOR_LONG, [end_to_end("buckets", workers=1)], minutes=12),
+    "archive": Shard(READY_FOR_LONG, [packages("archive", workers=3)], minutes=20),
 }

@@ -43,6 +43,7 @@ SUBJECTS = {
     "catalogue": DATABASE,
     "buckets": "Launch/Offsite Launch/AgentCalls/VolumeTransfer Node/AgentParts/NodeVolumes Node/AgentParts/OffsiteBackups Wire/AWSWire"
                " Wire/WebClient Programs/MegamCommands/Clusters/ClustersCommand+Restic.swift",
+    "archive": "/cluster/catalogue/postgres",
 }
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
 

@@ -1,0 +1,255 @@
+"""The programs of the catalogue's PostgreSQL on a lone gulpd and MinIO. Without a cluster around them, an instance starts in seconds."""
+
+import fcntl
+import hashlib
+import itertools
+import os
+import re
+import shutil
+import signal
+import subprocess
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from certificates import Authority
+from conftest import PROGRAMS
+from debian_mirror import DOCKERFILE, PREPARED, prepare_database
+from harness import Processes
+from hosts import Namespace
+from laptop import PATIENCE
+from local_cloud import own_network
+from minio_harness import PROGRAM as MINIO
+from waiting import wait_until
+
+HOST = "10.99.0.1"
+IMAGE = DOCKERFILE.parent
+ENVIRONMENT = dict(word.split("=", 1) for word in re.findall(r"(?ms)^ENV (.*?)\nUSER", DOCKERFILE.read_text())[0].replace("\\", "").split())
+MOUNT = """cd "$1"; rm -rf work; mkdir -p work root upper
+    mount -t overlay root -o "volatile,lowerdir=$2,upperdir=upper,workdir=work" root
+    mount -t proc proc root/proc; mkdir -p root/dev/shm; mount -t tmpfs shm root/dev/shm
+"""
+AS_USER = ["setpriv", "--reuid", "postgres", "--regid", "postgres", "--clear-groups", "--pdeathsig", "keep"]
+
+
+def ip(command: str) -> None:
+    subprocess.run(["ip", *command.split()], check=True)
+
+
+@pytest.fixture(scope="session")
+def image_layers() -> str:
+    """The image up to its COPY, as the Dockerfile's own commands make it. The result is kept for later runs."""
+    with open(PREPARED / "entry.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return make_layers()
+
+
+def make_layers() -> str:
+    base, mirror = prepare_database()
+    steps = " && ".join(re.findall(r"(?m)^RUN (.*)", DOCKERFILE.read_text().replace("\\\n", "").partition("\nCOPY")[0]))
+    layer = PREPARED / f"entry-{hashlib.sha256(steps.encode()).hexdigest()[:12]}"
+    if not layer.exists():
+        draft = PREPARED / "entry.part"
+        shutil.rmtree(draft, ignore_errors=True)
+        draft.mkdir()
+        prepare = """echo 'deb [trusted=yes] file:/mnt ./' >/etc/apt/sources.list; echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/quick
+            printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d; """
+        script = MOUNT + 'mount --bind "$3" root/mnt; PATH=/usr/sbin:/usr/bin exec chroot root sh -ec "$4"'
+        subprocess.run(["unshare", "--mount", "--net", "sh", "-ec", script, "sh", draft, base, mirror, prepare + steps], check=True, stdout=subprocess.DEVNULL)
+        (draft / "upper").rename(layer)
+        shutil.rmtree(draft)
+    return f"{layer}:{base}"
+
+
+class Bucket:
+    """MinIO with TLS. It has one key, which a restart changes."""
+
+    def __init__(self, processes: Processes) -> None:
+        self.processes, self.folder = processes, processes.directory / "minio"
+        self.identity = Authority(self.folder / "authority").issue("bucket", (f"IP:{HOST}", f"DNS:{HOST}"))
+        self.files = self.folder / "data/databases"
+        self.files.mkdir(parents=True)
+        shutil.copy(self.identity.cert, self.folder / "public.crt")
+        shutil.copy(self.identity.key, self.folder / "private.key")
+        self.secret = "first-secret"
+        self.start()
+
+    def start(self) -> None:
+        keys = {"MINIO_ROOT_USER": "archive-user", "MINIO_ROOT_PASSWORD": self.secret}
+        environment = {"PATH": "/usr/bin", "HOME": str(self.folder), "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"} | keys
+        words = ["server", "--quiet", "--address", f"{HOST}:9443", "--certs-dir", self.folder, self.folder / "data"]
+        self.process = self.processes.start([MINIO, *words], "minio", env=environment)
+        ready = ["curl", "-sf", "--noproxy", "*", "--cacert", self.identity.ca, f"https://{HOST}:9443/minio/health/cluster"]
+        wait_until(lambda: subprocess.run(ready).returncode == 0, "MinIO to serve")
+
+    def stop(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def change_key(self) -> None:
+        self.stop()
+        self.secret += "-next"
+        self.start()
+
+    @property
+    def inputs(self) -> dict[str, str]:
+        return {
+            "ARCHIVE_URL": f"https://{HOST}:9443/databases/prod", "ARCHIVE_REGION": "us-east-1", "ARCHIVE_DAYS": "14",
+            "ARCHIVE_ACCESS_KEY": "archive-user", "ARCHIVE_SECRET_KEY": self.secret, "ARCHIVE_PASSWORD": "open-sesame",
+            "ARCHIVE_AUTHORITY": self.identity.ca.read_text(),
+        }  # fmt: skip
+
+
+class Instance:
+    """One instance with its volume, which outlasts its runs."""
+
+    def __init__(self, scene: "Scene", variables: dict[str, str], count: int) -> None:
+        number = next(scene.numbers)
+        self.scene, self.name, self.address = scene, f"instance-{number}", f"10.99.0.{number}"
+        self.folder = scene.processes.directory / self.name
+        self.namespace = Namespace()
+        ip(f"link add cable{number} up master scene type veth peer eth0 netns {self.namespace.holder.pid}")
+        self.namespace.ip(f"address add {self.address}/24 dev eth0")
+        self.namespace.ip("link set eth0 up")
+        self.variables = ENVIRONMENT | variables | {"MEGAM_FENCING_TOKEN": str(number), "MEGAM_NODE_ADDRESS": self.address}
+        self.bindings = {"MEGAM_COUNT": str(count), "MEGAM_CLIENTS": "{}"}
+        self.image, self.runs = IMAGE, 0
+        self.process: subprocess.Popen | None = None
+
+    def start(self, **variables: str) -> "Instance":
+        """Begins a run in a new container, with these variables changed."""
+        self.variables |= variables
+        self.runs += 1
+        shutil.rmtree(self.folder / "upper", ignore_errors=True)
+        shutil.copytree(self.image, self.folder / "upper/opt/database", ignore=shutil.ignore_patterns("__pycache__"))
+        for name in "volume", "megam":
+            (self.folder / name).mkdir(exist_ok=True)
+            os.chown(self.folder / name, 999, -1)
+        (self.folder / "megam/outputs").unlink(missing_ok=True)
+        self.bind()
+        [link] = re.findall(r"(?m)^RUN (.*)", DOCKERFILE.read_text().partition("\nCOPY")[2])
+        script = MOUNT + f"""mkdir -p root/var/lib/postgresql/volume root/megam
+            mount --bind volume root/var/lib/postgresql/volume; mount --bind megam root/megam
+            /usr/sbin/chroot root sh -ec '{link}'; exec /usr/sbin/chroot root {" ".join(AS_USER)} database start"""
+        container = ["unshare", "--mount", "--ipc", "--pid", "--kill-child", "sh", "-ec", script, "sh", self.folder, self.scene.layers]
+        self.process = self.scene.processes.start([*self.namespace.enter, *container], f"{self.name}.{self.runs}", env=self.variables)
+        return self
+
+    def bind(self, **values: str) -> None:
+        self.bindings |= values
+        (self.folder / "megam/draft").write_text("".join(f"{name}={value}\n" for name, value in self.bindings.items()))
+        (self.folder / "megam/draft").rename(self.folder / "megam/bindings")
+
+    @property
+    def log(self) -> str:
+        return (self.scene.processes.directory / f"{self.name}.{self.runs}.log").read_text(errors="replace")
+
+    @property
+    def outputs(self) -> dict[str, str]:
+        file = self.folder / "megam/outputs"
+        return dict(line.split("=", 1) for line in file.read_text().splitlines()) if file.exists() else {}
+
+    @property
+    def has_ended(self) -> bool:
+        return self.process is None or self.process.poll() is not None
+
+    def _first_process(self) -> int:
+        assert self.process
+        return int(Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children").read_text().split()[0])
+
+    def stop(self, how: signal.Signals = signal.SIGTERM) -> None:
+        if self.process and not self.has_ended:
+            os.kill(self._first_process(), how)
+            self.process.wait(PATIENCE)
+
+    def kill(self) -> None:
+        self.stop(signal.SIGKILL)
+
+    def run(self, *words: str, check: bool = True, text: str = "") -> subprocess.CompletedProcess[str]:
+        """As `megam exec` does."""
+        enter = ["/usr/bin/nsenter", f"--target={self._first_process()}", "--mount", "--ipc", "--pid", "--net", "--root", "--wd"]
+        done = subprocess.run([*enter, *AS_USER, *words], env=self.variables, input=text, capture_output=True, text=True, timeout=PATIENCE)
+        assert done.returncode == 0 or not check, done.stdout + done.stderr
+        return done
+
+    def sql(self, statements: str, database: str = "postgres", check: bool = True) -> str:
+        done = self.run("psql", "-XAtq", "-v", "ON_ERROR_STOP=1", database, text=statements, check=check)
+        return (done.stdout + done.stderr).strip()
+
+    def passes(self, check: str) -> bool:
+        return subprocess.run(["curl", "-sfm5", "--noproxy", "*", "-o", os.devnull, f"http://{self.address}:8008/{check}"]).returncode == 0
+
+    def reaches(self, check: str) -> bool:
+        """Waits until it passes one of Patroni's checks, such as `primary` or `sync`. False if its run ends first."""
+        wait_until(lambda: self.has_ended or self.passes(check), f"{self.name} to pass /{check}", seconds=PATIENCE)
+        return not self.has_ended
+
+    def serve(self, check: str = "primary") -> "Instance":
+        assert self.reaches(check), self.log
+        return self
+
+    def refusal(self) -> str:
+        """The end of the log of a run that must not become healthy, as a failed launch shows it."""
+        assert not self.reaches("health"), "it runs"
+        return "\n".join(self.log.splitlines()[-10:])
+
+    def await_restorable(self, after: float = 0) -> int:
+        """Returns the time that it reports, as soon as that is later than `after`."""
+
+        def reported() -> int | None:
+            said = self.outputs.get("MEGAM_RESTORABLE_UNTIL", "")
+            return int(said) if said.isdigit() and int(said) > after else None
+
+        return wait_until(reported, f"{self.name} to report a restorable time", seconds=PATIENCE)
+
+    def await_output(self, name: str, words: str) -> None:
+        wait_until(lambda: words in self.outputs.get(name, ""), f"{self.name} to say {words!r} in {name}", seconds=PATIENCE)
+
+
+class Scene:
+    def __init__(self, processes: Processes, layers: str) -> None:
+        self.processes, self.layers = processes, layers
+        self.numbers = itertools.count(10)
+        self.instances: list[Instance] = []
+        ip("link add scene up type bridge")
+        ip(f"address add {HOST}/24 dev scene")
+        urls = [f"--{flag}-client-urls=http://{HOST}:2379" for flag in ("listen", "advertise")]
+        processes.start([PROGRAMS / "gulpd", "--name=store", "--data-dir=store", *urls], "gulpd")
+        self.bucket = Bucket(processes)
+
+    def database(self, name: str, count: int = 1, **inputs: str) -> list[Instance]:
+        """The instances of a new launch, which have not started yet."""
+        launch = next(self.numbers)
+        variables = {
+            "HOME": "/tmp", "MEGAM_ASSEMBLY": name, "MEGAM_PREFIX": f"/app/{launch}/", "MEGAM_ENDPOINTS": f"http://{HOST}:2379",
+            "MEGAM_NODE_PORT_SQL": "5432", "MEGAM_NODE_PORT_API": "8008", "MEGAM_BINDINGS": "/megam/bindings", "MEGAM_OUTPUTS": "/megam/outputs",
+        } | {f"{user}_PASSWORD": f"{user.lower()}-{launch}" for user in ("SUPERUSER", "REPLICATION", "API")}  # fmt: skip
+        self.instances += [Instance(self, variables | inputs | {"MEGAM_INDEX": str(index)}, count) for index in range(count)]
+        return self.instances[-count:]
+
+    def restore(self, name: str, source: str, moment: float | None = None) -> Instance:
+        target = {"RESTORE_TO": as_input(moment)} if moment else {}
+        return self.database(name, RESTORE_FROM=source, **self.bucket.inputs, **target)[0].start()
+
+
+def as_input(moment: float) -> str:
+    return time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(moment)) + f".{int(moment % 1 * 1e6):06}Z"
+
+
+@pytest.fixture
+def scene(image_layers: str, tmp_path: Path) -> Iterator[Scene]:
+    processes = Processes(tmp_path)
+    with own_network():
+        instances: list[Instance] = []
+        try:
+            scene = Scene(processes, image_layers)
+            instances = scene.instances
+            yield scene
+        finally:
+            processes.end_all()
+            for instance in instances:
+                instance.namespace.end()
+            print(processes.tails(25))
+            for folder in filter(Path.is_dir, tmp_path.iterdir()):
+                shutil.rmtree(folder, ignore_errors=True)

@@ -1,0 +1,223 @@
+"""The catalogue's PostgreSQL without a cluster: what clients get, inputs that take effect, and one unbroken archive."""
+
+import json
+import os
+import re
+import shutil
+import time
+from pathlib import Path
+
+import pytest
+from conftest import released_tree
+from entry_scene import IMAGE, Instance, Scene, image_layers, scene  # noqa: F401
+from laptop import PATIENCE
+from waiting import wait_until
+
+pytestmark = pytest.mark.long("archive")
+
+NOTES = "SELECT string_agg(note, ' ') FROM orders"
+
+
+def admit(instance: Instance, *names: str) -> None:
+    instance.bind(MEGAM_CLIENTS=json.dumps({name: f"word-of-{name}" for name in names}))
+    wait_until(lambda: instance.outputs.get("CLIENTS") == ",".join(sorted(names)), "the clients to be ready", seconds=PATIENCE)
+
+
+def ask(instance: Instance, user: str, statements: str, database: str | None = None, options: str = "") -> str:
+    """As a client, over the network."""
+    return instance.sql(statements, f"postgresql://{user}:word-of-{user}@{instance.address}/{database or user}{options}", check=False)
+
+
+def note(instance: Instance, text: str) -> float:
+    """Adds a row in a segment of its own, and returns a time behind its commit."""
+    instance.sql(f"CREATE TABLE IF NOT EXISTS orders (note text); INSERT INTO orders VALUES ('{text}'); SELECT pg_switch_wal()")
+    return time.time()
+
+
+def archived(scene: Scene, name: str = "db") -> Instance:  # noqa: F811
+    primary = scene.database(name, **scene.bucket.inputs)[0].start().serve()
+    primary.await_restorable()
+    return primary
+
+
+def test_clients_get_what_the_official_image_gives(scene: Scene) -> None:  # noqa: F811
+    db = scene.database("db")[0].start().serve()
+    admit(db, "shop", "blog")
+    assert ask(db, "shop", "SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()", options="?sslmode=require") == "t"
+    assert ask(db, "shop", "SELECT 1", options="?sslmode=disable") == ask(db, "shop", "SELECT 1", "postgres") == "1"
+    assert ask(db, "shop", "SELECT string_agg(x, '' ORDER BY x) FROM unnest('{b,Z,a,é,A}'::text[]) x") == "aAbéZ"
+    assert ask(db, "shop", "CREATE EXTENSION vector; SELECT '[3,4]'::vector <-> '[0,0]'") == "5"
+    assert ask(db, "shop", "CREATE EXTENSION postgis; SELECT ST_Distance('POINT(3 4)'::geometry, 'POINT(0 0)')") == "5"
+
+    assert ask(db, "shop", "CREATE DATABASE queue TEMPLATE template0;\n\\c queue\nCREATE TABLE jobs AS SELECT 7; TABLE jobs") == "7"
+    assert "permission denied" in ask(db, "blog", "SELECT 1", "shop")
+    wait_until(lambda: "permission denied" in ask(db, "blog", "SELECT 1", "queue"), "the second database to be closed")
+
+    admit(db, "shop", "blog", "acme_wiki")
+    assert ask(db, "acme_wiki", "CREATE EXTENSION vector; SELECT 1") == "1"
+    assert "no pg_hba.conf entry" in ask(db, "acme_wiki", "SELECT 1", "queue")
+    assert "permission denied" in ask(db, "acme_wiki", "CREATE EXTENSION postgis")
+    assert "permission denied" in ask(db, "acme_wiki", "CREATE DATABASE more")
+    assert db.outputs.keys() == {"CLIENTS"}, "without an archive it reports no backups"
+    assert db.sql("SELECT count(*) FROM pg_replication_slots; SHOW max_wal_size").split() == ["0", "1GB"]
+
+
+def test_an_input_that_would_not_take_effect_fails_the_start(scene: Scene) -> None:  # noqa: F811
+    db = archived(scene)
+    db.sql("ALTER SYSTEM SET jit = off")
+    db.stop()
+    for name, value, words in [
+        ("SETTINGS", "work_memory=8MB", "refuses work_memory"),
+        ("SETTINGS", "work_mem=plenty", "refuses work_mem"),
+        ("SETTINGS", "max_connections=10", "at least 25"),
+        ("SETTINGS", "wal_keep_size=8192kB", "at least 16"),
+        ("SETTINGS", "port=5433", "the entry decides port"),
+        ("SETTINGS", "archive_command=true", "the entry decides archive_command"),
+        ("SETTINGS", "work-mem=8MB", "underscores"),
+        ("SETTINGS", "jit=on", "ALTER SYSTEM RESET jit"),
+        ("ARCHIVE_SECRET_KEY", "a-typing-error", "403"),
+        ("ARCHIVE_URL", scene.bucket.inputs["ARCHIVE_URL"].replace("databases", "other"), "NoSuchBucket"),
+        ("ARCHIVE_PASSWORD", "another-word", "archive-password: it does not open"),
+        ("RESTORE_FROM", "db", "an update does not replace the data"),
+    ]:
+        former = db.variables.get(name, "")
+        assert words in db.start(**{name: value}).refusal()
+        db.variables[name] = former
+
+    scene.bucket.stop()
+    db.start(SETTINGS="Work_Mem=8MB wal_keep_size=64MB track_commit_timestamp=on").serve()
+    assert db.sql("SHOW work_mem; SHOW wal_keep_size; SHOW track_commit_timestamp").split() == ["8MB", "64MB", "on"]
+    db.await_output("MEGAM_BACKUP_FAULT", "unable to connect")
+    assert db.outputs["MEGAM_RESTORABLE_UNTIL"] == "unknown"
+    began = time.time()
+    scene.bucket.start()
+    db.await_restorable(began)
+    assert "MEGAM_BACKUP_FAULT" not in db.outputs
+
+
+def test_a_name_leads_to_one_history(scene: Scene) -> None:  # noqa: F811
+    db = archived(scene)
+    early = note(db, "first")
+    note(db, "second")
+    db.run("database", "archive")
+    assert "still writes to this archive" in scene.restore("db", "db").refusal()
+    assert "another database named db" in scene.database("db", **scene.bucket.inputs)[0].start().refusal()
+    assert "choose a later moment" in scene.restore("old", "db", early - 3600).refusal()
+    assert "has not reached restore-to" in scene.restore("new", "db", early + 3600).refusal()
+    db.kill()
+
+    drill = scene.restore("drill", "db", early).serve()
+    assert drill.sql(NOTES) == "first" and "restore: done; the last commit" in drill.log
+    drill.await_restorable()
+    drill.kill()
+    assert "another database named drill" in scene.restore("drill", "db").refusal()
+
+    again = scene.restore("db", "db", early).serve()
+    again.await_restorable()
+    note(again, "third")
+    again.run("database", "archive")
+    again.kill()
+    assert scene.restore("latest", "db").serve().sql(NOTES) == "first third"
+    assert scene.restore("former", "db", early).serve().sql(NOTES) == "first"
+    assert scene.restore("chosen", f"db/{min(os.listdir(scene.bucket.files / 'prod/db'))}").serve().sql(NOTES) == "first second"
+
+
+def test_a_restore_has_all_rows_or_fails(scene: Scene) -> None:  # noqa: F811
+    db = archived(scene)
+    moments = [note(db, str(number)) for number in range(3)]
+    hole = db.sql("SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
+    # More than pgBackRest fetches ahead.
+    db.sql("\n".join(f"INSERT INTO orders VALUES ('{number}'); SELECT pg_switch_wal();" for number in range(3, 300)))
+    db.run("database", "archive")
+    db.kill()
+
+    whole = scene.restore("whole", "db")
+    wait_until(lambda: "consistent recovery state" in whole.log or whole.has_ended, "the replay to begin", seconds=PATIENCE)
+    scene.bucket.stop()
+    wait_until(lambda: "unable to connect" in whole.log or whole.has_ended, "the replay to miss the bucket", seconds=PATIENCE)
+    scene.bucket.start()
+    assert whole.serve().sql("SELECT count(*) FROM orders") == "300"
+    whole.kill()
+
+    [file] = scene.bucket.files.glob(f"prod/db/*/archive/*/*/*/{hole}-*")
+    shutil.rmtree(file)
+    assert f"lacks the file {hole}" in scene.restore("latest", "db").refusal()
+    assert f"lacks the file {hole}" in scene.restore("late", "db", time.time()).refusal()
+    [part] = scene.database("part", RESTORE_FROM="db", RESTORE_TO="gap", **scene.bucket.inputs)
+    assert part.start().serve().sql(NOTES) == "0 1 2"
+    assert scene.restore("early", "db", moments[1]).serve().sql(NOTES) == "0 1"
+
+
+def test_the_loss_of_the_bucket_is_reported(scene: Scene) -> None:  # noqa: F811
+    db = archived(scene)
+    shutil.rmtree(scene.bucket.files / "prod")
+    lost = note(db, "kept")
+    db.await_output("MEGAM_BACKUP_FAULT", "have vanished")
+    moment = db.await_restorable(lost)
+    assert scene.restore("copy", "db", moment).serve().sql(NOTES) == "kept"
+    assert db.log.count("archive: a backup") == 2
+
+    # A running backup holds this lock.
+    db.run("flock", "/tmp/pgbackrest/postgres-backup-1.lock", "database", "archive")
+    db.sql("ALTER SYSTEM SET archive_command = 'true'; SELECT pg_reload_conf()")
+    unsaved = note(db, "unsaved")
+    db.await_output("MEGAM_BACKUP_FAULT", "ALTER SYSTEM")
+    assert int(db.outputs["MEGAM_RESTORABLE_UNTIL"]) < unsaved
+
+
+def test_the_next_primary_sends_the_log_that_has_waited(scene: Scene) -> None:  # noqa: F811
+    """The primary is lost with its backlog, after the replica's checkpoints would have dropped that log."""
+    first, second = scene.database("db", 2, SETTINGS="max_connections=120 wal_keep_size=16MB", **scene.bucket.inputs)
+    first.start().serve().await_restorable()
+    second.start().serve("sync")
+    wait_until(lambda: second.sql("SELECT count(*) FROM pg_replication_slots WHERE slot_name = 'archive'") == "1", "the replica's slot")
+    scene.bucket.change_key()
+    moment = note(first, "waited")
+    first.sql("INSERT INTO orders VALUES ('later'); SELECT pg_switch_wal();\n" * 40 + "CHECKPOINT")
+    first.await_output("MEGAM_BACKUP_FAULT", "403")
+    assert int(first.outputs["MEGAM_RESTORABLE_UNTIL"]) < moment
+    second.sql("CHECKPOINT")
+
+    second.stop()
+    first.await_output("MEGAM_FAULT", "writes have hung")
+    second.start(SETTINGS="max_connections=60", **scene.bucket.inputs).serve("sync")
+    wait_until(lambda: "MEGAM_FAULT" not in first.outputs, "writes to go on")
+    first.kill()
+    second.serve()
+    wait_until(lambda: second.sql("SHOW max_connections", check=False) == "60", "the lower limit to take effect", seconds=PATIENCE)
+    first.start(SETTINGS="max_connections=60", **scene.bucket.inputs).serve("sync")
+    second.await_restorable(moment)
+    second.run("database", "check-archive")
+    assert "MEGAM_BACKUP_FAULT" not in second.outputs
+    assert scene.restore("copy", "db", moment).serve().sql(NOTES) == "waited"
+
+
+def test_a_database_of_0_4_is_taken_over_with_its_archive(scene: Scene, tmp_path: Path) -> None:  # noqa: F811
+    old, other = instances = scene.database("db", 2, **scene.bucket.inputs)
+    for instance in instances:
+        instance.image = released_tree("0.4", tmp_path / instance.name.replace("instance", "tree")) / "cluster/catalogue/postgres/image"
+    old.start().serve()
+    other.start().serve("sync")
+    admit(old, "shop", "blog")
+    wait_until(lambda: "archive: a backup" in old.log, "a base backup", seconds=PATIENCE)
+    time.sleep(1)
+    moment = note(old, "before")
+    note(old, "between")
+    old.run("database", "archive")
+    assert scene.restore("early", "db").serve().sql(NOTES) == "before between"
+    scene.instances[-1].kill()
+
+    for instance in other, old:
+        instance.run("database", "hand-over")
+        instance.stop()
+        instance.image = IMAGE
+        instance.start().serve("sync")
+        assert re.search("pg_hba.conf|permission denied", ask(instance, "blog", "SELECT 1", "shop"))
+    admit(other, "shop", "blog", "wiki")
+    assert ask(other, "wiki", "SELECT 'Z' < 'a'") == "t", "a rollback's image has no other locale"
+    assert "permission denied" in ask(other, "blog", "SELECT 1", "shop")
+    other.await_restorable()
+    note(other, "after")
+    other.run("database", "archive")
+    assert scene.restore("then", "db", moment).serve().sql(NOTES) == "before"
+    assert scene.restore("now", "db").serve().sql(NOTES) == "before between after"
