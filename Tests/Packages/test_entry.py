@@ -134,7 +134,7 @@ def test_a_restore_has_all_rows_or_fails(scene: Scene) -> None:  # noqa: F811
     whole = scene.restore("whole", "db")
     wait_until(lambda: "consistent recovery state" in whole.log or whole.has_ended, "the replay to begin", seconds=PATIENCE)
     scene.bucket.stop()
-    wait_until(lambda: "unable to connect" in whole.log or whole.has_ended, "the replay to miss the bucket", seconds=PATIENCE)
+    wait_until(lambda: "the bucket does not give" in whole.log or whole.has_ended, "the replay to miss the bucket", seconds=PATIENCE)
     scene.bucket.start()
     assert whole.serve().sql("SELECT count(*) FROM orders") == "300"
     whole.kill()

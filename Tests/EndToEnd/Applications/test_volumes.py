@@ -17,6 +17,7 @@ from cloud_drivers import installed
 from harness import Processes, Server, clean_environment, free_ports
 from launch_harness import Answer, Programs, Site, live_runs, running_site
 from live_folder import paths_in
+from lossy import compile_c
 from platform_harness import Platform
 from waiting import LIMIT_SECONDS, wait_until
 
@@ -175,6 +176,28 @@ def test_a_bad_archive_changes_nothing_and_writes_nowhere_else(site: Site, tmp_p
     assert paths_in(outside) == [outside / "there"] and (outside / "there").read_text() == "mine"
     assert content(folder(site, db)) == before and site.report(db.split(".")[0], db)["pid"] == pid
     assert [each.name for each in folder(site, db).parent.parent.glob(f"{db}*")] == [f"{db}.data"]
+
+
+@pytest.mark.long("applications")
+@pytest.mark.open_cluster("a certificate would not outlast the wrong clock")
+def test_a_restore_takes_the_last_backup_after_a_clock_was_ahead(server: Server, programs: Programs, processes: Processes) -> None:
+    ahead, library = processes.directory / "ahead", compile_c("ahead.c", processes.directory / "ahead.so", "-shared", "-fPIC")
+
+    def prepare(site: Site) -> None:
+        usual = site.agents[0].argv
+        site.agents[0].argv = lambda: ["env", f"LD_PRELOAD={library}", f"AHEAD={ahead}", *usual()]
+
+    with running_site(server, programs, processes, prepare, agents=1, engines=1, lease=30) as site:
+        set_secret(site, site.name("dated"), "word", PASSWORD)
+        db = launch(site, "dated", backup={"schedule": NEVER, "to": "node:n1", "password": {"secret": "word"}})
+        ahead.touch()
+        for text in "older", "newer":
+            (folder(site, db) / "note").write_text(text)
+            site.megam("backups", "run", db, "--wait")
+            ahead.unlink(missing_ok=True)
+        assert len(backups(site, db)["backups"]) == 2, "the command has not waited for its own backup"
+        site.megam("backups", "restore", db, "--wait")
+        assert (folder(site, db) / "note").read_text() == "newer"
 
 
 @pytest.mark.long("applications")

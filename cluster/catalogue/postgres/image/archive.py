@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlsplit
@@ -14,6 +15,7 @@ from settings import ARCHIVE_CONFIGURATION, DATA, PRIVATE, PUSH_SCRIPT, SOCKETS,
 SECRETS = ("ARCHIVE_ACCESS_KEY", "ARCHIVE_SECRET_KEY", "ARCHIVE_PASSWORD")
 # The status of `pgbackrest info` for an archive that it cannot read.
 UNREADABLE = 99
+ANSWER_SECONDS = 60
 # The major version is pinned, so an archive never gets a second folder for the log.
 LOG = "archive/postgres/17-1"
 # PostgreSQL names a file by a relative path. Patroni names it in full when a former primary sends its last files, before it may
@@ -42,7 +44,16 @@ def is_wanted() -> bool:
 
 
 def run(*words: str) -> str:
-    done = subprocess.run(["pgbackrest", *words], capture_output=True, text=True, errors="replace", stdin=subprocess.DEVNULL)
+    def call(words: Sequence[str], timeout: float | None = None) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(["pgbackrest", *words], capture_output=True, text=True, errors="replace", stdin=subprocess.DEVNULL, timeout=timeout)
+
+    try:
+        done = call(words, timeout=None if words[0] in ("backup", "restore") else ANSWER_SECONDS)
+    except subprocess.TimeoutExpired:
+        # pgBackRest tries for ten times its io-timeout before it says why.
+        done = call(["repo-ls", "--io-timeout=1"])
+        if not done.returncode:
+            raise ArchiveError(f"the bucket has not answered within {ANSWER_SECONDS} s") from None
     if done.returncode:
         raise ArchiveError(done.stderr or done.stdout)
     return done.stdout

@@ -19,12 +19,11 @@ from pulse import idle_seconds
 from settings import DATA, LOCALE, PRIVATE, RESTORING, VOLUME, InputError, has_locale, own_settings, replace_file, segment_bytes, shown, variable
 
 # PostgreSQL takes any status up to 125 for the end of the log, but only pgBackRest's 1 means that.
-# Fetching ahead is quicker, but only a direct call says why it fails.
-FETCH = """how=--archive-timeout=15 end=$(($(date +%s) + 300))
+FETCH = """end=$(($(date +%s) + 300))
 while [ "$(date +%s)" -lt $end ]; do
-    pgbackrest archive-get --log-level-console=warn $how {option} "$1" "$2"
+    pgbackrest archive-get --log-level-console=warn --archive-timeout=15 {option} "$1" "$2"
     case $? in 0) echo "$1" >>{fetched}; exit 0 ;; 1) exit 1 ;; esac
-    how="--no-archive-async --io-timeout=15"
+    echo "restore: the bucket does not give $1; trying again" >&2
     sleep 5
 done
 exit 126
