@@ -10,6 +10,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -165,6 +166,14 @@ class Instance:
 
     def kill(self) -> None:
         self.stop(signal.SIGKILL)
+
+    @contextmanager
+    def frozen(self) -> Iterator[None]:
+        """None of its programs runs, as on a machine with far too much work. The kernel still answers."""
+        pids = subprocess.check_output(["pgrep", "--ns", str(self._first_process()), "--nslist", "pid"], text=True).split()
+        subprocess.run(["kill", "-STOP", *pids])
+        yield
+        subprocess.run(["kill", "-CONT", *pids])
 
     def run(self, *words: str, check: bool = True, text: str = "") -> subprocess.CompletedProcess[str]:
         """As `megam exec` does."""

@@ -11,7 +11,7 @@ import pytest
 from conftest import released_tree
 from entry_scene import IMAGE, Instance, Scene, image_layers, scene  # noqa: F401
 from laptop import PATIENCE
-from waiting import wait_until
+from waiting import holds_for, wait_until
 
 pytestmark = pytest.mark.long("archive")
 
@@ -190,6 +190,21 @@ def test_the_next_primary_sends_the_log_that_has_waited(scene: Scene) -> None:  
     second.run("database", "check-archive")
     assert "MEGAM_BACKUP_FAULT" not in second.outputs
     assert scene.restore("copy", "db", moment).serve().sql(NOTES) == "waited"
+
+
+def test_the_lock_of_a_lost_primary_is_freed_but_not_that_of_a_slow_one(scene: Scene) -> None:  # noqa: F811
+    first, second = scene.database("db", 2)
+    first.start().serve()
+    second.start().serve("sync")
+    with first.frozen():
+        holds_for(lambda: "the lock is freed" in second.log, 10, "a primary whose machine answers must keep its lock")
+    primary = wait_until(lambda: next((each for each in (first, second) if each.passes("primary")), None), "a primary", seconds=PATIENCE)
+    replica = second if primary is first else first
+    replica.serve("sync")
+    # The keeper looks at its own role every five seconds.
+    holds_for(lambda: replica.passes("primary"), 6, "the roles must stay")
+    primary.namespace.ip("link set eth0 down")
+    assert "the lock is freed" in replica.serve().log
 
 
 def test_a_database_of_0_4_is_taken_over_with_its_archive(scene: Scene, tmp_path: Path) -> None:  # noqa: F811

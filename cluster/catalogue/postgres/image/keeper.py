@@ -9,6 +9,7 @@ from pathlib import Path
 
 import archive
 import clients
+import lock
 import psycopg2
 from archivist import SLOT, Archivist
 from local import Status, ask_patroni, connect, primary_status, status
@@ -93,6 +94,7 @@ class Keeper:
         self.progress = Progress()
         self.led_at = time.monotonic()
         self.restart_due = 0.0
+        self.is_successor = False
         self.configured: archive.Folder | None = None
 
     def run(self) -> None:
@@ -102,6 +104,7 @@ class Keeper:
             "writes": (lambda: self.as_primary(lambda turn: turn.pulse.beat()), 10),
             "archive": (lambda: self.as_archivist(Archivist.keep_log), 3),
             "archive: a base backup": (lambda: self.as_archivist(Archivist.keep_backups), 2),
+            "failover": (self.watch_primary, 1),
             "instance": (self.keep_instance, 5),
         }
         for subject, (work, pause) in duties.items():
@@ -146,8 +149,19 @@ class Keeper:
             "MEGAM_FAULT": no_primary if is_leaderless else turn and turn.pulse.fault,
         })  # fmt: skip
 
+    def watch_primary(self) -> None:
+        if self.turn or not self.is_successor:
+            return
+        with closing(connect()) as connection, connection.cursor() as sql:
+            sql.execute("SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming' AND last_msg_receipt_time > now() - interval '4 s'")
+            is_heard = sql.fetchone()[0]
+        if not is_heard:
+            lock.free_if_abandoned()
+
     def keep_instance(self) -> None:
         said = status()
+        if "state" in said and not said.get("cluster_unlocked"):
+            self.is_successor = bool(said.get("sync_standby")) and not said.get("pause")
         if not said.get("cluster_unlocked") or RESTORING.exists() or not has_data():
             self.led_at = time.monotonic()
         if self.progress.is_hopeless(said, time.monotonic()):
