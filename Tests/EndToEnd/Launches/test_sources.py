@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import time
 from collections.abc import Iterator
 
 import pytest
@@ -225,3 +226,24 @@ components:
     wait_until(lambda: "(secret) 4096" in engine.log and "/missing/(secret)" in engine.log, "the engine's log")
     wait_until(lambda: "/missing/(secret)" in agent.log, "the reason in the log")
     assert "Onward7" not in engine.log + agent.log
+
+
+def test_an_assembly_is_taken_to_its_entrys_present_form(platform: Platform, direct: Laptop, remote: Laptop) -> None:
+    name, other = platform.site.name("kept"), platform.site.name("other")
+
+    def publish(command: str, component: str = "db") -> None:
+        variables = "{WORD: '${word}', DATE: '${image-date}'}"
+        part = f"{{command: {command}, count: 0, env: {variables}}}"
+        text = f"{{inputs: {{word: a, image-date: ''}}, components: {{{component}: {part}}}}}"
+        platform.admin.ok("POST", "/v2/catalogue", json={"name": name, "text": text, "replace": True})
+
+    publish("sleep 1", "web")
+    remote(f"catalogue launch {name} --name {other}")
+    publish("sleep 2")
+    remote(f"catalogue launch {name} --input word=mine")
+    publish("sleep 3")
+    days = {time.strftime("%Y-%m-%d", time.gmtime(time.time() + lead)) for lead in (0, 3600)}
+    remote(f"catalogue update {name} --wait")
+    [component] = specification(platform.site, name)["components"]
+    assert "3" in str(component["arguments"]) and component["environment"]["WORD"] == "mine" and component["environment"]["DATE"] in days
+    assert "has no component of the entry" in remote(f"catalogue update {name} --name {other}", expect=1).err

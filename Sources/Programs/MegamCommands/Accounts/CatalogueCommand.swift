@@ -3,11 +3,13 @@ import ArgumentParser
 import AssemblySources
 import GatewayClient
 import LaunchModel
+import LaunchRequests
 import Operations
 
 struct CatalogueCommand: ParsableCommand {
     static let configuration = command(
-        "catalogue", "Keep assemblies ready to launch.", [List.self, Add.self, Get.self, Launch.self, Remove.self])
+        "catalogue", "Keep assemblies ready to launch.",
+        [List.self, Add.self, Get.self, Launch.self, Update.self, Remove.self])
 
     struct List: AccountCommand {
         static let configuration = command("list", "List the entries.")
@@ -24,6 +26,9 @@ struct CatalogueCommand: ParsableCommand {
                     "\(row.organisation)/\(row.name)", row.format,
                     Words.shortened(row.inputs.map(\.name).joined(separator: ", "), to: 60),
                     row.description)
+            }
+            if !shipped, session.format == .table {
+                session.progress("postgres and redis come with the gateway; --shipped lists them too")
             }
         }
     }
@@ -93,6 +98,47 @@ struct CatalogueCommand: ParsableCommand {
             session.report(
                 launched,
                 "launched \(launched.name)" + (waiting.wait ? "" : "; follow it by megam show \(launched.name)"))
+        }
+    }
+
+    struct Update: AccountCommand {
+        static let configuration = command(
+            "update", "Take a launched assembly to the entry's present file and images. It keeps its inputs.")
+
+        /// An entry that builds its image has this input, and any new value of it builds again.
+        private static let dateInput = "image-date"
+
+        @Argument(help: "ORGANISATION/NAME, or NAME in the organisation default.") var entry: String
+        @Option(help: "The assembly's name (default: that of the entry).") var name: String?
+        @OptionGroup var given: InputOptions
+        @OptionGroup var waiting: WaitOptions
+        @OptionGroup var global: GlobalOptions
+
+        func validate() throws { try given.validate(besides: nil) }
+
+        func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            let found: CatalogueEntry = try await gateway.get(path(of: entry))
+            let (name, known) = (name ?? found.name, found.inputs.map(\.name))
+            var upload = found.file ?? Upload()
+            var inputs = try given.values(for: known)
+            if known.contains(Self.dateInput), inputs[Self.dateInput] == nil {
+                inputs[Self.dateInput] = String(Timestamp.now.description.prefix(10))
+            }
+            (upload.name, upload.inputs) = (name, inputs)
+            let next = NextFile(upload, resetInputs: nil)
+            let present = try await session.cluster.specification(of: name).components.map(\.name)
+            let checked: CheckResult = try await gateway.send(.post, ["check"], body: next, mayRepeat: true)
+            // A wrong name must not turn some application into a database.
+            if checked.valid, Set(present).isDisjoint(with: checked.nodes.map(\.name)) {
+                throw CommandFailure(
+                    .failed,
+                    printable("\(name) has no component of the entry \(entry); check --name, or use megam update"))
+            }
+            let show: @Sendable (String) -> Void = { session.progress(printable($0)) }
+            let revised: Revised = try await waitingForBuilds(show) {
+                try await gateway.send(.put, ["assemblies", name], body: next)
+            }
+            try await session.finish(revised, waiting)
         }
     }
 
