@@ -155,7 +155,8 @@ lint: deps-test
 	$(SWIFT) format lint --strict --recursive --parallel Package.swift Sources Tests
 	.venv/bin/ruff check --quiet
 	.venv/bin/mypy
-	.venv/bin/mypy cluster/catalogue
+	.venv/bin/mypy cluster/catalogue Tests/Catalogue
+	MYPYPATH=Tests/Packages .venv/bin/mypy $(addprefix Tests/Packages/,entry_scene.py test_entry.py test_restores.py)
 	grep -rIlE --exclude='*.py' '^#!.*[/ ](ba)?sh$$|^# shellcheck shell=' .ci chaos cluster Tests | xargs shellcheck --external-sources --severity=warning
 	tsc --project $(PAGE)/Lint
 	NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc --config $(PAGE)/Lint/eslint.json $(PAGE)/Files

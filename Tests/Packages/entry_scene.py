@@ -81,7 +81,7 @@ class Bucket:
         environment = {"PATH": "/usr/bin", "HOME": str(self.folder), "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"} | keys
         words = ["server", "--quiet", "--address", f"{HOST}:9443", "--certs-dir", self.folder, self.folder / "data"]
         self.process = self.processes.start([MINIO, *words], "minio", env=environment)
-        ready = ["curl", "-sf", "--noproxy", "*", "--cacert", self.identity.ca, f"https://{HOST}:9443/minio/health/cluster"]
+        ready = ["curl", "-sf", "--noproxy", "*", "--cacert", str(self.identity.ca), f"https://{HOST}:9443/minio/health/cluster"]
         wait_until(lambda: subprocess.run(ready).returncode == 0, "MinIO to serve")
 
     def stop(self) -> None:
@@ -227,7 +227,7 @@ class Scene:
         processes.start([PROGRAMS / "gulpd", "--name=store", "--data-dir=store", *urls], "gulpd")
         self.bucket = Bucket(processes)
 
-    def database(self, name: str, count: int = 1, **inputs: str) -> list[Instance]:
+    def database(self, name: str, count: int = 1, /, **inputs: str) -> list[Instance]:
         """The instances of a new launch, which have not started yet."""
         launch = next(self.numbers)
         variables = {

@@ -11,6 +11,7 @@ import pytest
 from conftest import released_tree
 from entry_scene import IMAGE, Instance, Scene, image_layers, scene  # noqa: F401
 from laptop import PATIENCE
+from live_folder import paths_in
 from waiting import holds_for, wait_until
 
 pytestmark = pytest.mark.long("archive")
@@ -139,7 +140,7 @@ def test_a_restore_has_all_rows_or_fails(scene: Scene) -> None:  # noqa: F811
     assert whole.serve().sql("SELECT count(*) FROM orders") == "300"
     whole.kill()
 
-    [file] = scene.bucket.files.glob(f"prod/db/*/archive/*/*/*/{hole}-*")
+    [file] = paths_in(scene.bucket.files, f"prod/db/*/archive/*/*/*/{hole}-*")
     shutil.rmtree(file)
     assert f"lacks the file {hole}" in scene.restore("latest", "db").refusal()
     assert f"lacks the file {hole}" in scene.restore("late", "db", time.time()).refusal()

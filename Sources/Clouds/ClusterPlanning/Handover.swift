@@ -97,7 +97,7 @@ package struct RefillReport: Record {
     package var pending: [InstanceID] = []
     /// These had volumes, and no backup outside the cluster.
     package var lost: [InstanceID] = []
-    /// Those of ``lost`` that were copies of each other, and so may have backups of their own; nil from release 0.4.
+    /// The ``lost`` instances that were copies of each other, and so may have backups of their own; nil from release 0.4.
     package var lostCopies: [InstanceID]?
     /// Why a restore cannot be ordered or keeps failing, by instance.
     package var refusals: [String: String] = [:]

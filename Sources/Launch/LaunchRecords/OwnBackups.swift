@@ -9,7 +9,7 @@ package enum SelfReport {
 }
 
 extension Report {
-    /// What the live run says is wrong with it, although it may pass its health check.
+    /// The fault that the live run reports, although it may pass its health check.
     package var ownFault: String? { said(SelfReport.fault) }
 
     fileprivate func said(_ name: String) -> String? {

@@ -128,7 +128,7 @@ extension Session {
         if news.lacksAccounts { warn(["people and keys are not in the store, so save the gateway's own database too"]) }
         guard !news.unsavedVolumes.isEmpty else { return }
         warn([
-            "a restore would not bring these volumes back: \(some(news.unsavedVolumes)); give their components a `backup` without `to`"
+            "a restore would not bring these volumes back: \(some(news.unsavedVolumes)); give their components a `backup` without `to`, or the catalogue's PostgreSQL its archive"
         ])
     }
 }

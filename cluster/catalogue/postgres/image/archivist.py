@@ -137,7 +137,8 @@ class Archivist:
             self.tell(f"a restore of this name now takes another database; this one is restore-from={own.assembly}/{own.life}", 2 * SURVEY_SECONDS)
         elif found.lost:
             again = f"the base backup of {shown(found.base.ended_at)}" if found.base else "the next base backup"
-            self.tell(f"it lacks {len(found.lost)} files of the log, so no moment from {found.lost[0]} up to {again} can be restored", SURVEY_SECONDS + 60)
+            loss = f"it lacks {len(found.lost)} files of the log, the first of which is {found.lost[0]}"
+            self.tell(f"{loss}; no moment from there up to {again} can be restored", SURVEY_SECONDS + 60)
         # PostgreSQL looks for queued files only after a switch, or once a minute.
         if waiting():
             pulse.switch_log()

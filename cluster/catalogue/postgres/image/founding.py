@@ -14,7 +14,7 @@ import archive
 import inputs
 import lives
 import psycopg2
-from history import SEGMENT, History, history_name, newest_timeline
+from history import SEGMENT, Backup, History, history_name, newest_timeline
 from pulse import idle_seconds
 from settings import DATA, LOCALE, PRIVATE, RESTORING, VOLUME, InputError, has_locale, own_settings, replace_file, segment_bytes, shown, variable
 
@@ -89,11 +89,13 @@ def restore(source: archive.Folder, moment: datetime | None) -> None:
     if not early:
         first = f"its first base backup has ended at {shown(backups[0].ended_at)}, so choose a later moment" if backups else "it has no base backup"
         raise InputError(f"restore-to: the archive of {source.assembly} does not reach back to then; {first}")
-    files = source.log(min(backup.start for backup in early[-3:]))
+    # A former primary may have made the last one. Each further one makes the listing longer.
+    choices = early[-3:]
+    files = source.log(min(backup.start for backup in choices))
     timeline = newest_timeline(files)
     text = source.read(history_name(timeline)) if history_name(timeline) in files else ""
     # The size of a segment is known only with the backup's files, and its choice does not depend on that.
-    backup = next(filter(History.read(timeline, text, 1).holds, reversed(early[-3:])), None)
+    backup = next(filter(History.read(timeline, text, 1).holds, reversed(choices)), None)
     if not backup:
         raise RuntimeError(f"restore: no recent base backup of {source.assembly} belongs to its timeline {timeline}; choose an earlier restore-to")
 
@@ -105,13 +107,8 @@ def restore(source: archive.Folder, moment: datetime | None) -> None:
     history = History.read(timeline, text, segment_bytes())
     needed = history.names(backup.start, max(history.end_of(files), backup.stop))
     whole = list(takewhile(files.__contains__, needed))
-    later = backups[backups.index(backup) + 1 :]
     ends_at = max((files[name]["time"] for name in whole), default=backup.ended_at)
-    gap = "".join(
-        f"restore: the archive lacks the file {name} of the log, which follows {shown(ends_at)}; restore-to={inputs.UP_TO_GAP} gives all before it"
-        + (f", and moments after {shown(later[0].ended_at)} work again" if later else "")
-        for name in needed[len(whole) :][:1]
-    )
+    gap = gap_advice(needed[len(whole)], ends_at, backups[backups.index(backup) + 1 :]) if whole != needed else None
     if gap and not variable("RESTORE_TO"):
         raise RuntimeError(gap)
     reached = replay(source, timeline, moment)
@@ -123,6 +120,12 @@ def restore(source: archive.Folder, moment: datetime | None) -> None:
         usual = f"restore: the replay has not reached {goal}, and the lines above say why; the archive's last file came at {shown(ends_at)}"
         raise RuntimeError(gap if gap and fetched.issuperset(whole) else usual)
     print(f"restore: done; the last commit in the data is of {shown(reached or backup.ended_at)}")
+
+
+def gap_advice(missing: str, whole_until: float, later: list[Backup]) -> str:
+    fact = f"restore: the archive lacks the file {missing} of the log, which follows {shown(whole_until)}"
+    again = f", and moments after {shown(later[0].ended_at)} work again" if later else ""
+    return f"{fact}; restore-to={inputs.UP_TO_GAP} gives all before it{again}"
 
 
 def replay(source: archive.Folder, timeline: int, moment: datetime | None) -> float | None:
