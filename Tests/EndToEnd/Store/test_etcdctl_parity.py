@@ -102,9 +102,10 @@ def script(at, lease):
         step(f"put {at}/leased/too 1 --lease={lease}"),
         step(f"get {at}/leased -w json"),
         step(f"put {at}/leased 2 --ignore-lease"),
+        # It comes first, so the remaining time does not depend on how long the script has taken.
+        step(f"lease keep-alive --once {lease}"),
         step(f"lease timetolive --keys {lease}"),
         step(f"lease timetolive --keys {lease} -w json"),
-        step(f"lease keep-alive --once {lease}"),
         step(f"lease revoke {lease}"),
         step(f"get --prefix {at}/leased"),
         step(f"put {at}/end end"),
@@ -220,7 +221,7 @@ def run_scripts(server, ports, pairs):
         # No history is compacted before all have watched it from its first revision.
         for number, (at, member, etcdctl) in enumerate(runs):
             lease = 0x5EA5E + number
-            rpc_pb2_grpc.LeaseStub(member.channel).LeaseGrant(rpc_pb2.LeaseGrantRequest(ID=lease, TTL=300), timeout=60)
+            rpc_pb2_grpc.LeaseStub(member.channel).LeaseGrant(rpc_pb2.LeaseGrantRequest(ID=lease, TTL=3600), timeout=60)
             run(at, etcdctl, script(at, f"{lease:x}"))
         for at, member, etcdctl in runs:
             run(at, etcdctl, after(at, member.revision()))
