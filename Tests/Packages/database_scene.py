@@ -63,7 +63,7 @@ class Database:
 
     def launch(self, name: str, *flags: str) -> None:
         began = time.monotonic()
-        self.laptop.megam("catalogue", "launch", "postgres", "--name", name, *flags, *WAIT)
+        self.laptop.megam("catalogue", "launch", "postgres", "--name", name, *flags, *WAIT, seconds=3 * PATIENCE)
         print(f"{name} runs after {time.monotonic() - began:.0f} s", flush=True)
 
     def instances(self, name: str = "db") -> list[dict]:

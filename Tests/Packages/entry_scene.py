@@ -199,9 +199,10 @@ class Instance:
         return self
 
     def refusal(self) -> str:
-        """The end of the log of a run that must not become healthy, as a failed launch shows it."""
+        """The last line of a run that must fail, which a failed launch shows."""
         assert not self.reaches("health"), "it runs"
-        return "\n".join(self.log.splitlines()[-10:])
+        assert self.process and self.process.returncode == 1, self.log
+        return self.log.splitlines()[-1]
 
     def await_restorable(self, after: float = 0) -> int:
         """Returns the time that it reports, as soon as that is later than `after`."""

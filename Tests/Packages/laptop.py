@@ -28,9 +28,9 @@ class Laptop:
         self.cloud.settings |= settings
         self.megam("clouds", "add", "here", "--here", *self.cloud.arguments)
 
-    def megam(self, *words: str, code: int | None = 0, stdin: str = "") -> subprocess.CompletedProcess[str]:
+    def megam(self, *words: str, code: int | None = 0, stdin: str = "", seconds: int = PATIENCE) -> subprocess.CompletedProcess[str]:
         command = [self.program, *words]
-        done = subprocess.run(command, env=self.environment, input=stdin, capture_output=True, text=True, timeout=PATIENCE)
+        done = subprocess.run(command, env=self.environment, input=stdin, capture_output=True, text=True, timeout=seconds)
         assert code in (None, done.returncode), f"{' '.join(words)}: {done.stdout}{done.stderr}"
         return done
 

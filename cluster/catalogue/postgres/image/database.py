@@ -32,6 +32,17 @@ from history import DAY_SECONDS
 
 # The time that `database archive` waits while no file is sent.
 PATIENCE_SECONDS = 90
+FAILURE = settings.PRIVATE / "failure"
+# After a failed founding, Patroni prints a traceback and ends with 0. megam shows the last lines, and only for another code.
+PATRONI = f"""import pathlib, sys
+from patroni.__main__ import main
+sys.tracebacklimit, failure = 0, pathlib.Path({str(FAILURE)!r})
+try:
+    main()
+finally:
+    if failure.exists():
+        sys.exit(failure.read_text())
+"""
 
 
 def set_unfinished_data_aside() -> None:
@@ -74,9 +85,8 @@ def start() -> None:
     changes.accept()
     if os.fork() == 0:
         keeper.Keeper().run()
-    # A traceback would push the reason for a failure out of the last lines, which megam shows.
-    program = "import sys; sys.tracebacklimit = 0; from patroni.__main__ import main; main()"
-    os.execv(sys.executable, [sys.executable, "-c", program, str(file)])
+    FAILURE.unlink(missing_ok=True)
+    os.execv(sys.executable, [sys.executable, "-c", PATRONI, str(file)])
 
 
 def hand_over() -> None:
@@ -154,4 +164,6 @@ if __name__ == "__main__":
             case _:
                 sys.exit(__doc__)
     except (settings.InputError, RuntimeError, psycopg2.Error, subprocess.CalledProcessError) as error:
+        if sys.argv[1:] == ["found"]:
+            FAILURE.write_text(f"ERROR: {error}")
         sys.exit(f"ERROR: {error}")
