@@ -246,4 +246,4 @@ def test_an_assembly_is_taken_to_its_entrys_present_form(platform: Platform, dir
     remote(f"catalogue update {name} --wait")
     [component] = specification(platform.site, name)["components"]
     assert "3" in str(component["arguments"]) and component["environment"]["WORD"] == "mine" and component["environment"]["DATE"] in days
-    assert "has no component of the entry" in remote(f"catalogue update {name} --name {other}", expect=1).err
+    assert "has web, which the entry" in remote(f"catalogue update {name} --name {other}", expect=1).err

@@ -18,7 +18,7 @@ extension Inventory {
 
     /// Returns the volumes in use that are in no backup. A copy on another node is none.
     ///
-    /// - Parameter counts: chooses the backups that count. Those that a component reports always do.
+    /// - Parameter counts: chooses the backups that count. Those that a component reports do once they have a time.
     package func unsavedVolumes(counting counts: (BackupSpecification) -> Bool = { _ in true }) -> [VolumeRecord.ID] {
         var (used, saved) = (Set<VolumeRecord.ID>(), Set<VolumeRecord.ID>())
         let own = ownBackups
@@ -26,7 +26,7 @@ extension Inventory {
             let component = stored.value.component
             let ids = component.volumeIDs(of: slot.instance)
             used.formUnion(ids)
-            if own[slot.instance.first] != nil { saved.formUnion(ids) }
+            if own[slot.instance.first]?.until != nil { saved.formUnion(ids) }
             guard component.backup.map(counts) == true else { continue }
             let names = component.backedUpVolumes(of: slot.instance).flatMap { [$0.name, $0.copy ?? $0.name] }
             saved.formUnion(names.map { component.volumeID($0, of: slot.instance) })

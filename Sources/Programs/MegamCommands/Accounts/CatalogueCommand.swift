@@ -126,13 +126,15 @@ struct CatalogueCommand: ParsableCommand {
             }
             (upload.name, upload.inputs) = (name, inputs)
             let next = NextFile(upload, resetInputs: nil)
-            let present = try await session.cluster.specification(of: name).components.map(\.name)
+            let present = try await session.cluster.specification(of: name).components
             let checked: CheckResult = try await gateway.send(.post, ["check"], body: next, mayRepeat: true)
-            // A wrong name must not turn some application into a database.
-            if checked.valid, Set(present).isDisjoint(with: checked.nodes.map(\.name)) {
+            // A wrong name must not turn some application into a database. An entry may drop a job.
+            let offered = Set(checked.nodes.map(\.name))
+            if let other = present.first(where: { $0.isJob != true && !offered.contains($0.name) }) {
                 throw CommandFailure(
                     .failed,
-                    printable("\(name) has no component of the entry \(entry); check --name, or use megam update"))
+                    printable(
+                        "\(name) has \(other.name), which the entry \(entry) lacks; check --name, or use megam update"))
             }
             let show: @Sendable (String) -> Void = { session.progress(printable($0)) }
             let revised: Revised = try await waitingForBuilds(show) {
