@@ -198,7 +198,7 @@ def test_the_lock_of_a_lost_primary_is_freed_but_not_that_of_a_slow_one(scene: S
     first.start().serve()
     second.start().serve("sync")
     with first.frozen():
-        holds_for(lambda: "the lock is freed" in second.log, 10, "a primary whose machine answers must keep its lock")
+        holds_for(lambda: "the lock is freed" in second.log, 15, "a primary whose machine answers must keep its lock")
     primary = wait_until(lambda: next((each for each in (first, second) if each.passes("primary")), None), "a primary", seconds=PATIENCE)
     replica = second if primary is first else first
     replica.serve("sync")

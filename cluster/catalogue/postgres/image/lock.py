@@ -67,6 +67,6 @@ def free_if_abandoned() -> None:
     lease = ask_store("lease/timetolive", {"ID": lock["lease"]})
     if int(lease.get("grantedTTL", 0)) - int(lease.get("TTL", 0)) < SILENT_SECONDS:
         return
-    same = {"key": lock["key"], "target": "MOD", "mod_revision": lock["mod_revision"]}
-    if ask_store("kv/txn", {"compare": [same], "success": [{"request_delete_range": {"key": lock["key"]}}]}).get("succeeded"):
-        print(f"failover: {primary} takes no connections, and has not renewed its lock for {SILENT_SECONDS} s; the lock is freed")
+    # Patroni only renews its lease, and would not notice that the key is gone. A revocation is the same to it as an expiry.
+    ask_store("lease/revoke", {"ID": lock["lease"]})
+    print(f"failover: {primary} takes no connections, and has not renewed its lock for {SILENT_SECONDS} s; the lock is freed")

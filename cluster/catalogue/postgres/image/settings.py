@@ -150,6 +150,8 @@ def patroni(has_archive: bool) -> dict[str, Any]:
         "log": {"deduplicate_heartbeat_logs": True, "format": "%(levelname)s: %(message)s"},
         "restapi": {
             "listen": "0.0.0.0:8008",
+            # With a full queue, a stalled Patroni would look like a lost machine.
+            "request_queue_size": 1024,
             "connect_address": published_address("API"),
             "authentication": {"username": "patroni", "password": variable("API_PASSWORD")},
         },
