@@ -16,7 +16,7 @@ from local import Status, ask_patroni, connect, primary_status, status
 from psycopg2.extras import PhysicalReplicationConnection
 from pulse import Pulse
 from replica import Progress
-from settings import RESTORING, current_variables, has_data, shared_settings, variable
+from settings import RESTORING, current_variables, has_data, replace_file, shared_settings, variable
 
 # An election is over sooner.
 LEADERLESS_SECONDS = 60
@@ -209,5 +209,4 @@ def write_outputs(values: dict[str, object]) -> None:
     file = Path(variable("MEGAM_OUTPUTS"))
     text = "".join(f"{name}={' '.join(str(value).split())}\n" for name, value in values.items() if value)
     if (file.read_text() if file.exists() else "") != text:
-        file.with_suffix(".new").write_text(text)
-        file.with_suffix(".new").rename(file)
+        replace_file(file, text)
