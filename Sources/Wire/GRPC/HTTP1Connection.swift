@@ -31,6 +31,8 @@ final class HTTP1Connection: ChannelDuplexHandler {
     private var isHeadRequest = false
     private var minorVersion = 1
     private var isChunked = false
+    /// The rest of a streamed answer that has named its length.
+    private var owedBytes: Int?
     private var isShuttingDown = false
     private var idleTimer: Scheduled<Void>?
     private var farewell: Farewell?
@@ -241,15 +243,17 @@ extension HTTP1Connection: HTTPCarrier {
     }
 
     func start(status: Int, headers: [(String, String)]) {
+        owedBytes = headers.first { $0.0 == "content-length" }.flatMap { Int($0.1) }
         // HTTP/1.0 knows no chunks: there the end of the connection is that of the answer.
-        isChunked = minorVersion > 0
-        if !isChunked { keepsAlive = false }
+        isChunked = owedBytes == nil && minorVersion > 0
+        if !isChunked, owedBytes == nil { keepsAlive = false }
         writeHead(status: status, headers: headers + (isChunked ? [("transfer-encoding", "chunked")] : []))
         context?.flush()
     }
 
     func write(_ bytes: ByteBuffer, whenTaken: @escaping () -> Void) {
         guard let context, !isHeadRequest else { return whenTaken() }
+        owedBytes? -= bytes.readableBytes
         let promise = context.eventLoop.makePromise(of: Void.self)
         promise.futureResult.assumeIsolated().whenComplete { _ in whenTaken() }
         if webSocket != nil {
@@ -266,6 +270,7 @@ extension HTTP1Connection: HTTPCarrier {
 
     func finish() {
         if webSocket != nil { return closeWebSocket(code: 1000) }
+        if owedBytes.take() ?? 0 != 0, !isHeadRequest { keepsAlive = false }
         if isChunked, !isHeadRequest { context?.write(wrapOutboundOut(ByteBuffer(string: "0\r\n\r\n")), promise: nil) }
         endAnswer()
     }

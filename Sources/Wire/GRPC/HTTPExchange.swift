@@ -7,7 +7,7 @@ protocol HTTPCarrier: AnyObject {
     var isWritable: Bool { get }
     /// An answer in one piece, with its length among the headers.
     func respond(status: Int, headers: [(String, String)], body: ByteBuffer)
-    /// Begins an answer of unknown length.
+    /// Begins an answer in pieces.
     func start(status: Int, headers: [(String, String)])
     /// - Parameter whenTaken: called once, when the socket has taken the bytes or never will.
     func write(_ bytes: ByteBuffer, whenTaken: @escaping () -> Void)
@@ -145,7 +145,7 @@ public final class HTTPExchange: @unchecked Sendable {
         carrier?.acceptWebSocket(onMessage: onMessage)
     }
 
-    /// Begins an answer of unknown length, sent in chunks.
+    /// Begins an answer that is sent in pieces. With a header `content-length`, a client notices if it ends early.
     public func startStreaming(status: Int, headers: [(String, String)] = []) {
         eventLoop.preconditionInEventLoop()
         guard phase == .waiting else { return }
