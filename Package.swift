@@ -633,9 +633,9 @@ addWing(
                 AccountModel AgentCalls AnalyticsClient AnalyticsModel ArgumentParser AssemblyFile AssemblySources
                 AtomicFiles Bundles Certificates ChildProcess CloudModel CloudOperations ClusterBuilding
                 ClusterPlanning Digests EtcdClient EventStream Feedback GatewayClient HostModel IncidentOperations
-                Incidents LaunchModel LaunchRequests Lifecycle LocalCredentials MachineBoot MessageQueues Offsite
-                Operations Policy Provisioners REST Refusals Release RouteOperations SecretHiding StoreFlags
-                TextForms Trust Voters Waiting Yams
+                Incidents LaunchModel LaunchRequests Lifecycle LocalCredentials MachineBoot MessageQueues NIOCore
+                NIOPosix Offsite Operations Policy Provisioners REST Refusals Release RouteOperations SecretHiding
+                StoreFlags TextForms Trust Voters Waiting Yams
                 """),
         .library(
             "MegamdFlags",

@@ -12,7 +12,8 @@
 #   system      as `test` and `containers`, and what the other end-to-end tests start: Chromium, Ganglia, a registry, an ACME service
 #   deb         as `build`, and what makes Debian packages
 #   packages    as `system` and `deb`, and systemd-nspawn with Debian images in .build-packages: all that `make test-system` needs
-#   long        as `system`, and Django, Celery, lintian, libvirt, QEMU, MinIO, moto, OpenStack, Patroni and VictoriaMetrics for `make test-long`
+#   long        as `system`, and Django, Celery, lintian, libvirt, QEMU, MariaDB, MinIO, moto, MySQL, OpenStack, Patroni and
+#               VictoriaMetrics for `make test-long`
 #   bench       as `system`, and .build-etcd (the etcd of Debian's testing suite)
 #   plots       as `bench`, and .venv/plots (matplotlib)
 #   platform    as `system`, and .build-nomad (Nomad from conda-forge), for `make bench-platform`
@@ -267,6 +268,12 @@ if includes long; then
         micromamba create --quiet --yes --prefix "$PWD/.build-minio" --channel conda-forge minio-server=2025.01.20.14.49.07 </dev/null >/dev/null ||
             die "micromamba could not install minio-server"
     fi
+    # The tests copy running databases. Debian has no MySQL, and its MariaDB would install a service.
+    if [ ! -x .build-mysql/bin/mysqld ] && command -v micromamba >/dev/null && begins "MySQL, into .build-mysql"; then
+        micromamba create --quiet --yes --prefix "$PWD/.build-mysql" --channel conda-forge mysql-{server,client}=9.6.0 </dev/null >/dev/null ||
+            die "micromamba could not install mysql-server"
+    fi
+    unpack_from_debian bookworm .build-mariadb mariadb-backup mariadb-{backup,{server,client}{,-core}} libaio1 libedit2 libnuma1 liburing2
     # It repeats failed requests by other rules than Debian 12's.
     unpack_from_debian trixie .build-restic restic restic
     # A real receiver for the OTLP export.

@@ -11,7 +11,7 @@ sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).parents[2] / "cluster/catalogue/postgres/image"))
 
 from history import Backup, History, kind_due, newest_timeline, position, position_text
-from lives import Life, life_at
+from lives import Life, life_at, reach
 from replica import STUCK_SECONDS, Progress
 
 MIB, DAY = 1 << 20, 86_400
@@ -32,6 +32,19 @@ def test_a_segment_belongs_to_the_last_timeline_that_began_in_it() -> None:
 @pytest.mark.parametrize(("size", "name"), [(MIB, "000000010000000000000FFF"), (16 * MIB, "0000000100000000000000FF")])
 def test_names_go_on_across_four_gibibytes(size: int, name: str) -> None:
     assert History.read(1, "", size).names((1 << 32) - 1, (1 << 32) + size) == [name, "000000010000000100000000"]
+
+
+def test_in_the_clusters_bucket_a_later_launch_of_a_name_joins_the_earlier_ones() -> None:
+    earlier, later = "20270101T000000Z", "20270102T000000Z"
+    assert Life(later).may_join([earlier], owns_name=True) and not Life(later).may_join([earlier])
+    assert not Life(earlier).may_join([later], owns_name=True)
+
+
+def test_the_reach_has_a_gap_from_each_later_life_to_its_first_backup() -> None:
+    second, third = "19700101T001000Z", "19700101T002000Z"
+    assert reach({"": 100, second: 700, third: 1300}) == (100, [(600, 699), (1200, 1299)])
+    assert reach({"": 100, second: None, third: 1300}) == (100, [(600, 1299)])
+    assert reach({"": None, second: 700}) == (700, []) and reach({second: None}) == (None, [])
 
 
 def test_names_and_positions_are_read_as_they_are_written() -> None:

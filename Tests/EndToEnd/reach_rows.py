@@ -45,11 +45,13 @@ NEVER_CALLED = {
         "a node's name leads to its agent",
     ),
     "ImageBuild.args": "it acts only through the Dockerfile",
+    "CommandRequest.port": "only a socket that the run itself holds is called, which test_shell.py tries",
     "query.address": "it chooses a route to remove",
 }
 
 #: The other fields of each type. Those that hold a file become a specification, whose fields are listed.
 NO_PLACE = {
+    "ArchiveRule": "reads",
     "AssemblySpecification": "givenInputs inputs keepRevisions name outputs workflows",
     "BackupSpecification": "accessKey before keep password region schedule secretKey timeZone verify",
     "BackupSpecificationVolume": "copy name",

@@ -56,7 +56,7 @@ def serve_bucket(db: Database) -> None:  # noqa: F811
 
 
 def restore_a_dropped_table(db: Database) -> None:  # noqa: F811
-    guide = Guide(db.laptop, "postgres", db.laptop.folder, {"--name db2": "--name db2 --input instances=1"})
+    guide = Guide(db.laptop, "postgres", db.laptop.folder, {"--name db2": "--name db2 --input instances=1 --inputs ~/db-archive.env"})
     assert db.laptop.json("status")["withoutBackup"] == ["db.postgres"]
     guide.type("update db --inputs")
     wait_until(lambda: "up to" in guide.type("backups list"), "a restorable time", seconds=PATIENCE)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 from conftest import released_tree
-from entry_scene import IMAGE, Instance, Scene, image_layers, scene  # noqa: F401
+from entry_scene import IMAGE, Instance, Scene, as_input, image_layers, scene  # noqa: F401
 from laptop import PATIENCE
 from live_folder import paths_in
 from waiting import holds_for, wait_until
@@ -206,6 +206,25 @@ def test_the_lock_of_a_lost_primary_is_freed_but_not_that_of_a_slow_one(scene: S
     holds_for(lambda: replica.passes("primary"), 6, "the roles must stay")
     primary.namespace.ip("link set eth0 down")
     assert "the lock is freed" in replica.serve().log
+
+
+def test_an_order_replaces_the_database_once_whichever_instance_founds_it(scene: Scene) -> None:  # noqa: F811
+    old = archived(scene)
+    moment = note(old, "wanted")
+    note(old, "mistake")
+    old.stop()
+    ended = time.time()
+    first, second = scene.database("db", 2, **scene.bucket.inputs, MEGAM_PREFIX=old.variables["MEGAM_PREFIX"])
+    for instance in first, second:
+        (instance.folder / "volume").mkdir(parents=True)
+        (instance.folder / "volume/megam-restore").write_text(f"ID=a\nTO={as_input(moment)}\n")
+    assert first.start().serve().sql(NOTES) == "wanted"
+    note(first, "new")
+    assert second.start().serve("sync").sql(NOTES) == "wanted new"
+    first.await_restorable()
+    assert int(first.outputs["MEGAM_RESTORABLE_SINCE"]) <= moment + 1, "the replaced life can still be restored"
+    assert len(first.outputs["MEGAM_RESTORABLE_GAPS"].split()) == 1
+    assert scene.restore("undone", "db", ended).serve().sql(NOTES) == "wanted mistake"
 
 
 def test_a_database_of_0_4_is_taken_over_with_its_archive(scene: Scene, tmp_path: Path) -> None:  # noqa: F811

@@ -155,4 +155,5 @@ SHARDS = {
     "catalogue": Shard(READY_FOR_LONG, [packages("catalogue")], minutes=20),
     "buckets": Shard(READY_FOR_LONG, [end_to_end("buckets", workers=1)], minutes=12),
     "archive": Shard(READY_FOR_LONG, [packages("archive", workers=3)], minutes=20),
+    "restore": Shard(READY_FOR_LONG, [packages("restore")], minutes=25),
 }

@@ -42,8 +42,9 @@ SUBJECTS = {
     "handover": f"{DATABASE} Operations/Caretaker",
     "catalogue": DATABASE,
     "buckets": "Launch/Offsite Launch/AgentCalls/VolumeTransfer Node/AgentParts/NodeVolumes Node/AgentParts/OffsiteBackups Wire/AWSWire"
-               " Wire/WebClient Programs/MegamCommands/Clusters/ClustersCommand+Restic.swift",
+               " Node/AgentParts/NodeArchives Launch/LaunchModel/Specification/DatabaseCopy.swift Wire/WebClient Programs/MegamCommands/Clusters/ClustersCommand+Restic.swift",
     "archive": "/cluster/catalogue/postgres",
+    "restore": f"{DATABASE} Launch/Offsite Clouds/CloudOperations/ClusterOperations Operations/Operations/VolumeOperations",
 }
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
 

@@ -3,7 +3,7 @@ name: redis
 names: true
 inputs:
   password: {generate: true, description: "The password of all clients, in letters and digits"}
-  backup-to: {default: offsite, description: "offsite for the cluster's bucket, or node:NAME"}
+  backup-to: {default: auto, description: "auto for the cluster's bucket if it has one; or node:NAME, or none"}
   backup-password: {generate: true, description: Encrypts the backups on a node}
   organisations: {default: "", description: The other organisations that may bind it}
 components:

@@ -99,6 +99,8 @@ package struct RefillReport: Record {
     package var lost: [InstanceID] = []
     /// The ``lost`` instances that were copies of each other, and so may have backups of their own; nil from release 0.4.
     package var lostCopies: [InstanceID]?
+    /// The instances that restore themselves from an archive; nil from release 0.4.
+    package var replays: [InstanceID]?
     /// Why a restore cannot be ordered or keeps failing, by instance.
     package var refusals: [String: String] = [:]
 

@@ -77,6 +77,8 @@ package struct OffsiteStatus: Record {
     package var time: Timestamp?
     /// The bundles that a revision names and that no node could give to that backup.
     package var missingFiles: Int?
+    /// Whether launches and updates get backups without asking; nil if release 0.4 has set the bucket, which means no.
+    package var isAutomatic: Bool?
 
     package init(to: String, everySeconds: Int) {
         self.to = to

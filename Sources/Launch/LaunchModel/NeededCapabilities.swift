@@ -12,6 +12,7 @@ extension ComponentSpecification {
         }
         if backup != nil { needed += [("backup", .backupsInEngine), ("backup", .backups)] }
         if backup?.isOffsite == true { needed += [("backup.to", .upkeep), ("backup.to", .offsite)] }
+        if archive != nil { needed += [("archive", .archivesInEngine), ("archive", .archives)] }
         if processLimits != nil { needed.append(("limits", .limitsInEngine)) }
         if routes != nil { needed.append(("routes", .routes)) }
         if hasNewerRoutes { needed += [("routes", .routeRulesInEngine), ("routes", .routeRules)] }

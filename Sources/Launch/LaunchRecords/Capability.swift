@@ -91,7 +91,15 @@ public struct Capability: Hashable, Sendable {
     /// The engine heeds these, and volumes that are copies.
     public static let primariesInEngine = Capability(name: "primaries", program: .engine)
 
+    /// The agent leads to the archives in the cluster's bucket, and heeds a ``VolumeSeed/Replay``. Release 0.4 lacks this too.
+    public static let archives = Capability(name: "archives", program: .agent)
+    /// The engine passes `archive` on to the agents, and ends all runs before a restore from it.
+    public static let archivesInEngine = Capability(name: "archives", program: .engine)
+    /// The agent connects a person to a port of a run. Release 0.4 lacks this too.
+    public static let forwards = Capability(name: "forwards", program: .agent)
+
     private static let all = [
+        archives, archivesInEngine, forwards,
         primaries, primariesInEngine,
         offsite, upkeep, incidents,
         composeFields, composeFieldsInEngine,

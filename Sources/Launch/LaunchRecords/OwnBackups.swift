@@ -1,11 +1,13 @@
 /// The outputs by which an instance tells the cluster what no check can see. docs/reference/self-reports.md describes them.
 package enum SelfReport {
+    package static let restorableSince = "MEGAM_RESTORABLE_SINCE"
     package static let restorableUntil = "MEGAM_RESTORABLE_UNTIL"
+    package static let restorableGaps = "MEGAM_RESTORABLE_GAPS"
     package static let backupFault = "MEGAM_BACKUP_FAULT"
     package static let fault = "MEGAM_FAULT"
 
     /// They change all the time, and must not restart the components that bind the instance.
-    package static let names: Set = [restorableUntil, backupFault, fault]
+    package static let names: Set = [restorableSince, restorableUntil, restorableGaps, backupFault, fault]
 }
 
 extension Report {
@@ -19,6 +21,19 @@ extension Report {
 
 /// The backups that a component makes by itself, such as a database's archive, as its instances report them.
 public struct OwnBackups: Record {
+    /// A time within the range that cannot be restored.
+    public struct Gap: Record {
+        public var from: Timestamp
+        public var until: Timestamp
+
+        /// Reads `FROM-UNTIL`.
+        fileprivate init?(said text: Substring) {
+            let times = text.split(separator: "-").compactMap { Timestamp(said: String($0)) }
+            guard times.count == 2 else { return nil }
+            (from, until) = (times[0], times[1])
+        }
+    }
+
     /// Backups that are further behind than this count as a fault.
     package static let mostLagMilliseconds: Int64 = 300_000
 
@@ -26,8 +41,16 @@ public struct OwnBackups: Record {
     public var instance: InstanceID
     /// The latest moment to which it can be restored; nil while no instance knows one.
     public var until: Timestamp?
+    /// The earliest one, if the instance with the latest time has named it.
+    public var since: Timestamp?
+    public var gaps: [Gap]?
     /// The instance's words for why its backups fail.
     public var fault: String?
+    /// The component has an archive, and no instance serves that could say how far it reaches; nil for false.
+    public var isSilent: Bool?
+
+    /// Returns the backups of a component that has an archive, and reports nothing.
+    package static func silent(_ first: InstanceID) -> Self { Self(instance: first, isSilent: true) }
 
     /// Returns the backups of each component that reports any, by its first instance.
     package static func among(_ reports: some Sequence<(instance: InstanceID, report: Report)>) -> [InstanceID: Self] {
@@ -39,6 +62,8 @@ public struct OwnBackups: Record {
                 own.until.map({ $0 < time }) ?? true
             {
                 own.until = time
+                own.gaps = report.said(SelfReport.restorableGaps)?.split(separator: " ").compactMap(Gap.init(said:))
+                own.since = report.said(SelfReport.restorableSince).flatMap(Timestamp.init(said:))
                 if own.fault == nil { own.instance = instance }
             }
             if own.fault == nil, let fault = report.said(SelfReport.backupFault) {

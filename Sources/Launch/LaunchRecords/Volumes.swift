@@ -153,7 +153,25 @@ public struct VolumeSeed: Record {
         }
     }
 
-    /// One volume's source: a backup, an import, or another node.
+    /// An order to a component to restore itself from its archive. All its instances get the same.
+    public struct Replay: Record {
+        /// The file in which an otherwise empty volume has the order.
+        package static let file = "megam-restore"
+
+        public var id: String
+        /// nil for all that the archive has.
+        public var upTo: Timestamp?
+
+        public init(id: String, upTo: Timestamp?) {
+            self.id = id
+            self.upTo = upTo
+        }
+
+        /// The content of ``file``.
+        package var text: String { "ID=\(id)\nTO=\(upTo?.description ?? "")\n" }
+    }
+
+    /// One volume's source: a backup, an import, another node, or the component's archive.
     public struct Source: Record {
         public var volume: String
         /// A ``BackupStatus/Snapshot`` in the repository of ``VolumeSeed/backup``.
@@ -170,6 +188,7 @@ public struct VolumeSeed: Record {
         /// For a shared volume's snapshot: the instance that has saved it, and the place of its repository.
         public var saver: InstanceID?
         public var backup: BackupSpecification?
+        public var replay: Replay?
 
         public init(volume: String, snapshot: BackupStatus.Snapshot? = nil, upload: String? = nil, node: String? = nil)
         {
@@ -190,4 +209,7 @@ public struct VolumeSeed: Record {
         self.sources = sources
         self.backup = backup
     }
+
+    /// Set if the component fills the volumes itself, from its archive.
+    package var replay: Replay? { sources.first?.replay }
 }

@@ -10,7 +10,7 @@ import WebClient
 
 /// A folder in an S3-compatible store. Names are relative to it. Like restic, it puts the bucket into the path.
 package struct Bucket: Sendable {
-    private typealias Answer = WebClient.Answer
+    typealias Answer = WebClient.Answer
 
     private static let mostListMebibytes = 16
     /// All values share them, because a voter reads the bucket's keys anew for each call.
@@ -24,7 +24,7 @@ package struct Bucket: Sendable {
     private let scheme: Substring
     private let host: String
     private let name: String
-    private let prefix: String
+    let prefix: String
 
     package init(_ access: BucketAccess) throws(OffsiteError) {
         let parts = access.to.dropFirst("s3:".count).split(separator: "/")
@@ -55,9 +55,12 @@ package struct Bucket: Sendable {
     }
 
     package func write(_ bytes: [UInt8], as file: String) async throws {
-        // A bucket with object locks demands this header.
-        let headers = ["content-md5": Data(Digest.md5(bytes)).base64EncodedString()]
-        _ = try await send(.PUT, file, headers: headers, body: bytes)
+        _ = try await send(.PUT, file, headers: Self.checksum(of: bytes), body: bytes)
+    }
+
+    /// A bucket with object locks demands this header.
+    static func checksum(of bytes: [UInt8]) -> [String: String] {
+        ["content-md5": Data(Digest.md5(bytes)).base64EncodedString()]
     }
 
     package func delete(_ file: String) async throws { _ = try await send(.DELETE, file, accepting: [404]) }
@@ -85,7 +88,7 @@ package struct Bucket: Sendable {
     }
 
     /// Every call may be repeated, and is after a passing failure.
-    private func send(
+    func send(
         _ method: HTTPMethod, _ file: String?, query: [String: String] = [:], headers: [String: String] = [:],
         body: [UInt8] = [], accepting others: [Int] = []
     ) async throws -> Answer {
@@ -127,7 +130,7 @@ package struct Bucket: Sendable {
         }
     }
 
-    private func refusal(_ answer: Answer) -> OffsiteError {
+    func refusal(_ answer: Answer) -> OffsiteError {
         BucketRefusal(status: answer.status, body: answer.body, hiding: [access.accessKey, access.secretKey])
             .error(host: host, bucket: name)
     }

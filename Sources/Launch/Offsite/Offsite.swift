@@ -4,9 +4,10 @@
 //   PREFIX/backups/NUMBER-SNAPSHOT          a BackupLabel for each backup, sealed by the recovery key
 //   PREFIX/cluster/                         restic: the store, its sealing keys, and the bundles
 //   PREFIX/volumes/ORGANISATION/INSTANCE/   restic: an instance's volumes, with a password of their own
+//   PREFIX/archives/ORGANISATION/ASSEMBLY/  the files of a component that backs itself up, with a password of their own
 // ```
 //
-// restic reaches each of them through a RepositoryRelay.
+// restic reaches its repositories through a RepositoryRelay, and a component its archive by ArchiveRequests.
 // Only voters have the bucket's keys. The manual is docs/operate/backups.md, and docs/decisions/105-offsite.md gives the reasons.
 
 import Certificates
@@ -40,7 +41,7 @@ extension RecoveryKit {
         throw OffsiteError("the record \(Self.key) is damaged")
     }
 
-    /// Returns the password of a repository of volumes. It opens no other, so a worker may have it.
+    /// Returns the password of a repository of volumes, or of an archive. It opens no other, so a worker may have it.
     package func password(ofFolder folder: String) -> String {
         Digest.hmacSHA256(of: folder, key: recoveryKey).hexadecimal
     }

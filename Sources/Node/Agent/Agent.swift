@@ -117,8 +117,8 @@ public final class Agent: Sendable {
         }
         let network = NetworkPart(context, isolation: isolation)
         let parts =
-            try await Parts.all(context, walled: walled, commands: commands, volumes: volumes) + [collection, volumes]
-            + (network.map { [$0] } ?? [])
+            try await Parts.all(context, walled: walled, commands: commands, volumes: volumes, runtimes: runtimes)
+            + [collection, volumes] + (network.map { [$0] } ?? [])
         await isolation?.start()
         let runs = RunSupervisor(
             context, runtimes: runtimes, parts: parts, collection: collection, isolation: isolation

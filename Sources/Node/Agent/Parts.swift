@@ -11,14 +11,18 @@ enum Parts {
     }
 
     /// Returns the parts, in the order in which they prepare and amend a run.
-    static func all(_ context: NodeContext, walled: WalledEngine?, commands: InstanceCommands, volumes: NodeVolumes)
+    static func all(
+        _ context: NodeContext, walled: WalledEngine?, commands: InstanceCommands, volumes: NodeVolumes,
+        runtimes: Runtimes
+    )
         async throws -> [any AgentPart]
     {
         let files = NodeFiles(context)
         var always: [any AgentPart] = [
-            files, VolumeContents(files: files), NodeMessaging(context), try Telemetry(context),
+            files, VolumeContents(files: files), NodeMessaging(context, volumes: volumes), try Telemetry(context),
         ]
-        always.append(NodeCommands(context, commands: commands))
+        let ports = RunPorts(context) { await runtimes.of($0).processes(of: $0) }
+        always.append(NodeCommands(context, commands: commands, ports: ports))
         always.append(Door(context))
         if let backups = OffsiteBackups(volumes: volumes, files: files) { always.append(backups) }
         if let maintenance = await Maintenance(context, files: files) { always.append(maintenance) }

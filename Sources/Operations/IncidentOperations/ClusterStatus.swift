@@ -18,6 +18,8 @@ package struct ClusterStatus: Codable, Sendable {
         package var isOwn: Bool?
         /// Such backups are more than five minutes behind; nil for false.
         package var isBehind: Bool?
+        /// Files are saved while their program may write them; nil for false.
+        package var mayBeInconsistent: Bool?
     }
 
     package var nodes, nodesUp: Int
@@ -34,6 +36,8 @@ package struct ClusterStatus: Codable, Sendable {
     package var backups: [Backup]
     /// The components with a volume that is in no known backup, as `ASSEMBLY.COMPONENT`; nil from release 0.4.
     package var withoutBackup: [String]?
+    /// Whether launches get backups without asking. Only admins of a cluster with a bucket get it.
+    package var backsUpAutomatically: Bool?
     /// The number of channels that get messages, and the names of those that fail, each after its organisation.
     package var channels: Int
     package var failingChannels: [String]
@@ -62,6 +66,7 @@ package struct ClusterStatus: Codable, Sendable {
         backups += Self.backups(in: inventory).filter { sees($0.instance?.assembly ?? "") }
         let unsaved = Set(inventory.unsavedVolumes().map(\.instance.first)).filter { sees($0.assembly) }
         withoutBackup = unsaved.sorted().map { "\($0.assembly).\($0.component)" }
+        backsUpAutomatically = offsite.flatMap { reader.isAdmin ? $0.isAutomatic == true : nil }
         let listed = book.listedChannels(for: reader)
         channels = listed.count { $0.kind != .heartbeat }
         failingChannels = listed.filter { $0.status.failure != nil }.map { channel in
@@ -82,7 +87,8 @@ package struct ClusterStatus: Codable, Sendable {
         }.sorted { $0.key < $1.key }.map { slot, stored in
             let status = inventory.backupStatus(of: slot.instance, stored.value.component, on: slot.node)
             return Backup(
-                instance: slot.instance, time: status?.snapshots.map(\.time).max(), hasFailed: status?.failure != nil)
+                instance: slot.instance, time: status?.snapshots.map(\.time).max(), hasFailed: status?.failure != nil,
+                mayBeInconsistent: stored.value.component.backup?.before == nil ? true : nil)
         }
         return (own + saved).sorted { $0.time?.milliseconds ?? .min < $1.time?.milliseconds ?? .min }
     }

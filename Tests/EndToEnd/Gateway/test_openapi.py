@@ -202,6 +202,7 @@ def tour_upkeep(tour: Tour) -> None:
     for line, body, reason in (
         ("POST /v2/upgrade", packages, "from a package"), ("POST /v2/errands/{errand}", None, "from a package"),
         ("PUT /v2/offsite", bucket, "s3:https"), ("POST /v2/offsite/backup", None, "no bucket"),
+        ("POST /v2/offsite/automatic", None, "no bucket"), ("DELETE /v2/offsite/automatic", None, "no bucket"),
         ("GET /v2/recovery", None, "no record"), ("POST /v2/recovery/key", None, "open cluster"), ("GET /v2/authority", None, "open cluster"),
     ):  # fmt: skip
         method, path = line.format(errand="reclaim").split()

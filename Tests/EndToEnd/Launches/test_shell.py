@@ -1,4 +1,4 @@
-"""`megam exec` and `megam run` for both runtimes, directly and through a gateway. All share one node and one engine."""
+"""`megam exec`, `run` and `forward` for both runtimes, directly and through a gateway. All share one node and one engine."""
 
 import base64
 import contextlib
@@ -9,8 +9,10 @@ import pty
 import random
 import select
 import signal
+import socket
 import subprocess
 import termios
+import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -326,3 +328,40 @@ def test_the_agents_port_alone_runs_nothing_in_an_open_cluster(world: World) -> 
         earlier = order.replace(f": {token},".encode(), b": 1,")
         write_ticket(earlier)
         assert start(earlier) == grpc.StatusCode.ABORTED
+
+
+@pytest.mark.parametrize(("kind", "path"), [("process", "direct"), ("bridge", "gateway")])
+def test_a_local_port_leads_to_a_port_of_the_run_and_to_no_other_program(world: World, kind: str, path: str) -> None:
+    megam, name = getattr(world, path), world.site.name(f"echo-{kind}")
+    # The container declares no port.
+    bridge = {"image": world.image, "network": "bridge", "command": ["nc", "-ll", "-p", "7", "-e", "cat"]}
+    server = "import os, socketserver as s\nclass E(s.BaseRequestHandler):\n def handle(o):\n  while d := o.request.recv(9999): o.request.sendall(d)\n"
+    process = {"command": ["/usr/bin/python3", "-c", server + "s.ThreadingTCPServer(('127.0.0.1', int(os.environ['PORT'])), E).serve_forever()"], "ports": ["echo"]}
+    port, component = ("7", bridge) if kind == "bridge" else ("echo", process)
+    megam.write({f"{name}.json": json.dumps({"name": name, "components": {"echo": component | {"stop-signal": "SIGKILL"}}})})
+    megam(f"launch {name}.json --wait")
+    with socket.create_server(("127.0.0.1", 0)) as stranger:
+        taken = stranger.getsockname()[1]
+        assert "listens on port" in megam(f"forward {name} 0:{taken}", 1).err
+        wait_until(lambda: "any free port" in megam(f"forward {name} {taken}:{port}", 1).err, "the server to listen")
+    assert "has no port" in megam(f"forward {name} nameless", 1).err
+    megam(f"forward {name} 70000", 2)
+
+    with subprocess.Popen([*megam.argv, "forward", name, f"0:{port}"], env=megam.environment, stdout=subprocess.PIPE, text=True) as forward:
+        try:
+            address = ("127.0.0.1", int(forward.stdout.readline().split()[0].removeprefix("127.0.0.1:")))
+            with socket.create_connection(address, 120) as idle, socket.create_connection(address, 120) as busy:
+                sent = random.Random(1).randbytes(1_500_000)
+                sender = threading.Thread(target=lambda: (busy.sendall(sent), busy.shutdown(socket.SHUT_WR)))
+                sender.start()
+                assert hashlib.sha256(busy.makefile("rb").read()).digest() == hashlib.sha256(sent).digest()
+                sender.join()
+                idle.sendall(b"a")
+                assert idle.recv(1) == b"a"
+                megam(f"destroy {name} --wait")
+                assert idle.recv(1) == b""
+            assert forward.poll() is None
+        finally:
+            forward.kill()
+    if path == "gateway":
+        assert f"forward {name}.echo.0: 7" in megam("audit").out

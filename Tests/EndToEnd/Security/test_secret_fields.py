@@ -80,6 +80,7 @@ REFUSED = {
     "routes.password.user": {"ports": ["http"], "routes": [{"host": "shop.example", "user": S, "password": "p" * 16}]},
     "schedule.cron": {"kind": "job", "schedule": S},
     "schedule.timeZone": {"kind": "job", "schedule": {"cron": "@daily", "time-zone": S}},
+    "archive.reads": {"volumes": ["data"], "archive": {"reads": S}},
     "backup.schedule": backup(schedule=S),
     "backup.timeZone": backup(**{"time-zone": S}),
     "backup.to": backup(S3, to=f"s3:http://127.0.0.1:1/{S}"),

@@ -7,14 +7,14 @@ inputs:
   settings: {default: "", description: "Settings of PostgreSQL, such as shared_buffers=2GB max_connections=300"}
   rebuild-after: {default: 5m, description: "How long a lost machine may take to return, before its instance is copied anew"}
   image-date: {default: "", description: "Any new value builds the image again, with Debian's latest fixes"}
-  archive-url: {default: "", description: "https://HOST/BUCKET/PREFIX in S3, for restores to a chosen moment"}
+  archive-url: {default: "", description: "Empty leaves the archive to the cluster; or offsite, none, or https://HOST/BUCKET/PREFIX"}
   archive-region: us-east-1
   archive-access-key: {default: "", secret: true}
   archive-secret-key: {default: "", secret: true}
-  archive-password: {default: "", secret: true, description: Encrypts the archive. Keep it outside the cluster}
+  archive-password: {default: "", secret: true, description: Encrypts an archive at a URL. Keep it outside the cluster}
   archive-authority: {default: "", secret: false, description: The certificate of a private authority that signs the bucket's}
   archive-days: {default: 14, description: How far back a restore can go}
-  restore-from: {default: "", description: "The assembly from whose archive this one begins; its own name after a loss"}
+  restore-from: {default: "", description: "The assembly from whose archive this one begins"}
   restore-to: {default: "", description: "The moment to restore, such as 2027-01-31T09:30:00Z; empty for the latest"}
   # The data knows these two from its first start on, so they must not change.
   superuser-password: {generate: true}
@@ -30,6 +30,7 @@ components:
     ports: {sql: {inside: 5432}, api: {inside: 8008}}
     volumes:
       data: {path: /var/lib/postgresql/volume, copy: true}
+    archive: {to: "${archive-url}", reads: "${restore-from}"}
     env:
       SETTINGS: ${settings}
       SUPERUSER_PASSWORD: ${superuser-password}

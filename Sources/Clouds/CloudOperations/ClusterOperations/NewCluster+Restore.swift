@@ -26,6 +26,7 @@ extension NewCluster {
                 Transaction().then(
                     [Keys.alive(name), Keys.node(name), Keys.maintenance(name)].map { .delete(.key($0)) }))
         }
+        try await skipIncidentNumbers()
         let voters = try await stored(Pool.self, at: CloudKeys.pool(Handover.voters))
         let kinds: [KeyKind] = [
             .machine, .poolStatus, .machineOrder, .userData, .drain, .door, .gateway, .engineCandidate, .offsiteTurn,
@@ -35,6 +36,18 @@ extension NewCluster {
             + (voters.map { [CloudKeys.cloud($0.cloud), CloudKeys.credentials($0.cloud)] } ?? [])
         _ = try await client.commit(
             Transaction().then(kinds.map { .delete(.prefix($0.key())) } + keys.map { .delete(.key($0)) }))
+    }
+
+    /// The lost cluster has opened incidents since its backup, and people's messages and tickets have their numbers. The engine
+    /// counts on from the highest key, and shows none that holds no incident.
+    private func skipIncidentNumbers() async throws {
+        var options = GetOptions()
+        options.keysOnly = true
+        let prefix = KeyKind.incident.key()
+        let numbers = try await client.get(.prefix(prefix), options: options).kvs.compactMap {
+            UInt32($0.keyText.dropFirst(prefix.count))
+        }
+        _ = try await client.put(KeyKind.incident.key("\(Int(numbers.max() ?? 0) + 1_000)"), "{}")
     }
 
     func use(_ bucket: BucketAccess) async throws {
@@ -66,36 +79,53 @@ extension NewCluster {
     /// Orders the restore of each instance whose volumes were on a machine of the lost cluster.
     package func refill() async throws -> RefillReport {
         let store = LaunchStore(client: client, caller: "the restore")
-        let cluster = try await store.inventory([Keys.agents, Keys.nodes, Keys.reports].map { .prefix($0) })
+        let cluster = try await store.inventory(
+            [Keys.agents, Keys.nodes, Keys.reports, Keys.volumes].map { .prefix($0) })
         var report = RefillReport()
         for (slot, stored) in cluster.assignments.sorted(by: { $0.key.instance < $1.key.instance })
         where stored.value.component.hasVolumes {
-            let instance = slot.instance
-            guard cluster.nodes[slot.node] == nil else {
-                guard stored.value.seed != nil, stored.value.run else { continue }
-                if let state = cluster.reports[slot], state.token == stored.createRevision, state.failures ?? 0 >= 3 {
-                    report.refusals["\(instance)"] = state.reason ?? "its restore fails"
+            let (instance, hasArchive) = (slot.instance, stored.value.component.hasArchive)
+            let isOnNewNode = cluster.nodes[slot.node] != nil
+            let state = cluster.reports[slot].flatMap { $0.token == stored.createRevision ? $0 : nil }
+            // A component that fills its volumes itself has done so only when it is healthy.
+            let isFilled = hasArchive ? state?.state == .running : stored.value.seed == nil || !stored.value.run
+            if isOnNewNode, isFilled { continue }
+            let assembly = try await store.assembly(instance.assembly)
+            let isWanted = assembly.wanted?.state == .running
+            guard assembly.wanted?.state != .destroyed, isWanted || !isOnNewNode else { continue }
+            if hasArchive { report.replays = (report.replays ?? []) + [instance] }
+            if isOnNewNode {
+                if let state, state.failures ?? 0 >= 3 {
+                    report.refusals["\(instance)"] =
+                        state.lastEnd?.lastLines?.last ?? state.reason ?? "its restore fails"
                 } else {
                     report.pending.append(instance)
                 }
                 continue
             }
-            let assembly = try await store.assembly(instance.assembly)
-            guard assembly.wanted?.state != .destroyed else { continue }
-            let saver = assembly.specification.saver(of: stored.value.component)
-            guard let backup = saver?.backup, backup.holder == nil else {
+            let backup = assembly.specification.saver(of: stored.value.component)?.backup
+            guard hasArchive || (backup != nil && backup?.holder == nil) else {
                 report.lost.append(instance)
                 if stored.value.component.hasCopies { report.lostCopies = (report.lostCopies ?? []) + [instance] }
                 continue
             }
             do {
                 if assembly.wanted?.moves?["\(instance)"]?.token != stored.createRevision {
-                    _ = try await store.restore(instance, from: nil, to: nil)
+                    _ = try await store.restore(hasArchive ? instance.first : instance, from: nil, to: nil)
                 }
-                if stored.value.run { report.pending.append(instance) }
+                if isWanted { report.pending.append(instance) }
             } catch let error as OperationError where error.kind != .unreachable {
                 report.refusals["\(instance)"] = error.description
             }
+        }
+        // A replay takes the assignments away before the engine gives new ones, which may wait for a machine.
+        let assigned = Set(cluster.assignments.keys.map(\.instance))
+        for instance in Set(cluster.volumes.values.joined().map(\.key.instance)).subtracting(assigned).sorted() {
+            let wanted = try await stored(Wanted.self, at: Keys.wanted(instance.assembly))
+            guard wanted?.state == .running, wanted?.moves?["\(instance)"]?.seed?.replay != nil,
+                try await store.assembly(instance.assembly).steered.instances.contains(instance)
+            else { continue }
+            report.pending.append(instance)
         }
         return report
     }

@@ -39,6 +39,7 @@ extension CloudStore {
         let status = try await offsite().status
         var next = status.flatMap { $0.to == order.to ? $0 : nil } ?? OffsiteStatus(to: order.to, everySeconds: 0)
         next.everySeconds = order.everySeconds ?? status?.everySeconds ?? 3_600
+        next.isAutomatic = status == nil ? true : status?.isAutomatic
         // The count goes on, because a caller may wait for an earlier number.
         next.asked = (status?.asked ?? 0) + 1
         let kit = try await changeKit(draft: draft, with: [.put(OffsiteStatus.key, next.json)]) { $0.bucket = access }
@@ -60,19 +61,27 @@ extension CloudStore {
     }
 
     package func backUpOffsite() async throws -> OffsiteNews {
-        guard let status = try await client.changeOffsiteStatus({ $0.asked += 1 }) else {
-            throw OperationError(.refused, "the cluster has no bucket; megam offsite set gives it one")
-        }
-        return OffsiteNews(status: status)
+        OffsiteNews(status: try await changeStatus { $0.asked += 1 })
+    }
+
+    package func setAutomaticBackups(_ isOn: Bool) async throws -> OffsiteNews {
+        try await changeStatus { $0.isAutomatic = isOn }
+        return try await offsite()
+    }
+
+    @discardableResult
+    private func changeStatus(_ change: (inout OffsiteStatus) -> Void) async throws -> OffsiteStatus {
+        if let status = try await client.changeOffsiteStatus(change) { return status }
+        throw OperationError(.refused, "the cluster has no bucket; megam offsite set gives it one")
     }
 
     package func endOffsite() async throws -> OffsiteNews {
         let users = try await store.inventory([.prefix(Keys.agents)]).assignments.filter {
-            $0.value.value.component.backup?.isOffsite == true
+            $0.value.value.component.fieldInBucket != nil
         }
         if let instance = users.keys.map(\.instance).min() {
             throw OperationError(
-                .refused, "\(instance) backs its volumes up there; give its backup another `to` first",
+                .refused, "\(instance) backs up there; give its `backup` or `archive` another `to` first, or none",
                 cause: .init(.inUse, .instance, "\(instance)"))
         }
         if try await client.recoveryKit() != nil {

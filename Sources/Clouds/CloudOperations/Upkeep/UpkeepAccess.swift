@@ -13,6 +13,8 @@ package protocol UpkeepAccess: Sendable {
     func setOffsite(_ order: OffsiteOrder) async throws -> OffsiteNews
     /// Asks for a backup outside the schedule. It has ended when `answered` reaches this answer's `asked`.
     func backUpOffsite() async throws -> OffsiteNews
+    /// Says whether launches and updates get backups without asking. Those that have one keep it.
+    func setAutomaticBackups(_ isOn: Bool) async throws -> OffsiteNews
     /// Forgets the bucket and its keys. Nothing in it is deleted.
     func endOffsite() async throws -> OffsiteNews
     func recoveryKey() async throws -> String

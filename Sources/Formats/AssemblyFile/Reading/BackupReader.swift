@@ -4,8 +4,41 @@ import Timetable
 import YAMLInput
 
 extension FileReader {
-    /// Reads a component's `backup`.
-    func backup(_ field: Field) throws(AssemblyFileError) -> BackupSpecification {
+    /// The two words that leave a backup to the cluster, and that decline one.
+    static let (automatic, declined) = ("auto", "none")
+
+    /// Reads a component's `backup`: a mapping, or one of the two words.
+    func readBackup(_ field: Field, into component: inout ComponentSpecification) throws(AssemblyFileError) {
+        guard case .scalar = field.node else {
+            let written = try backup(field)
+            if written.to == Self.declined { component.declinesBackup = true } else { component.backup = written }
+            return
+        }
+        switch try text(field) {
+        case Self.automatic: break
+        case Self.declined: component.declinesBackup = true
+        default: throw complaint(at: field.mark, field.path, "write none, auto, or a mapping with `schedule`")
+        }
+    }
+
+    /// Reads a component's `archive`. An empty value is a missing one, so inputs can stand for both.
+    func archive(_ field: Field) throws(AssemblyFileError) -> ArchiveRule {
+        let fields = try fields(of: field.node, path: field.path, known: ["to", "reads"])
+        var rule = ArchiveRule()
+        if let to = fields["to"], let word = try optionalText(to), !["", Self.automatic].contains(word) {
+            guard let place = word.contains("://") ? .elsewhere : ArchiveRule.Place(rawValue: word) else {
+                throw complaint(
+                    at: to.mark, to.path, "write auto, offsite, none, or the archive's own URL: https://HOST/BUCKET")
+            }
+            rule.place = place
+        }
+        // The text may go on with a folder of that archive.
+        let source = try optionalText(fields["reads"])?.prefix { $0 != "/" } ?? ""
+        if !source.isEmpty, rule.place ?? .offsite == .offsite { rule.reads = String(source) }
+        return rule
+    }
+
+    private func backup(_ field: Field) throws(AssemblyFileError) -> BackupSpecification {
         let known = [
             "schedule", "time-zone", "to", "password", "access-key", "secret-key", "region", "before", "timeout",
             "keep", "verify", "volumes",
@@ -23,6 +56,8 @@ extension FileReader {
         }
         // If an input chooses the place, the file has a password for the places that need one.
         let isChosen = try fields["to"].map(literalText) != backup.to
+        if backup.to == Self.declined { return backup }
+        if backup.to == Self.automatic { (backup.to, backup.isOptional) = (BackupSpecification.offsite, true) }
         if !backup.isOffsite || (fields["password"] != nil && !isChosen) {
             backup.password = try secretName(required("password", "{secret: backup-password}"))
         }

@@ -9,7 +9,7 @@ extension FileReader {
     static let partNames = [
         "image", "network", "pull", "limits", "health", "volumes", "files", "secrets", "ports", "binds", "update",
         "aliases", "expose", "shm-size", "mounts",
-        "routes", "backup", "build", "options", "inherit", "primary", "offer",
+        "routes", "backup", "build", "options", "inherit", "primary", "offer", "archive",
     ]
 
     func readParts(_ fields: [String: Field], into component: inout ComponentSpecification) throws(AssemblyFileError) {
@@ -27,7 +27,8 @@ extension FileReader {
         component.ports = try named(fields["ports"], port)
         component.binds = try named(fields["binds"], binding)
         try readNames(fields, into: &component)
-        if let field = fields["backup"] { component.backup = try backup(field) }
+        if let field = fields["backup"] { try readBackup(field, into: &component) }
+        component.archive = try fields["archive"].map(archive)
         if let field = fields["routes"] { component.routes = try routes(field) }
         if let field = fields["update"] { component.update = try updateRule(field, ofJob: component.isJob == true) }
         component.files = try fields["files"].map(files)

@@ -21,7 +21,7 @@ package struct FileWriter {
     private let filter: SecretFilter
 
     package init(_ specification: AssemblySpecification) {
-        self.specification = specification
+        self.specification = specification.withoutAutomaticBackups
         filter = SecretFilter(SecretInputs.values(of: [specification]))
     }
 
@@ -158,7 +158,8 @@ package struct FileWriter {
             ("health", own.health.map { .mapping(check($0)) }), ("primary", own.primary.map(primary)),
             ("offer", own.offer.map(offer)), ("volumes", volumes), ("secrets", secrets), ("binds", binds),
             ("files", own.files.map { .text($0.reference) }), ("update", own.update.map(update)),
-            ("backup", own.backup.map(backup)), ("routes", own.writtenRoutes.map { .list($0.map(route)) }),
+            ("backup", own.declinesBackup == true ? .text(FileReader.declined) : own.backup.map(backup)),
+            ("archive", own.archive.map(archive)), ("routes", own.writtenRoutes.map { .list($0.map(route)) }),
         ]
     }
 
@@ -185,7 +186,8 @@ package struct FileWriter {
         let keep: Entries = own.keep.sorted { $0.key < $1.key }.map { ($0.key, .text("\($0.value)")) }
         let volumes: Entries = (own.volumes ?? []).map { ($0.name, $0.copy.map(YAMLText.text) ?? .null) }
         let place: Entries = [
-            ("schedule", .text(own.schedule)), ("time-zone", value(own.timeZone)), ("to", value(own.to)),
+            ("schedule", .text(own.schedule)), ("time-zone", value(own.timeZone)),
+            ("to", value(own.isOptional == true ? FileReader.automatic : own.to)),
             ("password", secret(own.isOffsite ? nil : own.password)), ("access-key", secret(own.accessKey)),
             ("secret-key", secret(own.secretKey)), ("region", value(own.region)),
         ]
@@ -194,6 +196,10 @@ package struct FileWriter {
             ("verify", .text("\(own.verify)%")), ("volumes", group(volumes)),
         ]
         return .mapping(place + work)
+    }
+
+    private func archive(_ own: ArchiveRule) -> YAMLText {
+        .mapping([("to", .text(own.place?.rawValue ?? FileReader.automatic)), ("reads", value(own.reads))])
     }
 
     private func primary(_ own: PrimaryRule) -> YAMLText {

@@ -23,6 +23,7 @@ extension AssemblySpecification {
 extension FileWriter.File {
     /// Reads the text back, so that a field that the writer does not know is never dropped silently.
     package func reads(as original: AssemblySpecification) -> Bool {
+        let original = original.withoutAutomaticBackups
         let inputs = withheld.merging(added) { own, _ in own }
         let bundles = original.referencedBundles
         let read = try? AssemblyFile.read(Array(text.utf8), file: "", inputs: inputs) {

@@ -2,7 +2,7 @@ import Digests
 import Foundation
 import LaunchRecords
 
-/// # CommandModel: the messages of `megam exec` and `megam run`
+/// # CommandModel: the messages of `megam exec`, `run` and `forward`
 ///
 /// ```
 ///   megam, page ── CommandRequest ──▶ gateway ── CommandOrder ──▶ agent     one stream: the command lives as long as it
@@ -47,6 +47,8 @@ public struct CommandRequest: Record {
     public var terminal: Terminal?
     /// Whether input will follow. A terminal implies it.
     public var input: Bool?
+    /// The name or number of a port of the run. A connection to it takes the command's place, which is then empty.
+    public var port: String?
 
     public static let mostCommandBytes = 64 << 10
 
@@ -60,6 +62,13 @@ public struct CommandRequest: Record {
 
     /// The first field that is wrong, and its fix.
     public var complaint: (field: String, text: String)? {
+        if let port {
+            guard command.isEmpty, oneOff != true, terminal == nil else {
+                return ("port", "goes with an empty command, and without oneOff and terminal")
+            }
+            let isValid = Int(port).map((1...65_535).contains) ?? (Names.complaint(about: port) == nil)
+            return isValid ? nil : ("port", "must be a port's name, or a number from 1 to 65535")
+        }
         if command.first?.isEmpty ?? true { return ("command", "must begin with a program, such as sh") }
         if command.contains(where: { $0.utf8.contains(0) }) { return ("command", "must have no zero byte") }
         if command.reduce(0, { $0 + $1.utf8.count + 1 }) > Self.mostCommandBytes {

@@ -38,6 +38,13 @@ package struct VolumeLink: Sendable {
     package static func open<Value>(
         _ method: Method, on node: String, as store: EtcdClient, _ body: (VolumeLink) async throws -> Value
     ) async throws -> Value {
+        let link = try await connect(method, on: node, as: store)
+        defer { link.close() }
+        return try await body(link)
+    }
+
+    /// Connects until ``close()``.
+    package static func connect(_ method: Method, on node: String, as store: EtcdClient) async throws -> VolumeLink {
         guard let stored = try await store.get(.key(Keys.node(node))).first,
             let record = try? NodeRecord(json: stored.value), let endpoint = try? EtcdEndpoint(record.agentAddress)
         else { throw Failure(code: .failedPrecondition, description: "there is no node \(node); see megam nodes") }
@@ -55,9 +62,11 @@ package struct VolumeLink: Sendable {
         } catch let error as RPCError {
             throw Failure(code: .unavailable, description: "\(node) cannot be reached: \(error.message)")
         }
-        defer { Task { await client.close() } }
-        return try await body(VolumeLink(node: node, method: method, client: client))
+        return VolumeLink(node: node, method: method, client: client)
     }
+
+    /// Ends the connection, and with it the calls under way.
+    package func close() { Task { await client.close() } }
 
     /// Sends a call, and returns the bytes of its answer.
     @discardableResult

@@ -14,6 +14,7 @@ extension ComponentSpecification {
         try checkOffer()
         try checkVolumes()
         try checkBackup()
+        try checkArchive()
         try checkSecrets()
         try checkBindings()
         try checkContainerParts()

@@ -101,6 +101,7 @@ extension ComponentSpecification {
         other.isJob = isJob
         other.routes = routes
         other.backup = backup
+        other.declinesBackup = declinesBackup
         other.dependsOn = dependsOn
         other.awaitsStartOf = awaitsStartOf
         other.aliases = aliases

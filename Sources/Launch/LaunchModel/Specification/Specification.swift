@@ -87,6 +87,10 @@ public struct ComponentSpecification: Record {
     public var offer: Offer?
     public var volumes: [VolumeSpecification]?
     public var backup: BackupSpecification?
+    /// `backup: none`: the cluster adds no backup of its own accord; nil for false.
+    public var declinesBackup: Bool?
+    /// Set if the component backs itself up.
+    public var archive: ArchiveRule?
     /// The files that travel with the component. `MEGAM_FILES` has their path.
     public var files: FileBundle?
     public var secrets: [SecretReference]?

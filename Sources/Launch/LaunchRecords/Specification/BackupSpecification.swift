@@ -39,6 +39,10 @@ public struct BackupSpecification: Record {
     public var verify = 10
     /// nil for all volumes.
     public var volumes: [Volume]?
+    /// No file has it: the cluster has added it, because it backs up without being asked; nil for false.
+    public var isAutomatic: Bool?
+    /// `to: auto`. It is left out if the cluster has no bucket, and no revision has this mark.
+    public var isOptional: Bool?
 
     public init(schedule: String, to: String, password: String) {
         self.schedule = schedule

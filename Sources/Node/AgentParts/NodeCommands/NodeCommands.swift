@@ -12,11 +12,12 @@ import Synchronization
 import Trust
 import Waiting
 
-/// # NodeCommands: the agent's part for `megam exec` and `megam run`
+/// # NodeCommands: the agent's part for `megam exec`, `run` and `forward`
 ///
 /// ```
 ///   stream ◀──▶ NodeCommands ◀── frames ──▶ gulp-guard --command ──▶ the command
-///                                                                └─▶ gulpd attend-command ──▶ container engine
+///                   │                                            └─▶ gulpd attend-command ──▶ container engine
+///                   └─▶ ForwardedConnection ──▶ a port of the run
 /// ```
 ///
 /// Each link ends the next when it breaks, so a lost connection or a killed gulpd leaves no process.
@@ -27,20 +28,22 @@ package final class NodeCommands: AgentPart {
     private struct Entry {
         let order: CommandOrder
         /// nil until it has started.
-        var command: RunningCommand?
+        var command: (any Conversation)?
     }
 
     private static let mostUnsentBytes = 512 << 10
 
     private let context: NodeContext
     private let commands: InstanceCommands
+    private let ports: RunPorts
     private let shares = Shares(each: 64, assured: 4)
     private let inputShares = Shares(each: 128, assured: 8)
     private let entries = Mutex<[String: Entry]>([:])
 
-    package init(_ context: NodeContext, commands: InstanceCommands) {
+    package init(_ context: NodeContext, commands: InstanceCommands, ports: RunPorts) {
         self.context = context
         self.commands = commands
+        self.ports = ports
     }
 
     package var methods: [RPCMethod] {
@@ -62,13 +65,20 @@ package final class NodeCommands: AgentPart {
             entries[order.id] = Entry(order: order)
         }
         defer { entries.withLock { $0[order.id] = nil } }
-        let command = try await commands.start(order.request, in: order.instance, token: order.token)
+        let command: any Conversation
+        if let port = order.request.port {
+            let socket = try await ports.connect(to: port, of: order.instance, token: order.token)
+            command = try await ForwardedConnection(socket, hasInput: order.request.input == true)
+        } else {
+            command = try await commands.start(order.request, in: order.instance, token: order.token)
+        }
         entries.withLock { $0[order.id]?.command = command }
         // The arguments may hold secrets.
         var metadata: Logger.Metadata = [
             "instance": "\(order.instance)", "by": "\(order.by.prefix(200))",
-            "program": "\(order.request.command[0].prefix(200))",
         ]
+        metadata["program"] = order.request.command.first.map { "\($0.prefix(200))" }
+        metadata["port"] = order.request.port.map { "\($0)" }
         context.logger.info("a person's command starts", metadata: metadata)
         defer { context.logger.info("a person's command is over", metadata: metadata) }
         var started = CommandEvent(.started)

@@ -4,23 +4,12 @@ import Guard
 import NIOCore
 import NIOPosix
 import NodeKit
-import Retry
-import Synchronization
 import Waiting
 
 /// The agent's end of the socket to a command's guard.
-final class RunningCommand: Sendable {
-    private struct Input {
-        /// Whether the guard still holds the last piece. It gets one at a time, so its memory is bounded.
-        var isBusy = false
-        var sequence = 0
-    }
-
-    /// A call with input is answered within this time, so that no proxy gives up on it.
-    private static let inputPatience = Duration.seconds(5)
-
+final class RunningCommand: Conversation {
     private let channel: NIOAsyncChannel<ByteBuffer, ByteBuffer>
-    private let input = Mutex(Input())
+    private let input = InputGate()
 
     init(_ order: CommandStart, hasInput: Bool, guard executable: String) async throws {
         let (pid, socket) = try await DispatchQueue.global().result { try order.spawn(guard: executable) }
@@ -38,7 +27,6 @@ final class RunningCommand: Sendable {
         if !hasInput { await send(CommandFrame(.endOfInput)) }
     }
 
-    /// Passes on `first` and the output, and returns the event `exit`. An error or a cancellation ends the command.
     func follow(after first: CommandEvent?, _ receive: (CommandEvent) async throws -> Void) async throws -> CommandEvent
     {
         try await channel.executeThenClose { inbound, _ in
@@ -50,7 +38,7 @@ final class RunningCommand: Sendable {
                     switch frame.kind {
                     case .stdout: try await receive(CommandEvent(.stdout, data: Data(frame.content)))
                     case .stderr: try await receive(CommandEvent(.stderr, data: Data(frame.content)))
-                    case .taken: input.withLock { $0.isBusy = false }
+                    case .taken: input.release()
                     case .exit:
                         let reason = String(decoding: frame.content.dropFirst(), as: UTF8.self)
                         let code = frame.content.first.map(Int32.init)
@@ -64,33 +52,12 @@ final class RunningCommand: Sendable {
         }
     }
 
-    /// Returns false if the command has not read the data before. Nothing of `piece` has had an effect then.
     func take(_ piece: CommandInput) async throws -> Bool {
-        if let data = piece.data, !data.isEmpty {
-            let deadline = ContinuousClock.now + Self.inputPatience
-            var pauses = BackOff(first: .milliseconds(1), longest: .milliseconds(100))
-            var isNew = reserve(piece.sequence)
-            while isNew == nil {
-                guard .now < deadline else { return false }
-                try await pauses.sleep()
-                isNew = reserve(piece.sequence)
-            }
-            if isNew == true { await send(CommandFrame(.input, Array(data))) }
-        }
+        guard try await input.pass(piece, to: { await send(CommandFrame(.input, Array($0))) }) else { return false }
         if piece.end == true { await send(CommandFrame(.endOfInput)) }
         if let size = piece.terminal { await send(.resize(rows: size.rows, columns: size.columns)) }
         if piece.interrupt == true { await send(CommandFrame(.interrupt)) }
         return true
-    }
-
-    /// Returns false for a piece that was taken before, and nil while the guard is busy.
-    private func reserve(_ sequence: Int?) -> Bool? {
-        input.withLock { input in
-            if let sequence, sequence <= input.sequence { return false }
-            guard !input.isBusy else { return nil }
-            input = Input(isBusy: true, sequence: sequence ?? input.sequence)
-            return true
-        }
     }
 
     /// ``follow(after:_:)`` reports a socket that is closed.

@@ -9,12 +9,13 @@ import MessageQueues
 import NIOCore
 import NIOPosix
 import NodeKit
+import Offsite
 import Shares
 import Synchronization
 import Trust
 import Waiting
 
-/// Serves `queues`, `events` and `lifecycle` under `/KEY/ASSEMBLY/` to the node's components.
+/// Serves `queues`, `events` and `lifecycle` under `/KEY/ASSEMBLY/` to the node's components, and leads them to their archives.
 ///
 /// Runs outlive the agent with these URLs in their environment, so the port and the keys' secret are saved.
 final class ComponentPort: Sendable {
@@ -29,6 +30,7 @@ final class ComponentPort: Sendable {
     private static let mostPorts = 4
 
     private let context: NodeContext
+    private let archives: ArchiveFront?
     private let shares = Shares(each: 2_048, assured: 32)
     private let host: String
     private let path: String
@@ -37,8 +39,9 @@ final class ComponentPort: Sendable {
     private let isNamed: Atomic<Bool>
 
     /// - Parameter firstChoice: the port to try if none is saved.
-    init(_ context: NodeContext, firstChoice: Int = .random(in: ComponentPort.range)) {
+    init(_ context: NodeContext, archives: ArchiveFront? = nil, firstChoice: Int = .random(in: ComponentPort.range)) {
         self.context = context
+        self.archives = archives
         host = context.configuration.listenHost
         path = Self.path(in: context.data)
         let saved = Self.read(path)
@@ -48,23 +51,44 @@ final class ComponentPort: Sendable {
 
     /// Returns the base of a run's URLs.
     func url(of run: RunKey, at host: String) -> String {
-        isNamed.store(true, ordering: .sequentiallyConsistent)
-        let port = note.withLock { $0.ports.last ?? 0 }
-        let address = HostAndPort(host: host, port: port)
-        let assembly = run.instance.assembly
+        let (address, assembly) = (address(at: host), run.instance.assembly)
         guard let trust = context.configuration.trust, trust.stage >= .encrypted else {
             return "http://\(address)/\(key(of: assembly))/\(assembly)"
         }
         return "https://\(address)/\(key(of: run.instance, token: run.token))/\(assembly)"
     }
 
+    /// Returns the variables by which a run reaches its archive in the cluster's bucket.
+    func archiveVariables(of run: RunKey, at host: String) -> [String: String] {
+        [
+            "MEGAM_ARCHIVE_URL": "https://\(address(at: host))/\(ArchiveFront.bucket)",
+            "MEGAM_ARCHIVE_KEY": key(of: run.instance, token: run.token),
+        ]
+    }
+
+    private func address(at host: String) -> HostAndPort {
+        isNamed.store(true, ordering: .sequentiallyConsistent)
+        return HostAndPort(host: host, port: note.withLock { $0.ports.last ?? 0 })
+    }
+
     /// Serves until the task is cancelled.
     func run() async {
         var options = RPCServerOptions()
+        let mostBodyBytes = options.maxHTTPBodyBytes
+        options.maxHTTPBodyBytes = ArchiveRequest.mostBodyBytes
         options.prepareTransport = { try $0.pipeline.syncOperations.addHandler(HangUp()) }
         let group = MultiThreadedEventLoopGroup.singleton
         let made = try? await RPCServer(group: group, methods: [], options: options) { _ in
-            WebService(mostRequests: 8_192) { try await self.answerWhileAdmitted($0) }
+            let service = WebService(mostRequests: 8_192) { request in
+                guard request.body.count <= mostBodyBytes else { throw WebReply(413, error: "the body is too large") }
+                return try await self.answerWhileAdmitted(request)
+            }
+            service.divert = { exchange in
+                guard let archives = self.archives, ArchiveFront.takes(exchange) else { return false }
+                archives.handle(exchange, of: self.run(withKey: ArchiveFront.key(in: exchange)))
+                return true
+            }
+            return service
         }
         // The runs from the time when the cluster was open have plain URLs, until the last of them has ended.
         guard let server = made, let security = try? context.portSecurity(acceptsPlainBefore: .secure) else {
@@ -144,15 +168,17 @@ final class ComponentPort: Sendable {
 
     /// Returns the open run that the URL's key, the run token or the certificate belongs to.
     private func run(of request: WebRequest) -> (instance: InstanceID, token: Int64)? {
+        if let run = run(withKey: request.path[0]) { return run }
         let runs = context.openRuns
-        let given = request.path[0]
-        if let instance = InstanceID(given.drop { $0 != "~" }.dropFirst()), let token = runs[instance],
-            Digest.isEqualInConstantTime(given, key(of: instance, token: token))
-        {
-            return (instance, token)
-        }
         let caller = context.caller(certified: request.holder, token: request.authorization)
         return context.runningInstance(of: caller).flatMap { instance in runs[instance].map { (instance, $0) } }
+    }
+
+    private func run(withKey given: String) -> (instance: InstanceID, token: Int64)? {
+        guard let instance = InstanceID(given.drop { $0 != "~" }.dropFirst()), let token = context.openRuns[instance],
+            Digest.isEqualInConstantTime(given, key(of: instance, token: token))
+        else { return nil }
+        return (instance, token)
     }
 
     /// The key of one assignment. It starts with the assembly's, which reports hide.

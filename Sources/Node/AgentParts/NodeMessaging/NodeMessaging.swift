@@ -16,9 +16,10 @@ package struct NodeMessaging: AgentPart {
     private let context: NodeContext
     private let port: ComponentPort
 
-    package init(_ context: NodeContext) {
+    /// - Parameter volumes: leads to the components' archives.
+    package init(_ context: NodeContext, volumes: NodeVolumes? = nil) {
         self.context = context
-        port = ComponentPort(context)
+        port = ComponentPort(context, archives: volumes.map(ArchiveFront.init))
     }
 
     /// Returns the key in an assembly's URLs on this node, so that reports can hide it.
@@ -35,6 +36,8 @@ package struct NodeMessaging: AgentPart {
         let base = port.url(of: run.key, at: host)
         run.variables["MEGAM_QUEUES"] = base + "/queues"
         run.variables["MEGAM_EVENTS"] = base + "/events"
+        guard run.component.archive?.place == .offsite else { return }
+        run.variables.merge(port.archiveVariables(of: run.key, at: host)) { _, ours in ours }
     }
 
     package func run() async { await port.run() }

@@ -7,6 +7,8 @@ final class WebService: RPCLoopService {
     private let mostRequests: Int
     private let answer: @Sendable (WebRequest) async throws -> WebReply
     private var openRequests = 0
+    /// Gets each request first, and returns whether it answers that itself.
+    var divert: (HTTPExchange) -> Bool = { _ in false }
 
     init(mostRequests: Int, answer: @escaping @Sendable (WebRequest) async throws -> WebReply) {
         self.mostRequests = mostRequests
@@ -16,6 +18,7 @@ final class WebService: RPCLoopService {
     func handle(_ batch: [RPCEvent]) {}
 
     func handleHTTP(_ exchange: HTTPExchange) {
+        if divert(exchange) { return }
         guard openRequests < mostRequests else {
             return send(WebReply(503, error: "too many requests are open; try again"), to: exchange)
         }

@@ -10,6 +10,7 @@ struct BackupAgenda {
         case wait(until: Timestamp?)
     }
 
+    private static let firstBackupMilliseconds: Int64 = 15 * 60_000
     private static let retryPausesSeconds: [Int64] = [10, 60, 600, 3_600]
     /// A failure at a later step has left a snapshot, and more of them would push older ones out.
     private static let retriedSteps = ["secrets", "repository", "before", "upload", "agent"]
@@ -18,9 +19,14 @@ struct BackupAgenda {
     let timetable: Timetable?
     /// The assembly is stopped, so its volumes do not change.
     let isStopped: Bool
+    /// The first backup does not wait for its schedule, because no person will run one to see that it works.
+    var beginsSoon = false
 
     func next(_ status: BackupStatus, at now: Timestamp) -> Step {
-        let due = isStopped ? nil : timetable?.next(after: status.attemptedAt ?? status.since)
+        var due = isStopped ? nil : timetable?.next(after: status.attemptedAt ?? status.since)
+        if beginsSoon, status.attemptedAt == nil, status.snapshots.isEmpty {
+            due = due.map { min($0, Timestamp(milliseconds: status.since.milliseconds + Self.firstBackupMilliseconds)) }
+        }
         if let due, due <= now { return .backUp(isRetry: false) }
         let retry = isStopped && status.attemptedAt != nil ? nil : status.retryAt
         if let retry, retry <= now { return status.attemptedAt == nil ? .list : .backUp(isRetry: true) }

@@ -39,7 +39,8 @@ struct BackupWorker: Sendable {
     func run(backsUpNow: Bool) async {
         let zone = ZoneRules.installed(backup.timeZone ?? "UTC")
         let timetable = zone.flatMap { zone in (try? CronExpression(backup.schedule)).map { Timetable($0, in: zone) } }
-        let agenda = BackupAgenda(timetable: timetable, isStopped: !assignment.run)
+        let agenda = BackupAgenda(
+            timetable: timetable, isStopped: !assignment.run, beginsSoon: backup.isAutomatic == true)
         var isAsked = backsUpNow
         while !Task.isCancelled {
             guard var statuses = await resume(), let first = statuses.first?.status else {
@@ -128,7 +129,11 @@ struct BackupWorker: Sendable {
                 guard step != .list else { return }
                 try await repository.unlock()
                 try await runBefore()
-                try await requireContent(in: sources)
+                guard try await hasContent(in: sources) || listed.isEmpty else {
+                    try await repository.verify()
+                    await change(&statuses) { $0.verifiedAt = .now }
+                    return
+                }
                 try await upload(
                     sources, at: BackupStatus.time(after: listed.values.joined(), at: start), to: repository, &statuses)
             }
@@ -179,7 +184,9 @@ struct BackupWorker: Sendable {
     }
 
     /// An empty backup would count as a success, and in time push the good ones out.
-    private func requireContent(in sources: [VolumeKey]) async throws {
+    ///
+    /// - Returns: false in place of an error for an automatic backup, since nobody has said that its volumes hold anything.
+    private func hasContent(in sources: [VolumeKey]) async throws -> Bool {
         let isEmpty = try await blocking {
             try sources.map { try ComponentFile(node.store.folder($0), "data").isEmpty }
         }
@@ -187,7 +194,8 @@ struct BackupWorker: Sendable {
             throw BackupStatus.Failure(
                 step: "before", detail: "the command has written nothing into the volume \(copy)")
         }
-        guard isEmpty.allSatisfy(\.self) else { return }
+        guard isEmpty.allSatisfy(\.self) else { return true }
+        if backup.isAutomatic == true { return false }
         throw BackupStatus.Failure(
             step: "upload", detail: "there is nothing to save: \(volumes.map(\.name).joined(separator: ", ")) is empty")
     }

@@ -13,10 +13,8 @@ extension NodeVolumes {
     func findOffsiteVoter(for pattern: VolumeCall) async throws -> (voter: String, password: String) {
         var call = pattern
         call.action = .password
-        let own = context.configuration.nodeName
-        let voters = try await Peer.recordedHolders(in: context.client).ranked(for: own).map(\.name)
         var failure: (any Error)?
-        for voter in voters.filter({ $0 == own }) + voters.filter({ $0 != own }) {
+        for voter in try await context.voters() {
             do {
                 let password = try await VolumeLink.open(.share, on: voter, as: context.client) {
                     try await $0.send(call)
@@ -94,7 +92,7 @@ extension NodeVolumes {
     }
 
     /// Keeps a file's pieces on the disk, because a bucket takes it at once. Returns the file after its last piece.
-    private func gather(_ piece: [UInt8], _ call: VolumeCall, at path: String) async throws -> [UInt8]? {
+    func gather(_ piece: [UInt8], _ call: VolumeCall, at path: String) async throws -> [UInt8]? {
         guard call.length <= RepositoryLayout.mostFileBytes, call.offset + piece.count <= call.length else {
             throw RPCError(.invalidArgument, "the file is too large")
         }
@@ -109,5 +107,14 @@ extension NodeVolumes {
             }
             return Array(bytes)
         }
+    }
+}
+
+extension NodeContext {
+    /// Returns the voters that run an agent, this node first.
+    func voters() async throws -> [String] {
+        let own = configuration.nodeName
+        let all = try await Peer.recordedHolders(in: client).ranked(for: own).map(\.name)
+        return all.filter { $0 == own } + all.filter { $0 != own }
     }
 }

@@ -83,6 +83,10 @@ extension NodeVolumes {
             let saver = source.saver.flatMap { $0.assembly == key.id.instance.assembly ? $0 : nil }
             guard try await restore(source, backup, of: saver ?? key.id.instance, into: folder, under: limits, progress)
             else { return false }
+        } else if let replay = source.replay {
+            // Only the agent can enter the stage, and the run takes its files over.
+            try makeDirectory("\(folder)/data", mode: 0o700)
+            try replaceFile("\(folder)/data/\(VolumeSeed.Replay.file)", Array(replay.text.utf8), mode: 0o644)
         } else if let node = source.node {
             progress("copying volume \(source.volume) from \(node)")
             try await copy(key.id, from: node, into: folder, under: limits)

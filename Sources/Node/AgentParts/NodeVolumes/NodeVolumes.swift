@@ -18,6 +18,7 @@ import Trust
 ///                    BackupAgenda        ▲   └──▶ RepositoryRelay ──▶ another node's RepositoryShelf, or a voter's Bucket
 ///   a run's preparation ──▶ seed ────────┤
 ///   VolumeService ──▶ Transfers (tar) ◀──┘
+///         └─────────▶ BucketArchives, for the ``ArchiveFront`` of any node
 /// ```
 ///
 /// Debian's restic and GNU tar read and write the files, as `Tool`s. New content is gathered beside a volume and takes its

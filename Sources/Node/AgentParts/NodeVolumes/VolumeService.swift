@@ -37,6 +37,9 @@ final class VolumeService: RPCLoopService {
                 continue
             }
             let answer = call.eventLoop.makeFutureWithTask { [node] in
+                if head.action == .archive, isShared, let machine {
+                    return try await node.answerArchive(head, payload, from: machine.name)
+                }
                 // A gateway's calls are never about the bucket, and their organisation is not checked.
                 guard isShared || head.isOffsite == nil else { throw RPCError(.permissionDenied, "permission denied") }
                 return try await node.answer(isShared ? node.admit(head, from: machine) : head, payload)
@@ -91,7 +94,7 @@ extension NodeVolumes {
                 throw RPCError(.permissionDenied, "permission denied: \(worker) does not back \(call.instance) up here")
             }
             call.organisation = assignment?.organisation
-        case .write, .finish, .lend, .backUp: throw RPCError(.permissionDenied, "permission denied to agents")
+        case .write, .finish, .lend, .backUp, .archive: throw RPCError(.permissionDenied, "permission denied to agents")
         }
         if call.action == .writeFile, call.name == "config" || call.name.hasPrefix("data/") {
             try requireRoom(for: call)
@@ -147,6 +150,7 @@ extension NodeVolumes {
             if call.isOffsite == true { return try await answerOffsite(call, payload) }
             let shelf = RepositoryShelf(root: "\(context.data.path)/backups")
             return try await blocking { try shelf.answer(call, payload) }
+        case .archive: throw RPCError(.permissionDenied, "permission denied: only agents pass these requests on")
         }
         return []
     }

@@ -1,4 +1,3 @@
-import CloudModel
 import EtcdClient
 import LaunchModel
 
@@ -95,15 +94,6 @@ extension LaunchStore {
             throw OperationError(.refused, complaint, cause: .init(.upgradeNeeded))
         }
         if let complaint = try await bucketComplaint(about: specification) { throw OperationError(.refused, complaint) }
-    }
-
-    /// Returns a sentence if a component backs up to the cluster's bucket, and there is none.
-    func bucketComplaint(about specification: AssemblySpecification) async throws -> String? {
-        guard let component = specification.components.first(where: { $0.backup?.isOffsite == true }),
-            try await client.get(.key(OffsiteStatus.key)).first == nil
-        else { return nil }
-        return "components.\(component.name).backup: the cluster has no bucket; "
-            + "an admin gives it one by megam offsite set, or name a place by `to`"
     }
 
     /// Refuses a setting that the leading engine would not pass on, or that a door would not heed.

@@ -29,6 +29,7 @@ extension LaunchStore {
         try await requireSealedSecrets(in: specification, from: source, replacing: nil)
         specification = try await namingRoutes(of: specification, after: nil)
         _ = try await keepVolumes(of: &specification, after: nil)
+        let backupNotes = try await addBackups(to: &specification, after: nil)
         try specification.requireSound()
         if try await client.get(.key(Keys.wanted(name))).first != nil { throw try await nameTaken(name) }
         if let field = specification.firstNewerField { try await requireUpgrade(for: field) }
@@ -82,6 +83,7 @@ extension LaunchStore {
             }
             throw try await nameTaken(name)
         }
+        warnings += backupNotes
         return Launched(
             name: name, launch: submitted.position, instances: specification.steered(by: nil).instances,
             request: submitted, warnings: pinWarnings + userWarnings + portWarnings + bindingWarnings + warnings,

@@ -101,39 +101,54 @@ extension LaunchStore {
         let name = instance.assembly
         while true {
             let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges)
-            var wanted = assembly.wanted ?? Wanted(.running)
-            try wanted.refuseDestroyed(name)
+            try assembly.wanted?.refuseDestroyed(name)
             let dryRun = inventory.dryRun
+            try assembly.refuseReplaying(instance, dryRun)
             let route = try await find(assembly, inventory, dryRun)
-            // Orders whose instances have moved mean nothing, and would pile up.
-            var moves = (wanted.moves ?? [:]).filter { instance, order in
-                let held = InstanceID(instance).map(dryRun.holdings) ?? []
-                return held.isEmpty || held.contains { $0.token == order.token }
-            }
             let isGroup = route.members.contains { $0.component.sharesVolumes } && route.changesRuns
-            let since = isGroup ? inventory.revision : nil
+            var orders: [InstanceID: MoveOrder] = [:]
             for member in route.members {
                 var order = route.order
-                (order.token, order.groupSince, order.seed) = (member.token, since, route.seed?(member))
-                order.seed?.groupSince = since
-                moves["\(member.instance)"] = order
+                (order.token, order.seed) = (member.token, route.seed?(member))
+                orders[member.instance] = order
             }
-            wanted.moves = moves
-            var request = newRequest(.move, name)
-            (request.instance, request.organisation) = (instance, assembly.organisation)
-            let write = Transaction.if(
-                .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
-                .modRevision(.key(Keys.wanted(name)), .less, inventory.revision + 1)
-            ).then(.put(Keys.wanted(name), wanted.json(keepingUnknownFieldsOf: inventory.wanted[name]?.bytes)))
-            // A sharer that the engine assigns meanwhile would have no order.
-            let whole = since.map { write.and([.modRevision(.key(Keys.state(name)), .less, $0 + 1)]) } ?? write
-            guard let request = try await submit(request, with: whole) else { continue }
+            guard let request = try await submit(orders, asGroup: isGroup, for: instance, assembly, inventory, dryRun)
+            else { continue }
             let others = route.members.map(\.instance).filter { $0 != instance }.map(\.description)
             let note =
                 others.isEmpty ? [] : ["these share its volumes, and go with it: \(others.joined(separator: ", "))"]
             return Moving(
                 instance: instance, from: route.from, to: route.to, request: request, warnings: route.warnings + note)
         }
+    }
+
+    /// Writes orders, with a request that follows one instance. Returns nil if the assembly has changed since it was read.
+    func submit(
+        _ orders: [InstanceID: MoveOrder], asGroup isGroup: Bool, for instance: InstanceID, _ assembly: Assembly,
+        _ inventory: Inventory, _ dryRun: DryRun
+    ) async throws -> TrackedRequest? {
+        let (name, since) = (assembly.name, isGroup ? inventory.revision : nil)
+        var wanted = assembly.wanted ?? Wanted(.running)
+        // Orders whose instances have moved mean nothing, and would pile up.
+        var moves = (wanted.moves ?? [:]).filter { instance, order in
+            let held = InstanceID(instance).map(dryRun.holdings) ?? []
+            return held.isEmpty || held.contains { $0.token == order.token }
+        }
+        for (member, var order) in orders {
+            order.groupSince = since
+            order.seed?.groupSince = since
+            moves["\(member)"] = order
+        }
+        wanted.moves = moves
+        var request = newRequest(.move, name)
+        (request.instance, request.organisation) = (instance, assembly.organisation)
+        let write = Transaction.if(
+            .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
+            .modRevision(.key(Keys.wanted(name)), .less, inventory.revision + 1)
+        ).then(.put(Keys.wanted(name), wanted.json(keepingUnknownFieldsOf: inventory.wanted[name]?.bytes)))
+        // A member that the engine assigns meanwhile would have no order.
+        let whole = since.map { write.and([.modRevision(.key(Keys.state(name)), .less, $0 + 1)]) } ?? write
+        return try await submit(request, with: whole)
     }
 }
 

@@ -64,6 +64,7 @@ extension LaunchStore {
             of: &draft.specification, replacing: current, organisation: assembly.organisation,
             keepingBuilds: keepingBuilds)
         draft.pinWarnings += try await keepVolumes(of: &draft.specification, after: current)
+        draft.warnings += try await addBackups(to: &draft.specification, after: current)
         draft.specification = draft.specification.keepingRestarts(of: current)
         draft.warnings += try await imageUserWarnings(
             about: file, organisation: assembly.organisation, replacing: current)

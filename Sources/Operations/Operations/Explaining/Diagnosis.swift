@@ -149,9 +149,8 @@ struct Diagnosis {
             let rebuild = blocker?.first(.waitsToRebuild) ?? blocker?.first(.awaitsSuccessor)
             let isTied = holding.hasOnlyCopy(in: dryRun.view)
             let cause = rebuild ?? (isTied ? Cause.waitsForVolumes(of: holding) : Cause.cutOff(of: holding))
-            let isSaved = assembly.steered.saver(of: component) != nil
-            let restore = isSaved ? [NextStep(.restoreBackup, instance: holding.instance)] : []
-            return add(.notReachable, cause, steps: restore + cause.nextSteps)
+            let steps = dryRun.view.assemblies[assembly.name]?.steps(toRecover: holding, cause, isAlive: isAlive)
+            return add(.notReachable, cause, steps: steps ?? cause.nextSteps)
         }
         if let failure = inventory.backupStatus(of: holding.instance, component, on: holding.node)?.failure {
             add(.failing, Cause.backupFailed(of: holding, name: failure.step, detail: failure.detail))

@@ -27,7 +27,7 @@ public struct FieldChange: Codable, Hashable, Sendable {
         var old = old
         (old.count, old.update, old.dependsOn) = (new.count, new.update, new.dependsOn)
         (old.aliases, old.routes) = (new.aliases, new.routes)
-        old.backup = new.backup
+        (old.backup, old.declinesBackup) = (new.backup, new.declinesBackup)
         if old.offer != nil, new.offer != nil { old.offer = new.offer }
         return between(old.fields, new.fields, in: "").map(\.field)
     }
@@ -77,7 +77,14 @@ extension ComponentSpecification {
         whole.templatedVariables = nil
         whole.container?.mounts = nil
         whole.container?.exposedPorts = nil
+        whole.declinesBackup = nil
+        whole.archive?.isAutomatic = nil
+        if backup?.isAutomatic == true { whole.backup = nil }
         var fields = flatten(whole)
+        if declinesBackup == true { fields["backup"] = "none" }
+        if backup?.isAutomatic == true {
+            fields["backup"] = "auto, of \(backedUpVolumes.map(\.name).joined(separator: ", "))"
+        }
         fields["expose"] = container?.exposedPorts.map { "\($0)" }
         for mount in container?.mounts ?? [] {
             let inVolume = mount.volume.map { "the volume \($0)" + (mount.file.map { ", at \($0)" } ?? "") }

@@ -80,6 +80,7 @@ extension LaunchStore {
             goal = try await namingRoutes(of: file, after: nil)
             plan.warnings = try await pinImages(of: &goal, replacing: nil, organisation: owner)
             plan.warnings += try await keepVolumes(of: &goal, after: nil)
+            plan.warnings += try await addBackups(to: &goal, after: nil)
             plan.warnings += try await imageUserWarnings(about: goal, organisation: owner, replacing: nil)
             plan.warnings += try await doorPortWarnings(about: goal)
             plan.warnings += try await providerWarnings(about: goal, organisation: owner)

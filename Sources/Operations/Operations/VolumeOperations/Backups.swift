@@ -21,6 +21,10 @@ public struct InstanceBackups: Codable, Sendable {
     /// Why the last attempt has failed.
     public var failure: BackupStatus.Failure?
     public var warnings: [String] = []
+    /// Its files are saved while it may write them, without a command `before`; nil for false.
+    public var mayBeInconsistent: Bool?
+    /// No file asks for these backups; nil for false.
+    public var isAutomatic: Bool?
     /// Set if the entry is about backups that the component makes itself. It then lists none, and has no schedule.
     public var own: OwnBackups?
 
@@ -38,6 +42,8 @@ public struct InstanceBackups: Codable, Sendable {
         self.node = node
         schedule = "\(backup.schedule) (\(backup.timeZone ?? "UTC"))"
         to = backup.to
+        isAutomatic = backup.isAutomatic
+        mayBeInconsistent = backup.before == nil ? true : nil
         if let zone = ZoneRules.installed(backup.timeZone ?? "UTC"), let cron = try? CronExpression(backup.schedule) {
             next = Timetable(cron, in: zone).next(after: .now)
         }
@@ -80,8 +86,11 @@ extension Inventory {
         if ownBackups[InstanceID(assembly: assembly, component: component.name, index: 0)] != nil {
             throw OperationError(
                 .refused,
-                "\(component.name) keeps backups of its own, and only it can make or restore one; "
-                    + "for the catalogue's PostgreSQL, see docs/guides/postgres.md")
+                "\(component.name) keeps backups of its own; for the catalogue's PostgreSQL, see docs/guides/postgres.md"
+            )
+        }
+        if component.archive != nil {
+            throw OperationError(.refused, "\(component.name) has no archive; see docs/reference/archives.md")
         }
         throw OperationError(.refused, "\(component.name) has no `backup`; add it to the file, and megam update FILE")
     }
@@ -91,7 +100,12 @@ extension LaunchStore {
     /// Lists the backups of each instance of an assembly whose component has `backup`, and then those that components report.
     public func backups(of name: String) async throws -> [InstanceBackups] {
         let (assembly, inventory) = try await read(name, with: Self.volumeRanges)
-        let own = inventory.ownBackups.filter { $0.key.assembly == name }.sorted { $0.key < $1.key }
+        var reported = inventory.ownBackups.filter { $0.key.assembly == name }
+        for component in assembly.specification.components where component.hasArchive {
+            let first = InstanceID(assembly: name, component: component.name, index: 0)
+            reported[first] = reported[first] ?? .silent(first)
+        }
+        let own = reported.sorted { $0.key < $1.key }
         let saved: [InstanceBackups] = assembly.steered.instances.compactMap { instance in
             guard let component = assembly.steered.component(instance.component), let backup = component.backup,
                 !component.backedUpVolumes(of: instance).isEmpty
@@ -123,7 +137,7 @@ extension LaunchStore {
     }
 
     /// Starts an instance again from a backup: on its node, or elsewhere if that is lost. The instances that share its
-    /// volumes go with it, and get their own backups too.
+    /// volumes go with it, and get their own backups too. A component with an archive restores all its instances from that.
     ///
     /// - Parameter limit: the newest backup up to this time is taken; nil for the newest of all.
     public func restore(_ instance: InstanceID, from limit: Timestamp?, to node: String?) async throws -> Moving {
@@ -136,6 +150,7 @@ extension LaunchStore {
     {
         let deferral = mayWait ? MoveOrder.Deferral(restores: true, upTo: limit) : nil
         let (component, assembly, records) = try await component(of: instance)
+        if component.hasArchive { return try await replay(instance, upTo: limit, to: node) }
         let saver = assembly.steered.saver(of: component) ?? component
         let backup = try records.requireBackup(of: saver, in: instance.assembly)
         return try await reseed(instance, to: node, mayStay: true, avoiding: backup.holder, deferral: deferral) {

@@ -3,7 +3,7 @@ import AssemblySources
 import Operations
 import REST
 
-/// The routes of `megam exec`, `megam run` and the page's console.
+/// The routes of `megam exec`, `run` and `forward`, and of the page's console.
 extension Launches {
     var commandRoutes: [Route] {
         let path = "/v2/assemblies/{name}/commands"
@@ -13,7 +13,9 @@ extension Launches {
                 body: CommandRequest.self, of: CommandEvent.self, handler: startCommand
             )
             .audited()
-            .described("The events are `started`, `stdout`, `stderr` and `exit`. Closing the stream ends the command."),
+            .described(
+                "The events are `started`, `stdout`, `stderr` and `exit`. Closing the stream ends the command. "
+                    + "With `port` and an empty `command`, input and output are those of a connection to that port."),
             .json(
                 .post, "\(path)/input", "Sends input to a command of the caller's.", parameters: [Parameters.name],
                 body: CommandInput.self, handler: sendInput
@@ -26,8 +28,8 @@ extension Launches {
         if let (field, text) = request.complaint { throw Problem.invalid(field, text) }
         // Viewers read the audit too.
         let redaction = grant.snapshot.redaction(of: grant.name)
-        let words = redaction.hide(request.command.joined(separator: " "))
-        let verb = request.oneOff == true ? "run" : "exec"
+        let words = redaction.hide(request.port ?? request.command.joined(separator: " "))
+        let verb = request.port != nil ? "forward" : request.oneOff == true ? "run" : "exec"
         call.audit(detail: "\(verb): \(words)")
         try await call.writeAudit()
         let (assembly, places) = (try grant.assemblySnapshot().assembly, grant.snapshot.places(of: grant.name))

@@ -272,13 +272,18 @@ extension Launches {
 }
 
 extension Caller {
-    /// A binding brings its provider's secrets, so a limited key adds one only to the assemblies that it is for.
+    /// A binding brings its provider's secrets, so a limited key adds one only to the assemblies that it is for. The same holds
+    /// for the right to read an archive.
     fileprivate func requireProviders(
         of next: AssemblySpecification, in organisation: String, after current: AssemblySpecification?
     ) throws {
         let bound = Set(current?.components.flatMap(\.foreignBindings) ?? [])
         for provider in next.components.flatMap(\.foreignBindings) where !bound.contains(provider) {
             guard keyCovers(provider.assembly, in: provider.organisation ?? organisation) else { throw beyondKey }
+        }
+        let read = Set(current?.components.compactMap(\.archive?.reads) ?? [])
+        for source in next.components.compactMap(\.archive?.reads) where !read.contains(source) {
+            guard keyCovers(source, in: organisation) else { throw beyondKey }
         }
     }
 }

@@ -29,6 +29,12 @@ extension Launches {
             order(.delete, "/v2/offsite", "Forgets the bucket. Nothing in it is deleted.") {
                 try await $0.endOffsite()
             },
+            order(.post, "/v2/offsite/automatic", "Gives launches and updates backups that they do not ask for.") {
+                try await $0.setAutomaticBackups(true)
+            },
+            order(.delete, "/v2/offsite/automatic", "Adds no further backups unasked. The present ones go on.") {
+                try await $0.setAutomaticBackups(false)
+            },
             order(.post, "/v2/offsite/backup", "Begins a backup of the cluster.") { try await $0.backUpOffsite() },
             order(.post, "/v2/recovery/key", "Hands out the recovery key. It is a POST so that the audit records it.") {
                 RecoveryKey(recoveryKey: try await $0.recoveryKey())

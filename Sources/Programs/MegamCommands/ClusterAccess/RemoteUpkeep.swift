@@ -44,6 +44,9 @@ private struct RemoteUpkeep: UpkeepAccess {
     func backUpOffsite() async throws -> OffsiteNews {
         try await gateway.send(.post, ["offsite", "backup"], mayRepeat: true)
     }
+    func setAutomaticBackups(_ isOn: Bool) async throws -> OffsiteNews {
+        try await gateway.send(isOn ? .post : .delete, ["offsite", "automatic"], mayRepeat: true)
+    }
     func endOffsite() async throws -> OffsiteNews { try await gateway.send(.delete, ["offsite"], mayRepeat: true) }
     func recoveryKey() async throws -> String { try await gateway.recoveryKey() }
     func run(_ errand: StoreErrand) async throws -> StoreErrand.Answer {

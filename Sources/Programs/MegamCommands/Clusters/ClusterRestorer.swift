@@ -210,7 +210,7 @@ struct ClusterRestorer {
         for first in Set(copies.map(\.first)).sorted() {
             desk.console.complain(
                 "warning: \(first.assembly).\(first.component) waits, because the cluster's backup does not hold its data. "
-                    + "The catalogue's PostgreSQL comes back from its archive: "
+                    + "If the catalogue's PostgreSQL of release 0.4 has an archive, "
                     + "see \"After the loss of the cluster\" in docs/guides/postgres.md")
         }
         for instance in report.lost where !copies.contains(instance) {
@@ -219,10 +219,11 @@ struct ClusterRestorer {
             )
         }
         for (instance, refusal) in report.refusals.sorted(by: { $0.key < $1.key }) {
-            desk.console.complain(
-                printable(
-                    "\(instance) is not restored (megam backups restore \(instance) tries again, and megam move \(instance) --without-data starts it empty): \(refusal)"
-                ))
+            let replayed = InstanceID(instance).flatMap { report.replays?.contains($0) == true ? $0 : nil }
+            let advice =
+                replayed.map { "megam backups restore \($0.assembly).\($0.component) tries again" }
+                ?? "megam backups restore \(instance) tries again, and megam move \(instance) --without-data starts it empty"
+            desk.console.complain(printable("\(instance) is not restored (\(advice)): \(refusal)"))
         }
         guard report.refusals.isEmpty else {
             throw CommandFailure(.assemblyError, "the cluster is back, but not all of its volumes")

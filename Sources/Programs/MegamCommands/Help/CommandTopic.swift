@@ -32,6 +32,7 @@ struct CommandTopic: Sendable {
             Row("Set the number of instances, or autoscale", ScaleCommand.self, PolicyCommand.self),
             Row("Stop an application, or start it again", StopCommand.self, StartCommand.self, RestartCommand.self),
             Row("Run a command, or a TOSCA workflow", RunCommand.self, ExecCommand.self, WorkflowCommand.self),
+            Row("Reach an instance's port from this computer", ForwardCommand.self),
             Row("Remove an application", DestroyCommand.self)),
         CommandTopic(
             "Inspect",

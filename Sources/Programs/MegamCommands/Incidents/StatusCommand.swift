@@ -28,6 +28,7 @@ struct StatusCommand: StoreCommand {
         guard backup.isOwn == true, let instance = backup.instance else {
             return "\(backup.instance?.description ?? "the cluster"): \(age ?? "none yet")"
                 + (backup.hasFailed ? "; the last attempt has failed" : "")
+                + (backup.mayBeInconsistent == true && age != nil ? " (possibly inconsistent)" : "")
         }
         return "\(instance.assembly).\(instance.component): its own, "
             + (age.map { "up to \($0)" } ?? "whose reach is not known yet")
@@ -46,6 +47,8 @@ struct StatusCommand: StoreCommand {
         }
         let backups = status.backups.map(line)
         let unsaved = status.withoutBackup ?? []
+        let offer =
+            status.backsUpAutomatically == false ? ["after megam offsite automatic on, an update gives each one"] : []
         let failing =
             status.failingChannels.isEmpty
             ? "" : "; failing: \(status.failingChannels.joined(separator: ", ")) (see megam notify)"
@@ -69,7 +72,7 @@ struct StatusCommand: StoreCommand {
                 ]
             ),
             ("backups", first(backups, else: "none are set up")),
-            ("no backup", unsaved.isEmpty ? [] : [first(unsaved, else: "").joined(separator: ", ")]),
+            ("no backup", unsaved.isEmpty ? [] : [first(unsaved, else: "").joined(separator: ", ")] + offer),
             (
                 "what if",
                 [status.outlook?.summary ?? "the gateway is computing its first forecast; ask again in a minute"]

@@ -8,7 +8,7 @@ import Waiting
 struct OffsiteCommand: ParsableCommand {
     static let configuration = command(
         "offsite", "Back the whole cluster up to an S3-compatible bucket.",
-        [Show.self, Change.self, Run.self, Key.self, Remove.self])
+        [Show.self, Change.self, Automatic.self, Run.self, Key.self, Remove.self])
 
     struct Show: StoreCommand {
         static let configuration = command("show", "Show the bucket, the last backup, and the volumes that it lacks.")
@@ -37,6 +37,20 @@ struct OffsiteCommand: ParsableCommand {
                 session.console.writeError(Welcome.lines(aboutKey: key).map { $0 + "\n" }.joined())
             }
             try await waiting.finish(news, session)
+        }
+    }
+
+    struct Automatic: StoreCommand {
+        enum State: String, ExpressibleByArgument, CaseIterable { case on, off }
+
+        static let configuration = command(
+            "automatic", "Say whether launches and updates get backups and archives that they do not ask for.")
+
+        @Argument(help: "With off, those that have one keep it.") var state: State
+        @OptionGroup var global: GlobalOptions
+
+        func run(in session: Session) async throws {
+            try await session.show(session.upkeep.setAutomaticBackups(state == .on))
         }
     }
 
@@ -111,6 +125,12 @@ extension Session {
             return Words.fields([
                 ("to", status.to), ("every", status.interval),
                 ("last backup", last ?? "none yet"),
+                (
+                    "automatic",
+                    status.isAutomatic == true
+                        ? "on: each launch and update gets backups of its volumes and databases"
+                        : "off: megam offsite automatic on gives each launch and update backups"
+                ),
                 ("failed", status.failure.map { "on \(status.node ?? "a voter"): \($0)" }),
             ])
         }
@@ -127,9 +147,11 @@ extension Session {
         }
         if news.lacksAccounts { warn(["people and keys are not in the store, so save the gateway's own database too"]) }
         guard !news.unsavedVolumes.isEmpty else { return }
-        warn([
-            "a restore would not bring these volumes back: \(some(news.unsavedVolumes)); give their components a `backup` without `to`, or the catalogue's PostgreSQL its archive"
-        ])
+        let fix =
+            news.status?.isAutomatic == true
+            ? "megam update NAME gives an assembly its backups, unless its file has other ones or declines them"
+            : "give their components a `backup` without `to`, or the catalogue's PostgreSQL its archive"
+        warn(["a restore would not bring these volumes back: \(some(news.unsavedVolumes)); \(fix)"])
     }
 }
 

@@ -31,7 +31,10 @@ struct BackupsListCommand: StoreCommand {
 
     private static func text(_ one: InstanceBackups) -> String {
         if let own = one.own { return text(own, of: one.instance) }
-        var lines = ["\(one.instance) to \(one.to) at \(one.schedule)"]
+        var lines = ["\(one.instance) to \(one.to) at \(one.schedule)\(one.isAutomatic == true ? ", automatic" : "")"]
+        if one.mayBeInconsistent == true {
+            lines.append("possibly inconsistent: its files are saved while it runs, and `backup` has no `before`")
+        }
         if let next = one.next { lines.append("next      \(Words.time(next))") }
         if one.isRunning { lines.append("running   since \(one.attemptedAt.map(Words.time) ?? "-")") }
         if let failure = one.failure { lines.append("failed    \(failure.step): \(failure.detail)") }
@@ -44,7 +47,11 @@ struct BackupsListCommand: StoreCommand {
     private static func text(_ own: OwnBackups, of instance: InstanceID) -> String {
         var lines = ["\(instance.assembly).\(instance.component) keeps backups of its own"]
         if let fault = own.fault { lines.append("failed    \(fault)") }
-        lines.append(own.until.map { "reach     up to \(Words.time($0))" } ?? "it has not said yet how far they reach")
+        let since = own.since.map { "from \(Words.time($0)) " } ?? ""
+        let unknown =
+            own.isSilent == true ? "no instance says how far they reach" : "it has not said yet how far they reach"
+        lines.append(own.until.map { "reach     \(since)up to \(Words.time($0))" } ?? unknown)
+        lines += (own.gaps ?? []).map { "except    \(Words.time($0.from)) to \(Words.time($0.until))" }
         return lines.map(printable).joined(separator: "\n    ") + "\n"
     }
 }
@@ -103,63 +110,7 @@ struct BackupsRunCommand: StoreCommand {
     }
 }
 
-struct BackupsRestoreCommand: StoreCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "restore", abstract: "Start an instance again from a backup, also if its node is lost.",
-        discussion: """
-            Nothing is deleted: the present content stays on its node, as the volume NAME-replaced-N if the instance \
-            stays there.
-
-            \(CommandStatus.help)
-            """)
-
-    @Argument(help: "ASSEMBLY.COMPONENT.INDEX", transform: instanceID)
-    var instance: InstanceID
-
-    @Option(
-        help: ArgumentHelp("Take the newest backup up to this time, day or age (default: now).", valueName: "time"),
-        transform: timeSpan)
-    var from: ClosedRange<Int64>?
-
-    @Option(help: ArgumentHelp("The node (default: its own, or the best one if that is lost).", valueName: "node"))
-    var to: String?
-
-    @OptionGroup var waiting: WaitOptions
-    @OptionGroup var global: GlobalOptions
-
-    func run(in session: Session) async throws {
-        let limit = from.map { Timestamp(milliseconds: $0.upperBound) }
-        let order = try await orderRestore(upTo: limit, in: session)
-        try await session.finish(
-            order, "restoring \(instance) on \(order.to)", title: "the restore of \(instance)", waiting)
-    }
-
-    /// After a launch or a move, no backup is known until the node has read the repository. `--wait` waits for that.
-    private func orderRestore(upTo limit: Timestamp?, in session: Session) async throws -> Moving {
-        do {
-            return try await session.cluster.restore(instance, from: limit, to: to)
-        } catch let error where error.isNotFound && waiting.wait {
-            let assembly = instance.assembly
-            let patience: Duration = min(waiting.waitTimeout, .seconds(60))
-            _ = try await within(patience) { try await Self.awaitListing(of: assembly, session) }
-            return try await session.cluster.restore(instance, from: limit, to: to)
-        }
-    }
-
-    /// Looks at the whole assembly, because another instance may back up the volumes that this one shares.
-    private static func awaitListing(of assembly: String, _ session: Session) async throws {
-        var isAnnounced = false
-        while true {
-            let all = try await session.cluster.backups(of: assembly)
-            guard all.contains(where: { $0.node != nil && $0.isListed == false && $0.failure == nil }) else { return }
-            if !isAnnounced { session.progress("waiting for the node to read the repository") }
-            isAnnounced = true
-            try await Task.sleep(for: backupPollInterval)
-        }
-    }
-}
-
-private let backupPollInterval: Duration = .milliseconds(500)
+let backupPollInterval: Duration = .milliseconds(500)
 
 @Sendable func instanceID(_ text: String) throws -> InstanceID {
     if let instance = InstanceID(text) { return instance }

@@ -62,9 +62,8 @@ extension Examination {
             let isTied = holding.hasOnlyCopy(in: view)
             let blocker = launch.record.blockers?["\(holding.instance)"] ?? Cause.cutOff(of: holding)
             let cause = isTied ? Cause.waitsForVolumes(of: holding) : blocker.withoutForeignText
-            let isSaved = launch.specification.saver(of: holding.component) != nil
-            let restore = isSaved ? [NextStep(.restoreBackup, instance: holding.instance)] : []
-            affect(holding.node, launch, cause, steps: restore + cause.nextSteps)
+            let steps = launch.view.steps(toRecover: holding, cause, isAlive: isAlive)
+            affect(holding.node, launch, cause, steps: steps)
         }
         return left
     }

@@ -56,7 +56,7 @@ extension AssemblyPlanning {
         guard let departure = departure(of: old) else { return false }
         if old.isUnreported, nodes.alive.contains(old.node) { return false }
         let (instance, reason) = (old.instance, departure.reason(leaving: old.node))
-        if departure.order?.node == old.node {
+        if departure.order?.node == old.node || awaitsReplay(old) {
             makeWayForSeed(old, because: reason)
             return true
         }
@@ -128,7 +128,7 @@ extension AssemblyPlanning {
     /// Moves an instance whose nodes are all lost to another node.
     mutating func rescue(_ held: [Holding], _ turn: Turn) {
         guard let old = held.last, held.allSatisfy({ nodes.lost.contains($0.node) && !$0.hasEnded }), !nodes.isBraked,
-            goal.wanted.moveOrder(for: old)?.deferral == nil
+            goal.wanted.moveOrder(for: old)?.deferral == nil, !awaitsReplay(old)
         else { return }
         let instance = old.instance
         let component = turn.awaited == nil ? turn.component : old.component

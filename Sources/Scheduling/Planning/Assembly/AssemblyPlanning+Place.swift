@@ -79,8 +79,10 @@ extension AssemblyPlanning {
         let isAbandoned = home.map { nodes.lost.contains($0) || leavesCopies(on: $0) } == true
         let primary = isAbandoned ? original(for: instance, component) : nil
         let pin = primary == nil ? home : nil
-        let left = order != nil && order?.node == nil ? volume?.node : nil
-        switch findNode(for: instance, component, only: pin ?? order?.node ?? preferred, leaving: left) {
+        let left = order != nil && order?.node == nil && order?.seed == nil ? volume?.node : nil
+        // A replay needs no data, so it does not wait for a node that was lost after the order.
+        let named = order?.node.flatMap { order?.seed?.replay != nil && nodes.lost.contains($0) ? nil : $0 }
+        switch findNode(for: instance, component, only: pin ?? named ?? preferred, leaving: left) {
         case .failure(let refusal):
             progress.refusals[instance] = pin.map { refusal.pinned(instance, to: $0) } ?? refusal.cause
             return false
@@ -146,7 +148,9 @@ extension AssemblyPlanning {
         // An agent of the first release would not echo the number.
         if nodes.knowsRevisions(node) { new.assignment.revision = new.notes.introduced }
         new.assignment.bound = directory.bound(for: component, lastKnown: old?.assignment.bound)
-        if let order = seedOrder(for: instance, component), order.node == node { new.assignment.seed = order.seed }
+        if let order = seedOrder(for: instance, component), order.node == node || order.seed?.replay != nil {
+            new.assignment.seed = order.seed
+        }
         roster.add(new)
         placement.occupy(new.claim)
         return new

@@ -52,7 +52,7 @@ extension AssemblyPlanning {
     /// Has a primary hand over. Returns false while another instance may still become the primary by that.
     mutating func handOver(_ holding: Holding) -> Bool {
         guard let rule = holding.component.primary, rule.handOver != nil, holding.isServing,
-            holding.claimsPrimary || holding.wasHandingOver
+            holding.claimsPrimary || holding.wasHandingOver, !awaitsReplay(holding)
         else { return true }
         let others = roster.runs(of: holding.instance.component).filter {
             $0.node != holding.node || $0.instance != holding.instance

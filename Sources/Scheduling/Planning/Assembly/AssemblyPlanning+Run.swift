@@ -173,11 +173,14 @@ extension AssemblyPlanning {
     private mutating func start(_ instance: InstanceID, _ turn: Turn) {
         for holding in roster[instance] where !holding.assignment.run && !holding.isExcused && !goal.isOutdated(holding)
         {
+            if awaitsReplay(holding) { continue }
             if let other = goal.isOnTrial(holding) ? turn.awaited : turn.missing {
                 if !holding.isCompleted {
                     progress.waits[instance] = Cause.waitsForComponent(instance: instance, component: other)
                 }
-            } else if let reason = formerRun(of: instance, holding.component, on: holding.node) {
+            } else if let reason = formerRun(of: instance, holding.component, on: holding.node)
+                ?? formerRun(beforeReplayIn: holding)
+            {
                 progress.waits[instance] = reason
             } else if !holding.isCompleted, let other = user(inTheWayOf: holding, running: holding.component) {
                 progress.waits[instance] = Cause.waitsForVolume(instance: instance, holder: other)

@@ -7,9 +7,32 @@ extension AssemblyPlanning {
         goal.wanted.moves?["\(instance)"].flatMap { view.awaitsSeed($0, of: instance, component) ? $0 : nil }
     }
 
-    /// Ends an assignment whose volumes get other content on the same node. The next round places the instance again.
+    /// Ends an assignment whose volumes get other content on the same node, or by a replay. The next round places the instance again.
     mutating func makeWayForSeed(_ old: Holding, because reason: Cause) {
-        if letGo(old) { remove(old, because: reason) }
+        guard letGo(old) else { return }
+        // A run sends its last files to the archive while it ends, and only an assignment gives it the right to.
+        if awaitsReplay(old), old.assignment.run || old.latest?.state.isLive == true {
+            return roster.change(old) { $0.assignment.run = false }
+        }
+        remove(old, because: reason)
+    }
+
+    /// Whether an assignment must give way to a restore from its component's archive.
+    func awaitsReplay(_ holding: Holding) -> Bool { goal.wanted.moveOrder(for: holding)?.seed?.replay != nil }
+
+    /// Returns why a restore from an archive cannot begin yet. While any former run lives, it may acknowledge a write that
+    /// the restore would miss.
+    func formerRun(beforeReplayIn holding: Holding) -> Cause? {
+        guard let seed = holding.assignment.seed, seed.replay != nil, let since = seed.groupSince else { return nil }
+        for other in holding.component.instances(of: name) {
+            let assigned = (view.assignments[other] ?? [:]).filter { $0.value.createRevision <= since }.map(\.key)
+            let running = (view.reports[other] ?? [:]).filter { _, stored in
+                stored.value.map { $0.token <= since && $0.state.isLive } ?? false
+            }.map(\.key)
+            guard let node = (assigned + running).filter(nodes.alive.contains).min() else { continue }
+            return Cause.waitsForFormerRun(instance: other, node: node)
+        }
+        return nil
     }
 
     /// Passes on a changed `backup`, which restarts nothing, and drops a seed that the volumes have got.
@@ -50,6 +73,7 @@ extension AssemblyView {
 extension VolumeSeed {
     var reason: Cause {
         guard let source = sources.first else { return Cause.seedCancelled }
+        if let replay { return Cause.restoreOrdered(time: replay.upTo) }
         if source.snapshot != nil || source.newest != nil { return Cause.restoreOrdered(time: source.snapshot?.time) }
         return source.upload != nil ? Cause.importOrdered : Cause.moveOrderedWithData
     }

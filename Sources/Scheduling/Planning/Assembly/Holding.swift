@@ -102,6 +102,21 @@ extension AssemblyView {
             assignments.keys.flatMap(holdings).compactMap { holding in holding.latest.map { (holding.instance, $0) } })
     }
 
+    /// Returns what a person can do about an instance that waits for a lost node, beside the steps of its cause.
+    package func steps(toRecover holding: Holding, _ cause: Cause, isAlive: (String) -> Bool) -> [NextStep] {
+        guard holding.component.hasArchive else {
+            let isSaved = specification?.value?.saver(of: holding.component) != nil
+            return (isSaved ? [NextStep(.restoreBackup, instance: holding.instance)] : []) + cause.nextSteps
+        }
+        // Any instance that is left may have later rows than the archive.
+        let isAnyLeft = assignments.contains {
+            $0.key.component == holding.instance.component && $0.value.keys.contains(where: isAlive)
+        }
+        if isAnyLeft { return cause.nextSteps }
+        return [NextStep(.restoreBackup, instance: holding.instance.first)]
+            + cause.nextSteps.filter { $0.action != .moveWithoutData }
+    }
+
     /// Returns nil if there is no such assignment, or it cannot be read or names another instance.
     func holding(of instance: InstanceID, on node: String) -> Holding? {
         guard let stored = assignments[instance]?[node], let assignment = stored.value, assignment.instance == instance

@@ -72,8 +72,26 @@ struct RequestJudge {
         return .working(outcome.rollout.map(context))
     }
 
+    /// A restore from an archive concerns all instances. Only their health shows that it has reached its moment.
+    private func replay(in component: String, since: Int64, _ goal: Goal, _ outcome: Outcome) -> RequestQueue.Verdict {
+        if outcome.state == .stopped { return .ended(.done, Cause.stopped) }
+        let instances = goal.components[component]?.instances(of: goal.specification.name) ?? []
+        let new = instances.flatMap(view.holdings).filter { $0.token > since }
+        let faults = new.compactMap(\.fault)
+        if let fault = faults.first(where: { $0.kind != .unhealthy }) { return .ended(.failed, fault) }
+        if let first = new.first, new.count == instances.count, new.allSatisfy(\.isUp),
+            first.component.primary == nil || new.primary != nil
+        {
+            return .ended(.done, Cause.arrived(of: new.primary ?? first))
+        }
+        return (instances.compactMap { outcome.blockers[$0] } + faults).first.map { .blocked($0) } ?? .working(nil)
+    }
+
     private func move(_ instance: InstanceID?, _ goal: Goal, _ outcome: Outcome) -> RequestQueue.Verdict {
         guard let instance, goal.wants(instance) else { return .ended(.failed, Cause.noSuchInstance) }
+        if let seed = goal.wanted.moves?["\(instance)"]?.seed, seed.replay != nil {
+            return replay(in: instance.component, since: seed.groupSince ?? 0, goal, outcome)
+        }
         let held = (view.assignments[instance] ?? [:]).inOrder.compactMap { view.holding(of: instance, on: $0.key) }
         if held.count == 1, let holding = held.first {
             if goal.wanted.moveOrder(for: holding) != nil {

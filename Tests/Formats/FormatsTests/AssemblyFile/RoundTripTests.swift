@@ -130,6 +130,10 @@ private let everyField = """
           env: {URL: "x://${client.name}@${self.host}"}
           organisations: [acme] #?
       reader: {command: read, binds: [ledger-replicas]} #?
+      journal: {command: write, volumes: [data], archive: {to: offsite, reads: other}} #?
+      diary: {command: write, volumes: [data], archive: {to: "https://s3.example.com/diary"}} #?
+      cache: {command: keep, volumes: [data], backup: {schedule: "0 3 * * *", to: auto}} #?
+      scratch: {command: keep, volumes: [data], backup: none} #?
     policies:
       mend: {components: [web], heal: {after: 20s, restarts: 3, replacements: 2, brake: 70%}} #?
       evenly: {components: [site], spread: "label:rack"} #?
@@ -145,7 +149,7 @@ private let everyField = """
 
 /// The optional fields of a specification that no file of this form sets.
 private let notFromTheFile: Set = [
-    "RouteSpecification.isAdded",
+    "RouteSpecification.isAdded", "ArchiveRule.isAutomatic", "BackupSpecification.isAutomatic",
     "AssemblySpecification.givenInputs", "AssemblySpecification.hasOwnMachines", "AssemblySpecification.outputs",
     "AssemblySpecification.revision", "AssemblySpecification.workflows", "ComponentSpecification.restartedByRevision",
     "ComponentSpecification.runsLifecycle", "ComponentSpecification.runsPlaybooks",

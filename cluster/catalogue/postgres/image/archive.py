@@ -1,10 +1,15 @@
 """The archive in S3, which pgBackRest keeps: base backups, and the write-ahead log between them."""
 
+import http.client
 import json
+import os
 import re
+import ssl
 import subprocess
 from collections.abc import Sequence
+from contextlib import closing
 from dataclasses import dataclass
+from functools import cache
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -12,7 +17,7 @@ import lives
 from history import HISTORY, SEGMENT, Backup, position
 from settings import ARCHIVE_CONFIGURATION, DATA, PRIVATE, PUSH_SCRIPT, SOCKETS, replace_file, variable
 
-SECRETS = ("ARCHIVE_ACCESS_KEY", "ARCHIVE_SECRET_KEY", "ARCHIVE_PASSWORD")
+SECRETS = ("ARCHIVE_ACCESS_KEY", "ARCHIVE_SECRET_KEY", "ARCHIVE_PASSWORD", "MEGAM_ARCHIVE_KEY")
 # The status of `pgbackrest info` for an archive that it cannot read.
 UNREADABLE = 99
 ANSWER_SECONDS = 60
@@ -39,13 +44,41 @@ class ArchiveError(RuntimeError):
         super().__init__(" ".join([first, *dict.fromkeys(re.findall("<(?:Code|Message)>(.*?)</", output))]))
 
 
+def is_in_cluster() -> bool:
+    """Whether the archive is in the cluster's bucket, which the agent leads to."""
+    return bool(variable("MEGAM_ARCHIVE_URL"))
+
+
 def is_wanted() -> bool:
-    return bool(variable("ARCHIVE_URL"))
+    return is_in_cluster() or variable("ARCHIVE_URL") not in ("", "auto", "none")
 
 
-def run(*words: str) -> str:
+def address() -> str:
+    return variable("MEGAM_ARCHIVE_URL") or variable("ARCHIVE_URL")
+
+
+@cache
+def password(assembly: str) -> str:
+    """In the cluster's bucket each assembly has its own, which follows from the recovery key."""
+    if not is_in_cluster():
+        return variable("ARCHIVE_PASSWORD")
+    url, context = urlsplit(address()), ssl.create_default_context(cafile=variable("MEGAM_STORE_CACERT"))
+    try:
+        with closing(http.client.HTTPSConnection(url.netloc, timeout=20, context=context)) as connection:
+            connection.request("GET", f"{url.path}/{assembly}?password", headers={"Authorization": f"Bearer {variable('MEGAM_ARCHIVE_KEY')}"})
+            answer = connection.getresponse()
+            text = answer.read().decode()
+    except (OSError, http.client.HTTPException) as error:
+        raise ArchiveError(f"the agent does not answer: {error}") from None
+    if answer.status != 200:
+        raise ArchiveError(f"the cluster does not give the archive's password:\n{text}")
+    return text
+
+
+def run(*words: str, environment: dict[str, str] | None = None) -> str:
     def call(words: Sequence[str], timeout: float | None = None) -> subprocess.CompletedProcess[str]:
-        return subprocess.run(["pgbackrest", *words], capture_output=True, text=True, errors="replace", stdin=subprocess.DEVNULL, timeout=timeout)
+        return subprocess.run(
+            ["pgbackrest", *words], capture_output=True, text=True, errors="replace", stdin=subprocess.DEVNULL, timeout=timeout, env=environment)  # fmt: skip
 
     try:
         done = call(words, timeout=None if words[0] in ("backup", "restore") else ANSWER_SECONDS)
@@ -72,11 +105,16 @@ class Folder:
 
     @property
     def path(self) -> str:
-        prefix = urlsplit(variable("ARCHIVE_URL")).path.strip("/").split("/")[1:]
+        prefix = urlsplit(address()).path.strip("/").split("/")[1:]
         return "/" + "/".join(filter(None, [*prefix, self.assembly, self.life]))
 
+    @property
+    def environment(self) -> dict[str, str]:
+        """The variables with which pgBackRest opens it."""
+        return os.environ | {"PGBACKREST_REPO1_CIPHER_PASS": password(self.assembly)}
+
     def run(self, command: str, *words: str) -> str:
-        return run(command, f"--repo1-path={self.path}", *words)
+        return run(command, f"--repo1-path={self.path}", *words, environment=self.environment)
 
     def listing(self, *inner: str) -> dict[str, dict[str, Any]]:
         """The files and folders in one folder, by name."""
@@ -86,25 +124,21 @@ class Folder:
         self.run("repo-put", "probe")
         self.run("repo-rm", "probe")
 
-    def info(self) -> dict[str, Any]:
+    def contents(self) -> tuple[list[int], list[Backup]]:
+        """The system identifier of the database that has begun this archive, if one has, and the base backups, the oldest first."""
         # With a wrong password, its message quotes raw bytes.
         [stanza] = json.loads(self.run("info", "--output=json"), strict=False)
         if stanza["status"]["code"] == UNREADABLE:
             raise ArchiveError(" ".join(each["status"]["message"] for each in stanza["repo"]))
-        return stanza
-
-    def owners(self) -> list[int]:
-        """The system identifier of the database that has begun this archive; empty before that."""
-        return [each["system-id"] for each in self.info()["db"]]
-
-    def backups(self) -> list[Backup]:
-        """The base backups, the oldest first."""
-        return [
+        return [each["system-id"] for each in stanza["db"]], [
             Backup(
                 each["label"], each["type"] == "full", each["timestamp"]["start"], each["timestamp"]["stop"],
                 int(each["archive"]["start"][:8], 16), position(each["lsn"]["start"]), position(each["lsn"]["stop"]))
-            for each in self.info()["backup"]
+            for each in stanza["backup"]
         ]  # fmt: skip
+
+    def backups(self) -> list[Backup]:
+        return self.contents()[1]
 
     def log(self, since: int) -> dict[str, dict[str, Any]]:
         """The history files and the segments, by their names in pg_wal. It leaves out the folders before the position `since`."""
@@ -130,23 +164,25 @@ def lives_of(assembly: str) -> list[str]:
 
 def configure(own: Folder | None) -> None:
     """Without `own`, as before a replica has its data, pgBackRest is led to a folder that never has an archive."""
-    url = urlsplit(variable("ARCHIVE_URL"))
+    replace_file(PUSH_SCRIPT, PUSH)
+    url, agents_key = urlsplit(address()), variable("MEGAM_ARCHIVE_KEY")
     options = {
         "repo1-type": "s3", "repo1-s3-uri-style": "path", "repo1-s3-endpoint": url.hostname, "repo1-storage-port": url.port or 443,
         "repo1-s3-bucket": url.path.strip("/").split("/")[0], "repo1-path": (own or Folder(variable("MEGAM_ASSEMBLY"), "none")).path,
         "repo1-s3-region": variable("ARCHIVE_REGION"),
-        "repo1-s3-key": variable("ARCHIVE_ACCESS_KEY"), "repo1-s3-key-secret": variable("ARCHIVE_SECRET_KEY"),
-        "repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": variable("ARCHIVE_PASSWORD"),
+        "repo1-s3-key": agents_key or variable("ARCHIVE_ACCESS_KEY"), "repo1-s3-key-secret": agents_key or variable("ARCHIVE_SECRET_KEY"),
+        "repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": password(variable("MEGAM_ASSEMBLY")),
         "repo1-retention-full-type": "time", "repo1-retention-full": variable("ARCHIVE_DAYS"),
         "repo1-bundle": "y", "compress-type": "zst", "start-fast": "y", "log-level-file": "off",
         # Segments are small, so a busy database needs several on their way at once.
         "archive-async": "y", "spool-path": PRIVATE / "spool",
     }  # fmt: skip
-    if variable("ARCHIVE_AUTHORITY"):
+    if is_in_cluster():
+        options |= {"repo1-storage-ca-file": variable("MEGAM_STORE_CACERT"), "repo1-storage-upload-chunk-size": "5MiB"}
+    elif variable("ARCHIVE_AUTHORITY"):
         replace_file(PRIVATE / "authority.pem", variable("ARCHIVE_AUTHORITY") + "\n")
         options["repo1-storage-ca-file"] = PRIVATE / "authority.pem"
     lines = ["[global]", *(f"{name}={value}" for name, value in options.items())]
     lines += ["[global:archive-push]", "process-max=4", "[global:archive-get]", "process-max=4"]
     lines += ["[postgres]", f"pg1-path={DATA}", f"pg1-socket-path={SOCKETS}"]
-    replace_file(PUSH_SCRIPT, PUSH)
     replace_file(ARCHIVE_CONFIGURATION, "\n".join(lines) + "\n")

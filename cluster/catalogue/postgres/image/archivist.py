@@ -1,17 +1,20 @@
 """Keeps the primary's archive whole, makes its base backups, and knows up to when it can be restored."""
 
 import time
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass
 
 import archive
 import pulse
 from history import SEGMENT, Backup, History, history_name, kind_due, position, position_text
+from lives import reach
 from local import connect
 from psycopg2.extensions import cursor as Cursor
 from settings import ARCHIVE_COMMAND, DATA, segment_bytes, shown, system_identifier
 
 SURVEY_SECONDS = 600
+# The report covers this many earlier lives of the name.
+REPORTED_LIVES = 8
 # A gap, or the loss of all backups, is reported for this long after a new base backup has ended it.
 NOTICE_SECONDS = 3600
 # The bucket may fail for this long without an incident.
@@ -54,9 +57,9 @@ class Survey:
         """Also queues the files that a former primary has failed to send."""
         folder, began = archive.Folder.own(), time.monotonic()
         # It needs pgBackRest's locks, which a backup and a busy log hold. It fails for another database's archive.
-        if folder.owners() != [system_identifier()]:
+        owners, backups = folder.contents()
+        if owners != [system_identifier()]:
             folder.run("stanza-create")
-        backups = folder.backups()
         history, end = own_history()
         usable = [backup for backup in backups if history.holds(backup)]
         first = next((backup for backup in reversed(usable) if backup.ended_at < time.time() - NOTICE_SECONDS), usable[0] if usable else None)
@@ -88,6 +91,8 @@ class Archivist:
         self.survey_due = 0.0
         self.backed_up_at = float("-inf")
         self.is_superseded = self.is_overridden = False
+        self.restorable_since: int | None = None
+        self.gaps: list[tuple[int, int]] = []
         self.restorable_until: float | None = None
         # The lasting failures by their subject, each with the time since which it lasts.
         self.failures: dict[str, tuple[str, float]] = {}
@@ -127,9 +132,15 @@ class Archivist:
 
     def look(self) -> None:
         self.survey_due = time.monotonic() + SURVEY_SECONDS
-        former, found, own = self.survey, Survey.take(), archive.Folder.own()
+        own = archive.Folder.own()
+        # With a new recovery key, the cluster's bucket has new passwords.
+        archive.password.cache_clear()
+        archive.configure(own)
+        former, found = self.survey, Survey.take()
         self.survey = found
-        later = [life for life in archive.lives_of(own.assembly) if life > own.life]
+        lives = archive.lives_of(own.assembly)
+        later = [life for life in lives if life > own.life]
+        self.restorable_since, self.gaps = reach(self.first_moments(own, lives, found.backups))
         self.is_superseded = bool(later)
         if former and former.backups and not found.backups:
             self.tell("its base backups have vanished from the bucket, so no earlier moment can be restored; the archive begins anew", NOTICE_SECONDS)
@@ -142,6 +153,16 @@ class Archivist:
         # PostgreSQL looks for queued files only after a switch, or once a minute.
         if waiting():
             pulse.switch_log()
+
+    @staticmethod
+    def first_moments(own: archive.Folder, lives: list[str], backups: list[Backup]) -> dict[str, int | None]:
+        """The first moment that each recent life can restore; None for one without a backup that opens."""
+        found: dict[str, list[Backup]] = {own.life: backups}
+        for life in [each for each in lives if each < own.life][-REPORTED_LIVES:]:
+            found[life] = []
+            with suppress(archive.ArchiveError):
+                found[life] = archive.Folder(own.assembly, life).backups()
+        return {life: kept[0].ended_at + 1 if kept else None for life, kept in found.items()}
 
     def follow(self, survey: Survey) -> None:
         """Moves the restorable time and the slot up to the first segment that is not sent yet."""

@@ -22,6 +22,7 @@ import archive
 import archivist
 import clients
 import founding
+import in_place
 import inputs
 import keeper
 import local
@@ -71,10 +72,13 @@ def make_certificate() -> None:
 def start() -> None:
     os.umask(0o077)
     inputs.check_form()
+    in_place.take_order()
     set_unfinished_data_aside()
     inputs.require_same_passwords()
     if archive.is_wanted():
-        archive.configure(archive.Folder.own() if settings.has_data() else None)
+        # Without a voter there is no password. That must not keep the database down, and the keeper asks again.
+        with suppress(archive.ArchiveError):
+            archive.configure(archive.Folder.own() if settings.has_data() else None)
     changes = inputs.Changes()
     changes.check()
     make_certificate()
@@ -113,7 +117,7 @@ def import_dump(name: str, *options: str) -> None:
 
 def archive_now() -> None:
     if not archive.is_wanted():
-        sys.exit("there is no archive; give the input archive-url")
+        sys.exit("there is no archive; see docs/guides/postgres.md")
     require_primary()
     survey = archivist.Survey.take()
     # A restore stops at the first commit after its moment, which has whole seconds.

@@ -11,6 +11,7 @@ from itertools import takewhile
 from pathlib import Path
 
 import archive
+import in_place
 import inputs
 import lives
 import psycopg2
@@ -32,20 +33,28 @@ FETCHED = PRIVATE / "fetched"
 
 
 def found() -> None:
-    name, (source, names_life, chosen) = variable("MEGAM_ASSEMBLY"), variable("RESTORE_FROM").partition("/")
+    name, order = variable("MEGAM_ASSEMBLY"), in_place.pending()
+    source, names_life, chosen = (name if order else variable("RESTORE_FROM")).partition("/")
+    if archive.is_wanted():
+        archive.configure(None)
+    elif order:
+        raise InputError("restore: this database has no archive")
     archived = archive.lives_of(source) if source else []
     if source and not archived:
         raise InputError(f"restore-from: the bucket has no base backup in {archive.Folder(source, '').path}; check the name and archive-url")
     if names_life and chosen not in archived:
         raise InputError(f"restore-from: choose one of {', '.join(f'{source}/{each}' for each in archived)}")
-    life = lives.Life.begin(datetime.now(UTC), follows=archived[-1] if source == name else None)
+    predecessors = archived if source == name else archive.lives_of(name) if archive.is_in_cluster() else []
+    life = lives.Life.begin(datetime.now(UTC), follows=max(predecessors, default=None))
     if archive.is_wanted():
         inputs.check_archive(life)
-    if life.follows is not None:
+    # The cluster has ended the former runs before an order, and only one database has its name there.
+    if life.follows is not None and not order and not archive.is_in_cluster():
         require_quiet(archive.Folder(name, life.follows))
     if source:
-        moment = inputs.restore_moment()
-        restore(archive.Folder(source, chosen if names_life else lives.life_at(archived, moment)), moment)
+        moment = inputs.restore_moment() if not order else None if order == in_place.LATEST else datetime.fromisoformat(order)
+        chosen = chosen if names_life else lives.life_at(archived, moment)
+        restore(archive.Folder(source, chosen), moment, is_in_place=bool(order), has_ended=not names_life and chosen != archived[-1])
         replace_file(DATA / lives.FILE, life.text)
     else:
         create(life)
@@ -79,8 +88,11 @@ def require_quiet(former: archive.Folder) -> None:
         raise InputError(f"restore-from: another {former.assembly} still writes to this archive; end it first, or launch under another name")
 
 
-def restore(source: archive.Folder, moment: datetime | None) -> None:
-    """Fills the data directory with all that was committed before the moment, or with all that the archive has. Anything less fails."""
+def restore(source: archive.Folder, moment: datetime | None, is_in_place: bool, has_ended: bool) -> None:
+    """Fills the data directory with all that was committed before the moment, or with all that the archive has. Anything less fails.
+
+    `has_ended` says that a later life has taken its place.
+    """
     try:
         backups = source.backups()
     except archive.ArchiveError as error:
@@ -108,10 +120,18 @@ def restore(source: archive.Folder, moment: datetime | None) -> None:
     needed = history.names(backup.start, max(history.end_of(files), backup.stop))
     whole = list(takewhile(files.__contains__, needed))
     ends_at = max((files[name]["time"] for name in whole), default=backup.ended_at)
-    gap = gap_advice(needed[len(whole)], ends_at, backups[backups.index(backup) + 1 :]) if whole != needed else None
-    if gap and not variable("RESTORE_TO"):
+    # An order has no word for a gap, so it names the gap's own time.
+    consent = f"megam backups restore {source.assembly} --from {shown(ends_at)}" if is_in_place else f"restore-to={inputs.UP_TO_GAP}"
+    gap = gap_advice(needed[len(whole)], ends_at, backups[backups.index(backup) + 1 :], consent) if whole != needed else None
+    if gap and not moment and (is_in_place or not variable("RESTORE_TO")):
         raise RuntimeError(gap)
+    if gap and is_in_place and moment and int(moment.timestamp()) == int(ends_at):
+        moment = None
     reached = replay(source, timeline, moment)
+    # PostgreSQL stops only at a commit after the moment, and a life that had ended by then has none.
+    if reached is None and moment and has_ended and not gap and set(FETCHED.read_text().split()).issuperset(whole):
+        reached = replay(source, timeline, None)
+        reached = reached if reached is not None and reached <= moment.timestamp() else None
     fetched = set(filter(SEGMENT.fullmatch, FETCHED.read_text().split()))
     # In place of a missing file PostgreSQL takes a former primary's, which may have commits that were given up.
     has_strayed = any(history.name_of(history.number_of(name)) != name for name in fetched)
@@ -122,10 +142,10 @@ def restore(source: archive.Folder, moment: datetime | None) -> None:
     print(f"restore: done; the last commit in the data is of {shown(reached or backup.ended_at)}")
 
 
-def gap_advice(missing: str, whole_until: float, later: list[Backup]) -> str:
+def gap_advice(missing: str, whole_until: float, later: list[Backup], consent: str) -> str:
     fact = f"restore: the archive lacks the file {missing} of the log, which follows {shown(whole_until)}"
     again = f", and moments after {shown(later[0].ended_at)} work again" if later else ""
-    return f"{fact}; restore-to={inputs.UP_TO_GAP} gives all before it{again}"
+    return f"{fact}; {consent} gives all before it{again}"
 
 
 def replay(source: archive.Folder, timeline: int, moment: datetime | None) -> float | None:
@@ -144,7 +164,7 @@ def replay(source: archive.Folder, timeline: int, moment: datetime | None) -> fl
     configuration.touch()
     (DATA / "recovery.signal").touch()
     words = [f"--{name}={value}" for name, value in parameters.items()]
-    with subprocess.Popen(["postgres", f"--config-file={configuration}", *words]) as server:
+    with subprocess.Popen(["postgres", f"--config-file={configuration}", *words], env=source.environment) as server:
         try:
             return last_commit(server, DATA / "recovery.signal")
         finally:

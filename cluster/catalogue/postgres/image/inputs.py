@@ -46,18 +46,22 @@ def check_form() -> None:
     if variable("RESTORE_TO") and not variable("RESTORE_FROM"):
         raise InputError("restore-to: also give restore-from, and launch a new database")
     if variable("RESTORE_FROM") and not (archive.is_wanted() and re.fullmatch("[a-z0-9-]+(/[0-9TZ]*)?", variable("RESTORE_FROM"))):
-        raise InputError("restore-from: name an assembly, and give the inputs of its archive too")
+        raise InputError("restore-from: name an assembly, and give the inputs of its archive too; archive-url=offsite is the cluster's bucket")
     restore_moment()
     if not archive.is_wanted():
+        return
+    if not re.fullmatch("[1-9][0-9]{0,3}", variable("ARCHIVE_DAYS")):
+        raise InputError("archive-days: write a number from 1 to 9999")
+    if archive.is_in_cluster():
+        if variable("ARCHIVE_PASSWORD"):
+            raise InputError("archive-password: it has no effect in the cluster's bucket; give archive-url too, or leave it out")
         return
     url = urlsplit(variable("ARCHIVE_URL"))
     if url.scheme != "https" or not url.hostname or url.username or not url.path.strip("/"):
         raise InputError("archive-url: write https://HOST/BUCKET with an optional /PREFIX; pgBackRest needs HTTPS")
-    for name in ("access-key", "secret-key", "password", "region", "days"):
+    for name in ("access-key", "secret-key", "password", "region"):
         if not re.fullmatch(r"\S(.*\S)?", variable(f"ARCHIVE_{name.upper().replace('-', '_')}")):
             raise InputError(f"archive-{name}: an archive needs it, as one line without spaces at its ends")
-    if not re.fullmatch("[1-9][0-9]{0,3}", variable("ARCHIVE_DAYS")):
-        raise InputError("archive-days: write a number from 1 to 9999")
 
 
 def value_in_postgres(name: str, value: str) -> str:
@@ -98,19 +102,22 @@ def check_archive(life: Life) -> None:
         archived = archive.lives_of(name)
         folder.try_writing()
     except archive.ArchiveError as error:
-        raise InputError(f"archive-url: the bucket cannot be used; check the URL, the region and the two keys: {error}") from None
+        fix = "see megam offsite" if archive.is_in_cluster() else "check the URL, the region and the two keys"
+        raise InputError(f"archive-url: the bucket cannot be used; {fix}: {error}") from None
     try:
-        owners = folder.owners()
+        owners, _ = folder.contents()
     except archive.ArchiveError as error:
         raise InputError(f"archive-password: it does not open the archive; a new password needs a new archive-url too: {error}") from None
-    if not life.may_join(archived) or (owners and has_data() and system_identifier() not in owners):
+    if not life.may_join(archived, owns_name=archive.is_in_cluster()) or (owners and has_data() and system_identifier() not in owners):
         raise InputError(
             f"archive-url: {archive.Folder(name, '').path} in the bucket has the archive of another database named {name}. "
             f"To bring that one back, launch with restore-from={name}. Otherwise choose another name or another archive-url")  # fmt: skip
 
 
 def digest(*names: str) -> str:
-    return hashlib.sha256(json.dumps([variable(name) for name in names]).encode()).hexdigest()
+    # The agent's address and key change with each run, and the place behind them does not.
+    values = [variable(name) for name in names] + (["offsite"] if "ARCHIVE_URL" in names and archive.is_in_cluster() else [])
+    return hashlib.sha256(json.dumps(values).encode()).hexdigest()
 
 
 class Changes:
@@ -127,11 +134,12 @@ class Changes:
 
     def check(self) -> None:
         if self.has("restore") and self.accepted and has_data() and variable("RESTORE_FROM"):
-            raise InputError("restore-from, restore-to: an update does not replace the data; launch a new database with them")
+            raise InputError("restore-from, restore-to: an update does not replace the data; use megam backups restore, or launch a new database with them")
         if self.has("settings"):
             check_settings()
         # An empty instance either copies a primary, which has checked the archive, or founds the database, and checks it then.
         if self.has("archive") and archive.is_wanted() and has_data():
+            archive.configure(archive.Folder.own())
             check_archive(Life.read(DATA))
 
     def accept(self) -> None:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import archive
 import clients
+import in_place
 import lock
 import psycopg2
 from archivist import SLOT, Archivist
@@ -48,6 +49,12 @@ class Turn:
         self.refusals: dict[str, str] = {}
         self.settled_count: int | None = None
         self.settled_clients: dict[str, str] | None = None
+        self.has_finished_restore = False
+
+    def finish_restore(self) -> None:
+        if not self.has_finished_restore:
+            in_place.finish()
+            self.has_finished_restore = True
 
     def keep(self) -> None:
         variables = current_variables()
@@ -102,6 +109,8 @@ class Keeper:
         duties: dict[str, tuple[Callable[[], object], float]] = {
             "clients": (lambda: self.as_primary(Turn.keep), 1),
             "writes": (lambda: self.as_primary(lambda turn: turn.pulse.beat()), 10),
+            "restore": (lambda: self.as_primary(Turn.finish_restore), 1),
+            "archive: its settings": (self.configure_archive, 1),
             "archive": (lambda: self.as_archivist(Archivist.keep_log), 3),
             "archive: a base backup": (lambda: self.as_archivist(Archivist.keep_backups), 2),
             "failover": (self.watch_primary, 1),
@@ -119,13 +128,16 @@ class Keeper:
         if (turn := self.turn) and turn.archivist:
             work(turn.archivist)
 
+    def configure_archive(self) -> None:
+        """A replica knows its life only when it has its data."""
+        if archive.is_wanted() and has_data() and not RESTORING.exists() and self.configured != (own := archive.Folder.own()):
+            archive.configure(own)
+            self.configured = own
+
     def observe(self) -> None:
         said = primary_status()
         if said:
             RESTORING.unlink(missing_ok=True)
-        if archive.is_wanted() and has_data() and not RESTORING.exists() and self.configured != (own := archive.Folder.own()):
-            archive.configure(own)
-            self.configured = own
         if said and self.turn and said.get("timeline") == self.turn.status.get("timeline"):
             self.turn.status = said
         elif said or not self.is_only_slow():
@@ -144,6 +156,8 @@ class Keeper:
         no_primary = "no instance is the primary, and this one may lack the last commits; bring the others back, or see docs/guides/postgres.md"
         write_outputs({
             "CLIENTS": turn and ",".join(sorted(turn.ready)),
+            "MEGAM_RESTORABLE_SINCE": until and archivist and archivist.restorable_since,
+            "MEGAM_RESTORABLE_GAPS": until and archivist and " ".join(f"{first}-{last}" for first, last in archivist.gaps),
             "MEGAM_RESTORABLE_UNTIL": archive.is_wanted() and (str(int(until)) if until else "unknown"),
             "MEGAM_BACKUP_FAULT": archivist and (archivist.fault or "")[:400],
             "MEGAM_FAULT": no_primary if is_leaderless else turn and turn.pulse.fault,

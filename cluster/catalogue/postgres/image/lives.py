@@ -5,7 +5,7 @@ A life's folder is ASSEMBLY/TIME in the bucket. A database of release 0.4 has th
 
 import json
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -37,12 +37,29 @@ class Life:
     def text(self) -> str:
         return json.dumps(asdict(self))
 
-    def may_join(self, archived: Collection[str]) -> bool:
-        """Whether it may archive beside these lives of its name. A stranger would pass for their successor in a restore."""
-        return not archived or self.name in archived or self.follows == max(archived)
+    def may_join(self, archived: Collection[str], owns_name: bool = False) -> bool:
+        """Whether it may archive beside these lives of its name. A stranger would pass for their successor in a restore.
+
+        In the cluster's bucket it owns the name: the earlier lives are those of launches that a person has destroyed.
+        """
+        return not archived or self.name in archived or self.follows == max(archived) or (owns_name and self.name > max(archived))
 
 
 def life_at(archived: Collection[str], moment: datetime | None) -> str:
     """The life that a restore takes: the last that began before the moment, or else the first."""
     limit = moment.astimezone(UTC).strftime(FORM) if moment else max(archived)
     return max((name for name in archived if name <= limit), default=min(archived))
+
+
+def reach(first_moments: Mapping[str, int | None]) -> tuple[int | None, list[tuple[int, int]]]:
+    """The earliest moment that these lives can restore, and the gaps after it: from each later life's start up to its first moment."""
+    since: int | None = None
+    gaps: list[tuple[int, int]] = []
+    began: int | None = None
+    for name, first in sorted(first_moments.items()):
+        if since is not None and began is None:
+            began = int(datetime.strptime(name, FORM).replace(tzinfo=UTC).timestamp())
+        if first is not None:
+            gaps += [(began, first - 1)] if began is not None else []
+            since, began = since or first, None
+    return since, gaps

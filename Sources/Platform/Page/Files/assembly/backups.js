@@ -5,14 +5,15 @@ import { h } from "../base/draw.js";
 import { nodes, watched } from "../base/live.js";
 import { ago, clock, count, day, plain, shortName, when } from "../base/words.js";
 import { ask, report, tell } from "../parts/dialog.js";
-import { choice, rowButton } from "../parts/forms.js";
+import { choice, field, rowButton } from "../parts/forms.js";
 import { aside, help, loaded, section, state, table } from "../parts/layout.js";
 import { mayChange } from "./actions.js";
 
 /**
  * @typedef {{instance: string, node?: string, schedule: string, to: string, next?: string, backups: string[], isRunning: boolean,
- *   verifiedAt?: string, failure?: {step: string, detail: string}, warnings: string[], own?: OwnBackups}} Backups
- * @typedef {{until?: string, fault?: string}} OwnBackups
+ *   verifiedAt?: string, failure?: {step: string, detail: string}, warnings: string[], own?: OwnBackups,
+ *   mayBeInconsistent?: boolean}} Backups
+ * @typedef {{since?: string, until?: string, fault?: string}} OwnBackups
  */
 
 /** @param {Backups} item */
@@ -35,19 +36,39 @@ function askRestore({ instance, backups }) {
 }
 
 /** @param {Backups} item */
-function condition({ backups: [newest], isRunning, failure, verifiedAt, warnings }) {
+function askReplay({ instance }) {
+  const name = shortName(instance).replace(/\.0$/, "");
+  ask({
+    title: `Restore ${name}?`,
+    body: () => [
+      h("p", {}, "All its instances stop, and start again from the archive. Their present data is kept as volumes of their own."),
+      field("Moment", "from", { type: "datetime-local", step: "1" }, "In this computer's time zone. Empty takes all that the archive has."),
+    ],
+    verb: "Restore",
+    isDangerous: true,
+    async submit({ from }) {
+      const answer = await change("POST", path`instances/${instance}/restore`, { from: from ? new Date(from).toISOString() : undefined });
+      tell(`${name} is being restored.`, answer);
+    },
+  });
+}
+
+/** @param {Backups} item */
+function condition({ backups: [newest], isRunning, failure, verifiedAt, warnings, mayBeInconsistent }) {
   return [
     isRunning ? state("busy", "backing up") : state(failure ? "bad" : newest ? "good" : "idle", newest ? ago(newest) : "none yet"),
     failure && h("div.small.failed", {}, `The last attempt failed (${failure.step}): ${plain(failure.detail)}`),
     warnings.map(text => h("div.small.warned", {}, plain(text))),
     verifiedAt && aside(`verified ${ago(verifiedAt)}`),
+    mayBeInconsistent && aside("possibly inconsistent: saved while it runs"),
   ];
 }
 
 /** @param {OwnBackups} own */
-function reach({ until, fault }) {
+function reach({ since, until, fault }) {
   return [
     state(fault ? "bad" : "idle", until ? `up to ${ago(until)}` : "not known yet"),
+    since && aside(`from ${day(since)} ${clock(since)}`),
     fault && h("div.small.failed", {}, plain(fault)),
   ];
 }
@@ -66,6 +87,7 @@ export function backupSection({ signal, name }) {
       ".actions": mayChange(assembly) && (each => [
         each.node && !each.isRunning && rowButton("Back up", shortName(each.instance), () => start(each.instance)),
         each.backups.length > 0 && rowButton("Restore…", shortName(each.instance), () => askRestore(each)),
+        each.own && rowButton("Restore…", shortName(each.instance), () => askReplay(each)),
       ]),
     }, ["No backups, so these volumes are lost with their nodes. Add ", h("code", {}, "backup"), " to their components."])),
     help("volumes", "", "About backups"));

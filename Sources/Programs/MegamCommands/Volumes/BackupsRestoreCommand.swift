@@ -1,0 +1,110 @@
+import ArgumentParser
+import CloudOperations
+import LaunchModel
+import Operations
+import Waiting
+
+struct BackupsRestoreCommand: StoreCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "restore",
+        abstract: "Start an instance or a database again from a backup, also if its node is lost.",
+        discussion: """
+            A component with an archive, such as the catalogue's PostgreSQL, is restored as a whole, to the moment of --from.
+
+            Nothing is deleted: the present content stays on its node, as the volume NAME-replaced-N if the instance \
+            stays there.
+
+            \(CommandStatus.help)
+            """)
+
+    /// An archive that is further behind has an incident.
+    private static let archivePatience: Duration = .milliseconds(OwnBackups.mostLagMilliseconds)
+
+    @Argument(help: "An instance, or an assembly or a component in which only one thing has backups.")
+    var name: String
+
+    @Option(
+        help: ArgumentHelp("Take the newest backup up to this time, day or age (default: now).", valueName: "time"),
+        transform: timeSpan)
+    var from: ClosedRange<Int64>?
+
+    @Option(help: ArgumentHelp("The node (default: its own, or the best one if that is lost).", valueName: "node"))
+    var to: String?
+
+    @OptionGroup var waiting: WaitOptions
+    @OptionGroup var global: GlobalOptions
+
+    private var assembly: String { String(name.prefix { $0 != "." }) }
+
+    func validate() throws {
+        guard [name, name + ".0", name + ".a.0"].contains(where: { InstanceID($0) != nil }) else {
+            throw ValidationError("write an instance such as shop.db.0 (ASSEMBLY.COMPONENT.INDEX), or shop.db, or shop")
+        }
+    }
+
+    func run(in session: Session) async throws {
+        let all = try await session.cluster.backups(of: assembly)
+        let instance = try choose(among: all)
+        if all.contains(where: { $0.instance == instance && $0.own != nil }) {
+            return try await replay(instance, in: session)
+        }
+        let order = try await orderRestore(of: instance, in: session)
+        try await session.finish(
+            order, "restoring \(instance) on \(order.to)", title: "the restore of \(instance)", waiting)
+    }
+
+    private func choose(among all: [InstanceBackups]) throws -> InstanceID {
+        if let instance = InstanceID(name) { return instance }
+        let found = all.map(\.instance).filter { $0.description.hasPrefix(name + ".") }
+        if let only = found.first, found.count == 1 { return only }
+        throw found.isEmpty
+            ? CommandFailure(.failed, "\(name) has no backups; see megam backups list \(assembly)")
+            : CommandFailure(.usage, "choose one of \(some(found.map(\.description)))")
+    }
+
+    /// After a launch or a move, no backup is known until the node has read the repository. `--wait` waits for that.
+    private func orderRestore(of instance: InstanceID, in session: Session) async throws -> Moving {
+        let limit = from.map { Timestamp(milliseconds: $0.upperBound) }
+        do {
+            return try await session.cluster.restore(instance, from: limit, to: to)
+        } catch let error where error.isNotFound && waiting.wait {
+            // Another instance may back up the volumes that this one shares.
+            try await wait("the node to read the repository", atMost: .seconds(60), session) {
+                $0.node != nil && $0.isListed == false && $0.failure == nil
+            }
+            return try await session.cluster.restore(instance, from: limit, to: to)
+        }
+    }
+
+    private func replay(_ first: InstanceID, in session: Session) async throws {
+        // A day means its end. A minute means its start, because the mistake to undo may lie within it.
+        let now = Timestamp.now.milliseconds
+        let limit = from.flatMap { span -> Timestamp? in
+            guard span.upperBound - span.lowerBound > 3_600_000 else { return Timestamp(milliseconds: span.lowerBound) }
+            return span.contains(now) ? nil : Timestamp(milliseconds: span.upperBound)
+        }
+        let moment = limit.flatMap { $0.milliseconds <= now ? $0 : nil }
+        try await wait("the archive to reach that moment", atMost: Self.archivePatience, session) { entry in
+            guard entry.instance == first, let own = entry.own, own.isSilent != true, own.fault == nil else {
+                return false
+            }
+            return own.until.map { $0 < moment ?? $0 } ?? true
+        }
+        let order = try await session.cluster.restore(first, from: limit, to: to)
+        let title = "\(first.assembly).\(first.component)"
+        try await session.finish(
+            order, "restoring \(title) from its archive", title: "the restore of \(title)", waiting)
+    }
+
+    /// Waits while any of the assembly's entries is not ready. The order that follows says what is missing after the limit.
+    private func wait(
+        _ subject: String, atMost limit: Duration, _ session: Session, while isEarly: (InstanceBackups) -> Bool
+    ) async throws {
+        var isAnnounced = false
+        _ = try await poll(every: backupPollInterval, atMost: min(waiting.waitTimeout, limit)) {
+            guard try await session.cluster.backups(of: assembly).contains(where: isEarly) else { return true }
+            if !exchange(&isAnnounced, with: true) { session.progress("waiting for \(subject)") }
+            return false
+        }
+    }
+}
