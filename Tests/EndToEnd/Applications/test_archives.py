@@ -43,6 +43,8 @@ def test_all_instances_end_before_any_restores_and_their_data_stays(server: Serv
         for instance in instances:
             (folder(site, instance) / "rows").write_text("present")
 
+        say(site, name, report, RESTORABLE_UNTIL=now + 86_400)
+        assert "a time in the future" in site.megam("why", name, expect=None).out
         say(site, name, report, RESTORABLE_UNTIL=now, BACKUP_FAULT="the bucket is full")
         assert "the bucket is full" in site.megam("backups", "restore", name, expect=1).err
         say(site, name, report, RESTORABLE_SINCE=now - 900, RESTORABLE_UNTIL=now - 60, RESTORABLE_GAPS=f"{now - 500}-{now - 400}")

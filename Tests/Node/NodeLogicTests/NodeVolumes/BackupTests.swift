@@ -31,6 +31,15 @@ private func nightly(isStopped: Bool = false) throws -> BackupAgenda {
             == .list)
 }
 
+@Test func onlyTheFirstAutomaticBackupComesBeforeItsTime() throws {
+    var agenda = try nightly()
+    agenda.beginsSoon = true
+    var status = BackupStatus(repository: "offsite", since: time(hours: 1))
+    #expect(agenda.next(status, at: time(hours: 1)) == .wait(until: time(hours: 1, seconds: 900)))
+    status.attemptedAt = time(hours: 1, seconds: 900)
+    #expect(agenda.next(status, at: time(hours: 2)) == .wait(until: time(hours: 3)))
+}
+
 @Test func aFailureIsRepeatedFourTimesUnlessItLeftASnapshot() throws {
     var status = BackupStatus(repository: "node:a", since: time(hours: 0))
     status.attemptedAt = time(hours: 3)

@@ -12,8 +12,12 @@ extension Cause {
     /// Returns the trouble of a component's own backups; nil if they are fine, or say nothing yet.
     package static func trouble(of own: OwnBackups, at now: Timestamp) -> Cause? {
         if let fault = own.fault { return Cause(.ownBackupFailed, instance: own.instance, detail: fault) }
-        guard let until = own.until, now.milliseconds - until.milliseconds > OwnBackups.mostLagMilliseconds else {
+        guard let until = own.until, abs(now.milliseconds - until.milliseconds) > OwnBackups.mostLagMilliseconds else {
             return nil
+        }
+        if until > now {
+            return Cause(
+                .ownBackupFailed, instance: own.instance, detail: "it names a time in the future; check its clock")
         }
         return Cause(.ownBackupBehind, instance: own.instance, time: until)
     }
