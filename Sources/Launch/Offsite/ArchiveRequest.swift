@@ -39,7 +39,7 @@ package struct ArchiveRequest: Record {
         let names = Set(query.keys)
         if key.isEmpty {
             if method == "POST", names == ["delete"] { return .deleteSeveral }
-            let known: Set = ["list-type", "prefix", "delimiter", "continuation-token", "max-keys"]
+            let known: Set = ["list-type", "prefix", "delimiter", "continuation-token", "max-keys", "encoding-type"]
             return method == "GET" && query["list-type"] == "2" && names.isSubset(of: known) ? .list : nil
         }
         return switch (method, names) {

@@ -62,6 +62,8 @@ package struct BucketArchives: Sendable {
     {
         var (query, headers) = (request.query, action == .write ? Bucket.checksum(of: body) : [:])
         if action == .list { query["prefix"] = bucket.prefix + root + (query["prefix"] ?? "") }
+        // The prefix could not be cut from encoded names. A client decodes only if the answer says so.
+        query["encoding-type"] = nil
         if action == .read {
             guard let range = request.range, range.lowerBound >= 0,
                 range.upperBound - range.lowerBound < ArchiveRequest.mostReadBytes

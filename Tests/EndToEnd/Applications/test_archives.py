@@ -1,10 +1,11 @@
 """A component that backs itself up is restored as a whole: docs/reference/archives.md."""
 
+import subprocess
 import time
 from pathlib import Path
 
 import pytest
-from harness import Processes, Server
+from harness import Processes, Server, clean_environment
 from launch_harness import Programs, Site, running_site
 from test_volumes import folder, node_of
 from waiting import wait_until
@@ -53,6 +54,8 @@ def test_all_instances_end_before_any_restores_and_their_data_stays(server: Serv
         assert "reaches back only" in site.megam("backups", "restore", name, "--from", shown(now - 901), expect=1).err
         assert "reaches only up to" in site.megam("backups", "restore", name, "--from", shown(now - 30), "--wait-timeout=1s", expect=1).err
         assert "all instances at once" in site.megam("backups", "restore", instances[1], expect=None).err
+        western = [programs.megam, "--endpoints", site.store.endpoints, "backups", "restore", name, "--from", shown(now - 100)[:-1]]
+        assert "add the zone" in subprocess.run(western, env=clean_environment(TZ="WEST+5"), capture_output=True, text=True).stderr
         assert journal.read_text() == ""
 
         nodes = [node_of(site, each) for each in instances]
@@ -77,7 +80,8 @@ def test_all_instances_end_before_any_restores_and_their_data_stays(server: Serv
         site.agent(nodes[1]).kill()
         wait_until(lambda: nodes[1] not in site.live_nodes, "the node to be lost")
         journal.write_text("")
-        site.megam("backups", "restore", f"{name}.db")
+        request = site.megam("backups", "restore", f"{name}.db", "--json").json["request"]["id"]
         wait_until(lambda: journal.read_text().splitlines() == ["ends", "restores TO="], "the other instance to restore")
         site.agent(nodes[1]).start()
         wait_until(lambda: journal.read_text().splitlines() == ["ends", "restores TO="] * 2, "the late instance to restore")
+        site.megam("requests", request, "--wait")

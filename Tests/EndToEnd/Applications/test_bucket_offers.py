@@ -33,7 +33,7 @@ s3.upload_fileobj(io.BytesIO(big), "archive", f"{own}/a/big", Config=TransferCon
 for name in "empty", "a&<b>+c": s3.put_object(Bucket="archive", Key=f"{own}/{name}", Body=b"")
 assert read(f"{own}/a/big") == big and read(f"{own}/a/big", Range="bytes=100-9000000") == big[100:9000001] and read(f"{own}/empty") == b""
 assert s3.head_object(Bucket="archive", Key=f"{own}/a/big")["ContentLength"] == len(big)
-listed = s3._make_api_call("ListObjectsV2", {"Bucket": "archive", "Prefix": f"{own}/", "Delimiter": "/"})
+listed = s3.list_objects_v2(Bucket="archive", Prefix=f"{own}/", Delimiter="/")
 assert [each["Key"] for each in listed["Contents"]] == [f"{own}/a&<b>+c", f"{own}/empty"] and listed["CommonPrefixes"] == [{"Prefix": f"{own}/a/"}]
 s3.delete_objects(Bucket="archive", Delete={"Objects": [{"Key": f"{own}/empty"}]})
 assert refusal(s3.get_object, Key=f"{own}/empty") == "NoSuchKey"
@@ -95,9 +95,9 @@ def test_a_volume_is_backed_up_unasked_until_its_file_declines(running: Bed) -> 
     assert f"{name}.db" in (said := site.megam("status").out) and "offsite automatic on" in said
     site.megam("offsite", "automatic", "on")
     assert "`backup: none` declines it" in site.megam("plan", file()).text
-    run = site.runs(name)
+    started = site.report(name, f"{name}.db.0")["startedAt"]
     site.megam("update", name, "--wait")
-    assert [each.pid for each in site.runs(name)] == [each.pid for each in run], "nothing restarts for it"
+    assert site.report(name, f"{name}.db.0")["startedAt"] == started, "nothing restarts for it"
 
     db = f"{name}.db.0"
     wait_until(lambda: backups(site, db)["isListed"], "the repository to be made")

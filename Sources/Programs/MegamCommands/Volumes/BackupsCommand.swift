@@ -39,7 +39,8 @@ struct BackupsListCommand: StoreCommand {
         if one.isRunning { lines.append("running   since \(one.attemptedAt.map(Words.time) ?? "-")") }
         if let failure = one.failure { lines.append("failed    \(failure.step): \(failure.detail)") }
         if let time = one.verifiedAt { lines.append("verified  \(Words.time(time))") }
-        let none = one.isListed == false ? "the repository has not been read yet" : "no backup yet"
+        let soon = one.isAutomatic == true && one.attemptedAt == nil ? "; the first comes soon after its start" : ""
+        let none = one.isListed == false ? "the repository has not been read yet" : "no backup yet" + soon
         lines += one.backups.isEmpty ? [none] : one.backups.map { "backup    \(Words.time($0))" }
         return lines.map(printable).joined(separator: "\n    ") + "\n"
     }

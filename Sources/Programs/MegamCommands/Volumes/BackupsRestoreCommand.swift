@@ -1,5 +1,6 @@
 import ArgumentParser
 import CloudOperations
+import Foundation
 import LaunchModel
 import Operations
 import Waiting
@@ -24,9 +25,10 @@ struct BackupsRestoreCommand: StoreCommand {
     var name: String
 
     @Option(
-        help: ArgumentHelp("Take the newest backup up to this time, day or age (default: now).", valueName: "time"),
-        transform: timeSpan)
-    var from: ClosedRange<Int64>?
+        help: ArgumentHelp(
+            "Take the newest backup up to this time, day or age; days are UTC's (default: now).", valueName: "time"),
+        transform: { (try timeSpan($0), $0) })
+    var from: (span: ClosedRange<Int64>, text: String)?
 
     @Option(help: ArgumentHelp("The node (default: its own, or the best one if that is lost).", valueName: "node"))
     var to: String?
@@ -64,7 +66,7 @@ struct BackupsRestoreCommand: StoreCommand {
 
     /// After a launch or a move, no backup is known until the node has read the repository. `--wait` waits for that.
     private func orderRestore(of instance: InstanceID, in session: Session) async throws -> Moving {
-        let limit = from.map { Timestamp(milliseconds: $0.upperBound) }
+        let limit = from.map { Timestamp(milliseconds: $0.span.upperBound) }
         do {
             return try await session.cluster.restore(instance, from: limit, to: to)
         } catch let error where error.isNotFound && waiting.wait {
@@ -77,9 +79,10 @@ struct BackupsRestoreCommand: StoreCommand {
     }
 
     private func replay(_ first: InstanceID, in session: Session) async throws {
+        try requireZone()
         // A day means its end. A minute means its start, because the mistake to undo may lie within it.
         let now = Timestamp.now.milliseconds
-        let limit = from.flatMap { span -> Timestamp? in
+        let limit = from.flatMap { span, _ -> Timestamp? in
             guard span.upperBound - span.lowerBound > 3_600_000 else { return Timestamp(milliseconds: span.lowerBound) }
             return span.contains(now) ? nil : Timestamp(milliseconds: span.upperBound)
         }
@@ -94,6 +97,17 @@ struct BackupsRestoreCommand: StoreCommand {
         let title = "\(first.assembly).\(first.component)"
         try await session.finish(
             order, "restoring \(title) from its archive", title: "the restore of \(title)", waiting)
+    }
+
+    /// West of UTC, a local time would be taken for an earlier one, and the database would lose hours.
+    private func requireZone() throws {
+        var (now, local) = (time(nil), tm())
+        localtime_r(&now, &local)
+        guard local.tm_gmtoff != 0, let text = from?.text.trimmingCharacters(in: .whitespaces),
+            let colon = text.firstIndex(of: ":"), text[colon...].allSatisfy({ $0.isNumber || ":.,".contains($0) })
+        else { return }
+        throw CommandFailure(
+            .usage, "--from: add the zone, as in \(printable(text))Z for UTC, or \(printable(text))+01:00")
     }
 
     /// Waits while any of the assembly's entries is not ready. The order that follows says what is missing after the limit.

@@ -84,7 +84,8 @@ struct RequestJudge {
         {
             return .ended(.done, Cause.arrived(of: new.primary ?? first))
         }
-        return (instances.compactMap { outcome.blockers[$0] } + faults).first.map { .blocked($0) } ?? .working(nil)
+        // A blocked request is given up after some attempts, and this order goes on regardless.
+        return .working((instances.compactMap { outcome.blockers[$0] } + faults).first)
     }
 
     private func move(_ instance: InstanceID?, _ goal: Goal, _ outcome: Outcome) -> RequestQueue.Verdict {

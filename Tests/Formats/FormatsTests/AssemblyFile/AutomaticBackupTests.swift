@@ -11,7 +11,7 @@ extension AssemblySpecification {
     fileprivate func given(_ offer: BucketOffer, after current: Self? = nil) -> (Self, notes: [String]) {
         var next = self
         let notes = next.addBackups(offer, after: current)
-        #expect(next.complaint == nil)
+        #expect(next.complaint(named: nil) == nil)
         return (next, notes)
     }
 
