@@ -92,7 +92,7 @@ def test_a_volume_is_backed_up_unasked_until_its_file_declines(running: Bed) -> 
 
     site.megam("offsite", "automatic", "off")
     site.megam("launch", file(), "--wait")
-    assert f"{name}.db" in (said := site.megam("status").out) and "offsite automatic on" in said
+    assert f"{name}.db" in site.megam("status", "--json").json["withoutBackup"] and "offsite automatic on" in site.megam("status").out
     site.megam("offsite", "automatic", "on")
     assert "`backup: none` declines it" in site.megam("plan", file()).text
     started = site.report(name, f"{name}.db.0")["startedAt"]
