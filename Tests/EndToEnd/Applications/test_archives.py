@@ -85,3 +85,10 @@ def test_all_instances_end_before_any_restores_and_their_data_stays(server: Serv
         site.agent(nodes[1]).start()
         wait_until(lambda: journal.read_text().splitlines() == ["ends", "restores TO="] * 2, "the late instance to restore")
         site.megam("requests", request, "--wait")
+
+        # The order has ended, so an instance whose volumes a person has deleted begins empty.
+        site.megam("scale", name, "db=1", "--wait")
+        site.megam("volumes", "rm", f"{instances[1]}:data")
+        wait_until(lambda: not any(key.endswith(f"{instances[1]}:data") for key in site.keys("/megam/volumes/")), "the volume to go")
+        site.megam("scale", name, "db=2", "--wait")
+        assert not (folder(site, instances[1]) / "order").exists()

@@ -81,6 +81,11 @@ extension NewCluster {
         let store = LaunchStore(client: client, caller: "the restore")
         let cluster = try await store.inventory(
             [Keys.agents, Keys.nodes, Keys.reports, Keys.volumes].map { .prefix($0) })
+        let replayed = Set(
+            cluster.assignments.filter { slot, stored in
+                cluster.nodes[slot.node] != nil
+                    && (stored.value.seed?.replay != nil || cluster.reports[slot]?.state == .running)
+            }.keys.map(\.instance.first))
         var report = RefillReport()
         for (slot, stored) in cluster.assignments.sorted(by: { $0.key.instance < $1.key.instance })
         where stored.value.component.hasVolumes {
@@ -103,6 +108,8 @@ extension NewCluster {
                 }
                 continue
             }
+            // A new machine may be lost too, and its instance then copies the restored primary.
+            if hasArchive, replayed.contains(instance.first) { continue }
             let backup = assembly.specification.saver(of: stored.value.component)?.backup
             guard hasArchive || (backup != nil && backup?.holder == nil) else {
                 report.lost.append(instance)

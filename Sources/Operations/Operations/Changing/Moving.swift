@@ -129,10 +129,10 @@ extension LaunchStore {
     ) async throws -> TrackedRequest? {
         let (name, since) = (assembly.name, isGroup ? inventory.revision : nil)
         var wanted = assembly.wanted ?? Wanted(.running)
-        // Orders whose instances have moved mean nothing, and would pile up.
+        // Orders whose instances have moved mean nothing, and would pile up. A replay's request is judged by them to its end.
         var moves = (wanted.moves ?? [:]).filter { instance, order in
             let held = InstanceID(instance).map(dryRun.holdings) ?? []
-            return held.isEmpty || held.contains { $0.token == order.token }
+            return order.seed?.replay != nil || held.isEmpty || held.contains { $0.token == order.token }
         }
         for (member, var order) in orders {
             order.groupSince = since

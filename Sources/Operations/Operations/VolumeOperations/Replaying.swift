@@ -25,7 +25,14 @@ extension LaunchStore {
             try await requireCapabilities(for: assembly.specification)
             try inventory.ownBackups[named]?.require(reaching: replay.upTo, of: title)
             let dryRun = inventory.dryRun
-            let orders = try inventory.orders(for: replay, of: component, in: name, dryRun)
+            var orders = try inventory.orders(for: replay, of: component, in: name, dryRun)
+            // An instance that is scaled away must not bring an earlier replay along when it returns.
+            for (text, former) in assembly.wanted?.moves ?? [:] where former.seed?.replay != nil {
+                guard let other = InstanceID(text), other.first == named, orders[other] == nil else { continue }
+                var order = MoveOrder(token: former.token, withoutData: true)
+                order.seed = orders[named]?.seed
+                orders[other] = order
+            }
             guard let request = try await submit(orders, asGroup: true, for: named, assembly, inventory, dryRun)
             else { continue }
             var notes = ["\(title) goes back to \(replay.upTo.map(OwnBackups.shown) ?? "the end of its archive")"]
@@ -43,8 +50,8 @@ extension LaunchStore {
 extension Assembly {
     /// Throws while an instance has yet to follow a replay. Another order in its place would keep the replaced data in use.
     func refuseReplaying(_ instance: InstanceID, _ dryRun: DryRun) throws(OperationError) {
-        guard let order = wanted?.moves?["\(instance)"], order.seed?.replay != nil,
-            dryRun.holdings(of: instance).allSatisfy({ $0.token == order.token || $0.assignment.seed != nil })
+        guard let order = wanted?.moves?["\(instance)"],
+            dryRun.view.assemblies[name]?.owesReplay(order, of: instance, in: specification) == true
         else { return }
         throw OperationError(
             .refused,

@@ -56,6 +56,18 @@ extension AssemblyView {
         order.seed != nil && newestVolume(of: instance, component)?.token ?? 0 <= order.groupSince ?? order.token
     }
 
+    /// Whether an instance still has the run or the data that a replay replaces. That order outlasts its request, or the
+    /// instance would run the replaced data beside the restored one.
+    package func owesReplay(_ order: MoveOrder, of instance: InstanceID, in specification: AssemblySpecification)
+        -> Bool
+    {
+        guard order.seed?.replay != nil, let since = order.groupSince,
+            let component = specification.component(instance.component)
+        else { return false }
+        return assignments[instance]?.values.contains { $0.createRevision == order.token } == true
+            || newestVolume(of: instance, component).map { $0.token <= since } == true
+    }
+
     /// The nodes from which volumes are still to be copied. It goes by the orders, because an instance has no assignment
     /// for a moment between its two nodes.
     package var nodesBeingCopied: Set<String> {

@@ -20,13 +20,12 @@ struct Goal {
     init(_ stored: AssemblySpecification, _ wanted: Wanted, _ view: AssemblyView) {
         specification = stored.steered(by: view.currentSteering)
         // An order to leave data behind ends with its request, or it could strike long after it was said to have failed.
-        // A replay stays, because an instance that missed it would run the replaced data beside the restored one.
         var wanted = wanted
         let asked = Set(view.requests.values.compactMap { $0.value?.instance?.description })
         let askedGroups = Set(asked.compactMap { wanted.moves?[$0]?.groupSince })
         wanted.moves = wanted.moves?.filter { instance, order in
-            !order.withoutData || order.seed?.replay != nil || asked.contains(instance)
-                || order.groupSince.map(askedGroups.contains) == true
+            !order.withoutData || asked.contains(instance) || order.groupSince.map(askedGroups.contains) == true
+                || InstanceID(instance).map { view.owesReplay(order, of: $0, in: stored) } == true
         }
         self.wanted = wanted
         launch = view.specification?.createRevision ?? 0
