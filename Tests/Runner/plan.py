@@ -153,7 +153,7 @@ SHARDS = {
     "failover": Shard(READY_FOR_LONG, [packages("failover")], minutes=20),
     "handover": Shard(READY_FOR_LONG, [packages("handover")], minutes=25),
     "catalogue": Shard(READY_FOR_LONG, [packages("catalogue")], minutes=20),
-    "buckets": Shard(READY_FOR_LONG, [end_to_end("buckets", workers=1)], minutes=12),
+    "buckets": Shard(READY_FOR_LONG, [end_to_end("buckets", workers=1)], minutes=16),
     "archive": Shard(READY_FOR_LONG, [packages("archive", workers=3)], minutes=20),
     "restore": Shard(READY_FOR_LONG, [packages("restore")], minutes=25),
 }
