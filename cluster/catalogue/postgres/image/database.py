@@ -142,7 +142,7 @@ def archive_now() -> None:
 
 def check_archive() -> None:
     if not archive.is_wanted():
-        print("there is no archive; give the input archive-url to get one")
+        print("there is no archive; docs/guides/postgres.md says how to get one")
         return
     require_primary()
     survey = archivist.Survey.take()
