@@ -28,7 +28,7 @@ AS_ROOT = pytest.mark.needs_root("the script runs as root, and the server does n
 
 
 class Database:
-    """What a container has: a volume, one for the copy, and an environment. The server has only a socket."""
+    """A database gets a volume, one for the copy and an environment, as in a container. The server has only a socket."""
 
     def __init__(self, processes: Processes, kind: str, subfolder: str = "") -> None:
         self.processes, self.kind, self.prefix, self.home = processes, kind, PREFIXES[kind], processes.directory
