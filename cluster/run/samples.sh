@@ -14,6 +14,18 @@ has_ports() {
     done
 }
 
+# announce NAME FILE: prints a sample's addresses. hello has no health check, so on a busy machine it runs before it listens.
+# Each of its two instances names its address once it does.
+announce() {
+    local urls expected=0 deadline=$((SECONDS + ready_seconds))
+    [ "$2" != cluster/samples/hello.yaml ] || expected=2
+    while
+        urls=$("$megam" --endpoints "$endpoints" show "$1" | grep -o 'http://[^ ,]*' | sort -u | paste -sd ' ') || true
+        [ "$(wc -w <<<"$urls")" -lt $expected ] && [ $SECONDS -lt $deadline ]
+    do pause 0.3; done
+    [ -z "$urls" ] || echo "run: $1 serves $urls"
+}
+
 # launch_or_start NAME FILE [FLAG…]: a sample lasts from one run to the next. The first launches it, the others start it.
 launch_or_start() {
     local name=$1 arguments=(launch "${@:2}") output=$run_dir/launch.txt
@@ -26,9 +38,7 @@ launch_or_start() {
     launch_pid=""
     show_logs
     if wait $!; then
-        local urls
-        urls=$("$megam" --endpoints "$endpoints" show "$name" | grep -o 'http://[^ ,]*' | sort -u | paste -sd ' ') || true
-        [ -z "$urls" ] || echo "run: $name serves $urls"
+        announce "$name" "$2"
     else
         cat "$output" >&2
         echo "run: $name does not run yet; see: $megam --endpoints $endpoints why $name" >&2

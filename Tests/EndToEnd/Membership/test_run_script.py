@@ -97,6 +97,7 @@ def test_the_samples_run_until_ctrl_c_and_again_with_the_next_run(server, tmp_pa
             try:
                 run.wait_for("Three members serve", *(f"http://127.0.0.1:{port}" for port in ports))
                 run.wait_for(*(f"[m{number}] " for number in (1, 2, 3)), READY, "all 2 instances are running")
+                run.wait_for("run: hello serves")
                 pages = [page(sample), page(sample + 1)]
                 assert [text.split(",")[0].split(" on ")[0] for text in pages] == [
                     "Hello from hello.web.0", "Hello from hello.web.1"
