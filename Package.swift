@@ -20,10 +20,11 @@ let foreign: [String: (product: String, package: String)] = [
 extension Target {
     static func library(
         _ name: String, at path: String? = nil, imports: String = "", links: [String] = [], exclude: [String] = [],
-        settings: [SwiftSetting] = []
+        embedding files: [String] = [], settings: [SwiftSetting] = []
     ) -> Target {
-        Target.target(name: name, path: path, exclude: exclude, swiftSettings: settings).importing(
-            imports, links: links)
+        let resources = files.isEmpty ? nil : files.map(Resource.embedInCode)
+        return Target.target(name: name, path: path, exclude: exclude, resources: resources, swiftSettings: settings)
+            .importing(imports, links: links)
     }
 
     static func program(
@@ -493,7 +494,8 @@ addWing(
                 HostModel HostPort Isolation LaunchModel Lifecycle Logging MessageQueues NIOCore NIOPosix NodeKit
                 Offsite Release Retry RunModel SecretHiding Shares SwiftProtobuf TLS TextForms Timetable Trust
                 Waiting WebClient
-                """),
+                """,
+            embedding: ["Dockerfile", "daemon.sh", "runtime.sh", "session.sh"].map { "BuildKit/Files/\($0)" }),
         .library("ComponentFiles", imports: "CGuard"),
         .library(
             "Containers",

@@ -150,7 +150,8 @@ class ContainerEngine:
 
     TCP = "tcp://127.0.0.1:2375"
 
-    def __init__(self, processes: Processes, registries: Sequence[str] = (), host_pid: int | None = None) -> None:
+    def __init__(self, processes: Processes, registries: Sequence[str] = (), host_pid: int | None = None, hub: str = "") -> None:
+        """`hub` is the registry that stands in for the usual one, which no test may reach. An agent asks it for the builder's base."""
         self.processes, self.host_pid = processes, host_pid
         self.folder = processes.directory / "engine"
         self.folder.mkdir(mode=0o700)
@@ -158,7 +159,9 @@ class ContainerEngine:
         self.address = f"unix://{self.socket}"
         self.services: list[subprocess.Popen] = []
         (self.folder / "containers.conf").write_text(PODMAN_SETTINGS)
-        (self.folder / "registries.conf").write_text("".join(f'[[registry]]\nlocation="{at}"\ninsecure=true\n' for at in registries))
+        entries = [f'location="{at}"\ninsecure=true' for at in registries]
+        entries.append(f'prefix="docker.io"\nlocation="{hub}"\ninsecure=true' if hub else 'location="docker.io"\nblocked=true')
+        (self.folder / "registries.conf").write_text("".join(f"[[registry]]\n{entry}\n" for entry in entries))
         (self.folder / "daemon.json").write_text("{}")
         # The overlay takes the files that engines write to /etc.
         script = """for folder in /run /var/lib /dev/shm; do mount -n -t tmpfs -o mode=755 none $folder; done

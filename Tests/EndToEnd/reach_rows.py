@@ -28,6 +28,7 @@ CALLED = {
     "BackupSpecification.to": ["backup", "restore"],
     "ContainerSpecification.image": ["look-up", "pull", "plain-pull", "preflight"],
     "ImageBuild.dockerfile": ["build-from", "build-add", "build-run", "build-unclosed"],
+    **dict.fromkeys(["ImageBuild.inline", "ImageBuildNamedContext.image"], ["build-from"]),
     "NewRegistryLogin.registry": ["login"],
     "ChannelOrder.url": CHANNELS,
 }
@@ -72,7 +73,8 @@ NO_PLACE = {
     "FileBundle": "bytes digest",
     "HealRule": "brakePercent replacements restarts",
     "HealthCheck": "command headers path threshold",
-    "ImageBuild": "architecture target",
+    "ImageBuild": "architecture secrets target",
+    "ImageBuildNamedContext": "component name",
     "ImportPiece": "data offset",
     "JobSchedule": "cron timeZone",
     "LaunchesDeletionOrder": "directories",

@@ -32,6 +32,7 @@ class Scene:
         self.machines: dict[str, subprocess.Popen] = {}
         # The address of the container engine, for each machine that has one.
         self.engines = {"worker": engine.address}
+        self.more_flags: list[str] = []
         self.open_folder = Path(tempfile.mkdtemp(prefix="gulp-e2e-", dir="/var/tmp"))
         self.environment = clean_environment(GULP_CREDENTIALS=str(self.data("voter") / "credentials"))
 
@@ -63,7 +64,7 @@ class Scene:
             "--listen-peer-urls", f"http://{address}:{port + 1}", "--initial-advertise-peer-urls", f"http://{address}:{port + 1}",
             *agent_flags(self.programs.guard, 120), "--agent-listen-address", f"{address}:0", "--agent-zone", name,
             "--agent-metadata-addresses", f"{self.metadata.address},2001:db8::1",
-            *(["--agent-container-engine", self.engines[name]] if name in self.engines else []),
+            *(["--agent-container-engine", self.engines[name], *self.more_flags] if name in self.engines else []),
         )  # fmt: skip
         path = f"{Path(current_etcd_program('etcdctl')).parent}:/usr/bin:/bin"
         environment = clean_environment(PATH=path, **({"GULPD_DISCOVERY": url} if url else {}))

@@ -156,4 +156,5 @@ SHARDS = {
     "buckets": Shard(READY_FOR_LONG, [end_to_end("buckets", workers=1)], minutes=16),
     "archive": Shard(READY_FOR_LONG, [packages("archive", workers=3)], minutes=20),
     "restore": Shard(READY_FOR_LONG, [packages("restore")], minutes=25),
+    "builder": Shard([tools("packages"), BUILD], [end_to_end("builder", workers=2)], minutes=12),
 }

@@ -45,6 +45,7 @@ SUBJECTS = {
                " Node/AgentParts/NodeArchives Launch/LaunchModel/Specification/DatabaseCopy.swift Wire/WebClient Programs/MegamCommands/Clusters/ClustersCommand+Restic.swift",
     "archive": "/cluster/catalogue/postgres",
     "restore": f"{DATABASE} Launch/Offsite Clouds/CloudOperations/ClusterOperations Operations/Operations/VolumeOperations",
+    "builder": "Node/AgentParts/BuildKit Node/AgentParts/ImageBuilds Node/Containers/Docker Launch/Bundles /cluster/builder-image",
 }
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
 

@@ -4,7 +4,7 @@ public enum FileRequest: Hashable, Sendable {
     case contents(String)
     /// `files: [PATH, …]`: each file or folder at its ``place(of:)``.
     case selection([String])
-    /// The context of a `build`, without the files that its `.dockerignore` names.
+    /// The context of a `build`, without the files that its `.dockerignore` names. Without a Dockerfile, that path is empty.
     case context(String, dockerfile: String)
 
     /// A control character, which `cleaned` refuses in a path. A gateway refuses NUL.

@@ -33,9 +33,8 @@ enum ComposeKeys {
     ])
 
     static let refusedInBuild = table([
-        "dockerfile_inline": "put the text into a Dockerfile",
-        "additional_contexts": "move those files into the context",
-        "secrets ssh entitlements privileged extra_hosts isolation":
+        "ssh": "give a key or a token by `secrets`",
+        "entitlements privileged extra_hosts isolation":
             "remove it, or build the image yourself and push it to a registry",
     ])
 

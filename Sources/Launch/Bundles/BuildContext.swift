@@ -6,21 +6,36 @@ import TextForms
 /// `.dockerignore` differs from `.gitignore`: each pattern starts at the root, and `!` can take back a file below an
 /// ignored folder.
 package final class BuildContext {
+    /// Every revision keeps its context on three nodes, so a long history travels only if the Dockerfile speaks of it.
+    private static let mostGitBytes = 64 << 20
+
     private var patterns: [IgnorePattern] = []
-    /// The engine reads these, so they travel even if they are ignored.
-    private let kept: [String]
+    /// The files that the builder reads, by their paths in the bundle. They travel even if they are ignored.
+    private var kept: [String: [UInt8]] = [:]
     /// The folders before the first wildcard of each exception.
     private var exceptions: [[Substring]] = []
     private var stepsLeft: Int
+    private let namesGit: Bool
+    /// Whether ``pack(_:)`` has left `.git` out for its size.
+    package private(set) var lacksGit = false
 
-    /// - Parameter read: returns a file of the context, or nil if there is none.
+    /// - Parameters:
+    ///   - dockerfile: its path from the context, which may climb out of it; empty for none.
+    ///   - read: returns a file by its path from the context, or nil if there is none.
     package init(dockerfile: String, isUpload: Bool, read: (String) throws -> [UInt8]?) throws {
         stepsLeft = isUpload ? 20_000_000 : .max
-        guard try read(dockerfile) != nil else {
-            throw BundleError("the context has no \(dockerfile); add one, or name it as `dockerfile`")
+        let place = dockerfile.hasPrefix("../") ? "\(PackedContext.ownFolder)/Dockerfile" : dockerfile
+        if !dockerfile.isEmpty {
+            guard let text = try read(dockerfile) else {
+                throw BundleError("the context has no \(dockerfile); add one, or name it as `dockerfile`")
+            }
+            kept[place] = text
+            kept["\(place).dockerignore"] = try read("\(dockerfile).dockerignore")
         }
-        kept = [dockerfile, "\(dockerfile).dockerignore", ".dockerignore"]
-        let bytes = try read(kept[1]) ?? read(kept[2]) ?? []
+        kept[".dockerignore"] = try read(".dockerignore")
+        namesGit = String(decoding: kept[place] ?? [], as: UTF8.self).split { $0.isWhitespace || "=,/\"".contains($0) }
+            .contains(".git")
+        let bytes = (place.isEmpty ? nil : kept["\(place).dockerignore"]) ?? kept[".dockerignore"] ?? []
         guard bytes.count <= 64 << 10 else { throw BundleError(".dockerignore is larger than 64 KiB; shorten it") }
         for line in try TextFile.decode(bytes).split(whereSeparator: \.isNewline) where !line.hasPrefix("#") {
             var text = line.drop(while: \.isWhitespace)
@@ -42,7 +57,7 @@ package final class BuildContext {
 
     /// Whether a path travels. The last pattern that matches it, or a folder above it, decides.
     package func includes(_ path: String) throws -> Bool {
-        if kept.contains(path) { return true }
+        if kept[path] != nil { return true }
         let names = path.split(separator: "/").map { Array($0.utf8) }
         for pattern in patterns.reversed() {
             var steps = 0
@@ -54,31 +69,108 @@ package final class BuildContext {
         return true
     }
 
-    /// Packs a folder on disk. It does not enter an ignored folder unless an exception may lie below it.
+    /// Returns those entries of an uploaded folder that travel.
+    package func select(from entries: [BundleEntry]) throws -> [BundleEntry] {
+        var chosen: [String: BundleEntry.Content] = [:]
+        for entry in entries where try includes(entry.path) {
+            try refuseOwnFolder(BundlePath(entry.path))
+            chosen[entry.path] = entry.content
+        }
+        for (path, bytes) in kept {
+            if case .file = chosen[path] { continue }
+            if case .link = chosen[try BundlePath(path).parent.description] { continue }
+            chosen[path] = .file(bytes, isExecutable: false)
+        }
+        return chosen.map { BundleEntry(path: $0.key, content: $0.value) }
+    }
+
+    /// Packs a folder on disk as Docker would send it, but for the times. See ``PackedContext``.
     package func pack(_ root: String) throws -> PackedBundle {
+        if let whole = try pack(root, withGit: true) { return whole }
+        lacksGit = true
+        guard let rest = try pack(root, withGit: false) else { throw BundleError.damaged }
+        return rest
+    }
+
+    /// Returns nil if `.git` is too large. It does not enter an ignored folder unless an exception may lie below it.
+    private func pack(_ root: String, withGit: Bool) throws -> PackedBundle? {
         var draft = BundleDraft()
+        var details = PackedContext.Details()
+        var gitBytes = 0
         var waiting = [BundlePath.root]
         while let parent = waiting.popLast() {
             let folder = try OpenFile(parent == .root ? root : "\(root)/\(parent)", flags: O_DIRECTORY)
-            try folder.forEachName { name in
+            var names: [String] = []
+            try folder.forEachName { names.append($0) }
+            for name in names {
                 let path = try BundlePath(parent == .root ? name : "\(parent)/\(name)")
-                guard !path.isLeftOut, let status = try folder.status(of: name) else { return }
+                guard withGit && path.isOfGit || !path.isLeftOut, let status = try folder.status(of: name) else {
+                    continue
+                }
                 let isIncluded = try includes(path.description)
                 if status.st_mode & S_IFMT == S_IFDIR, isIncluded || mayInclude(below: path.description) {
                     waiting.append(path)
                 }
-                guard isIncluded else { return }
-                do { try draft.addEntry(name, of: folder, status, at: path) } catch {
+                guard isIncluded else { continue }
+                try refuseOwnFolder(path)
+                // Each entry counts for a block, so that many small objects cannot pass the limit of entries.
+                if path.isOfGit { gitBytes += max(status.st_size, 4_096) }
+                if gitBytes > Self.mostGitBytes, !namesGit { return nil }
+                do { try add(name, of: folder, status, at: path, to: &draft, &details) } catch {
+                    if gitBytes > 0, !namesGit { return nil }
                     throw BundleError("\(error), or list \(Clutter.name(in: path) ?? "it") in .dockerignore")
                 }
             }
         }
+        var own = try kept.filter { draft.lacksFile(at: try BundlePath($0.key)) }
+        if details != PackedContext.Details() { own[PackedContext.detailsPath] = details.json }
+        for (path, bytes) in own {
+            let file = try OpenFile.scratch()
+            try file.append(bytes)
+            try draft.add(
+                .file(.part(of: file, offset: 0), size: bytes.count, isExecutable: false), at: BundlePath(path))
+        }
         return try PackedBundle(file: draft.pack())
+    }
+
+    private func add(
+        _ name: String, of folder: OpenFile, _ status: stat, at path: BundlePath, to draft: inout BundleDraft,
+        _ details: inout PackedContext.Details
+    ) throws(BundleError) {
+        let (kind, mode) = (status.st_mode & S_IFMT, Int(status.st_mode & 0o7777))
+        switch kind {
+        // The builder must not follow a link to its Dockerfile, so the file's text takes the link's place.
+        case S_IFLNK where kept[path.description] != nil: return
+        case S_IFLNK:
+            guard let target = folder.target(of: name), (try? path.checkLink(to: target)) == nil else { break }
+            details.links[path.description] = target
+            return try draft.add(.folder, at: path.parent)
+        case S_IFDIR, S_IFREG:
+            if mode != (kind == S_IFDIR || mode & 0o100 != 0 ? 0o755 : 0o644) { details.modes[path.description] = mode }
+        case S_IFSOCK: return
+        default: break
+        }
+        try draft.addEntry(name, of: folder, status, at: path)
+    }
+
+    private func refuseOwnFolder(_ path: BundlePath) throws(BundleError) {
+        guard path.names.first == PackedContext.ownFolder else { return }
+        throw BundleError("megam needs the name \(PackedContext.ownFolder); rename that, or list it in .dockerignore")
     }
 
     private func mayInclude(below folder: String) -> Bool {
         let names = folder.split(separator: "/")
-        return kept[0].hasPrefix(folder + "/")
+        return kept.keys.contains { $0.hasPrefix(folder + "/") }
             || exceptions.contains { $0.starts(with: names) || names.starts(with: $0) }
+    }
+}
+
+extension BundleDraft {
+    /// Whether a path is free, and no link lies on the way to it.
+    fileprivate func lacksFile(at path: BundlePath) -> Bool {
+        items[path] == nil
+            && sequence(first: path.parent) { $0 == .root ? nil : $0.parent }.allSatisfy {
+                items[$0]?.isFolder != false
+            }
     }
 }

@@ -33,6 +33,8 @@ package struct BundlePath: Hashable, Comparable, Sendable, CustomStringConvertib
         names.contains { $0 == ".git" || $0 == "__MACOSX" || $0 == ".DS_Store" || $0.hasPrefix("._") }
     }
 
+    var isOfGit: Bool { names.contains(".git") }
+
     /// Throws unless a link at this path stays inside the tree.
     ///
     /// A target may climb only at its start, where it passes real folders. A later `..` could follow another link, and so

@@ -62,6 +62,11 @@ package final class OpenFile: Sendable {
         }
     }
 
+    /// Moves the place of the next ``append(_:)``. Bytes that were never written read as zeros.
+    package func seek(to offset: Int) throws(BundleError) {
+        guard lseek(descriptor, offset, SEEK_SET) == offset else { throw BundleError(cannot: "write", name) }
+    }
+
     package func sync() throws(BundleError) {
         guard fsync(descriptor) == 0 else { throw BundleError(cannot: "sync", name) }
     }

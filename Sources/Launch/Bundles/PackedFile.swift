@@ -6,7 +6,7 @@ package struct PackedFile: Sendable {
     fileprivate let range: Range<Int>
     fileprivate let bundle: OpenFile
 
-    package func read() throws -> [UInt8] { try bundle.read(range) }
+    package func read(atMost limit: Int = .max) throws -> [UInt8] { try bundle.read(range.prefix(limit)) }
 }
 
 extension PackedBundle {

@@ -32,7 +32,7 @@ package struct TarCut {
         let timeless: [Part]?
     }
 
-    private static let blockBytes = 512
+    private static let blockBytes = Tar.blockBytes
     /// An image has a few entries for each layer.
     private static let mostEntries = 10_000
 

@@ -17,6 +17,7 @@ extension ComponentSpecification {
         if routes != nil { needed.append(("routes", .routes)) }
         if hasNewerRoutes { needed += [("routes", .routeRulesInEngine), ("routes", .routeRules)] }
         if container?.imageBuild != nil { needed += [("build", .buildsInEngine), ("build", .builds)] }
+        if let field = container?.imageBuild?.newerField { needed += [(field, .buildKitInEngine), (field, .buildKit)] }
         if runsPlaybooks == true { needed.append(("playbooks", .playbooks)) }
         if runsWorkflows == true { needed += [("workflows", .workflows), ("workflows", .workflowsInEngine)] }
         if schedule != nil { needed += [("schedule", .schedulesInEngine), ("schedule", .schedules)] }

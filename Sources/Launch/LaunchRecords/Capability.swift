@@ -58,6 +58,11 @@ public struct Capability: Hashable, Sendable {
     public static let builds = Capability(name: "builds", program: .agent)
     /// The agent heeds ``BuildOrder/closesMetadata``. Release 0.3 lacks this too.
     public static let walledBuilds = Capability(name: "walled-builds", program: .agent)
+    /// The agent builds with BuildKit, and knows ``ImageBuild/newerField`` and a context's modes and links. Release 0.4
+    /// lacks this too.
+    public static let buildKit = Capability(name: "buildkit", program: .agent)
+    /// The engine keeps these fields when it rolls back.
+    public static let buildKitInEngine = Capability(name: "buildkit", program: .engine)
     /// The engine passes an ``ImageBuild`` on to the agents.
     public static let buildsInEngine = Capability(name: "builds", program: .engine)
     /// The agent backs up, exports and imports volumes, and heeds ``Assignment/seed``.
@@ -106,7 +111,7 @@ public struct Capability: Hashable, Sendable {
         limits, limitsInEngine,
         registries, registriesInEngine,
         backups, backupsInEngine,
-        builds, buildsInEngine, walledBuilds,
+        builds, buildsInEngine, walledBuilds, buildKit, buildKitInEngine,
         schedules, schedulesInEngine,
         routes, routeRules, routeRulesInEngine,
         trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,

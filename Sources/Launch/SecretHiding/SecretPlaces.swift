@@ -19,12 +19,12 @@ package enum SecretPlaces {
                 "command", "arguments", "workingDirectory", "scriptInputs", "backup.before", "health.command",
                 "health.path", "health.host", "container.image", "container.imageBuild.args", "container.mounts.path",
                 "container.mounts.file", "volumes.path", "primary.check.command", "primary.check.path",
-                "primary.check.host", "primary.handOver",
+                "primary.check.host", "primary.handOver", "container.imageBuild.inline",
             ].map { "components.\($0)" })
     /// The same for the values of these maps. Answers do not hide their keys.
     private static let sealedValues: Set = [
         "components.environment", "components.health.headers", "components.primary.check.headers",
-        "components.offer.environment",
+        "components.offer.environment", "components.container.imageBuild.secrets",
     ]
     /// A shorter value would be found by chance, as `main` or `http` would.
     private static let shortest = 8

@@ -31,6 +31,8 @@ public struct AgentSettings: Hashable, Sendable {
     public var containerEngine: String?
     /// The addresses that a secure cluster closes to components; nil for the default.
     public var metadataAddresses: [String]?
+    /// They count only with a container engine.
+    public var builder = BuilderFlags()
     /// They count only with the label `door=true`.
     public var door = DoorFlags()
 
@@ -89,7 +91,7 @@ public struct AgentSettings: Hashable, Sendable {
                 "agent-keep", .text, "7d",
                 "How long a working directory stays that an update or a scale-down has left, such as 12h or 30d."),
             Flag("agent-guard", .text, "", "The guard's program. Default: gulp-guard beside gulpd."),
-        ] + DoorFlags.flags
+        ] + BuilderFlags.flags + DoorFlags.flags
 
     /// The flags that need a member. An agent without one refuses them rather than ignore them.
     private static let memberFlags = [
@@ -103,7 +105,8 @@ public struct AgentSettings: Hashable, Sendable {
     /// - Throws: `ConfigurationError` for values that no agent can run by, and for settings of an agent without one.
     init?(_ settings: Settings) throws(ConfigurationError) {
         guard let agent = settings["agent"], (try? GoSyntax.bool(agent.text)) == true else {
-            for flag in Self.flags {
+            // A machine may set the builder's variables for all of its gulpds.
+            for flag in Self.flags where !BuilderFlags.flags.contains(where: { $0.name == flag.name }) {
                 guard let value = settings[flag.name], !flag.isDefault(value.text) else { continue }
                 throw ConfigurationError("--\(flag.name) is for an agent; add --agent, or remove it")
             }
@@ -127,6 +130,7 @@ public struct AgentSettings: Hashable, Sendable {
         try readCapacity(settings)
         try readPorts(settings)
         try readKeep(settings)
+        builder = try BuilderFlags(settings)
         door = try DoorFlags(settings)
         if let text = settings.given("agent-lease-ttl") {
             let (seconds, rest) = ((try? GoDuration.nanoseconds(text)) ?? 0).quotientAndRemainder(

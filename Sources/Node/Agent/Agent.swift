@@ -238,11 +238,7 @@ public final class Agent: Sendable {
         if configuration.isDoor { record.features?.append(Capability.doors.name) }
         if !NodeNames.isPossible { record.features?.removeAll { $0 == Capability.servesNames.name } }
         if !ProcessRuntime.enforcesLimits { record.features?.removeAll { $0 == Capability.limits.name } }
-        #if arch(x86_64)
-            record.architecture = "amd64"
-        #elseif arch(arm64)
-            record.architecture = "arm64"
-        #endif
+        record.architecture = AgentConfiguration.architecture
         record.sshHostKey = Self.sshHostKey
         return record
     }

@@ -53,9 +53,7 @@ package struct WalledEngine: Sendable {
     package func use<Value>(for organisation: String?, runsSteps: Bool, _ body: (ContainerEngine) async throws -> Value)
         async throws -> Value
     {
-        guard let filter else { throw Obstacle(description: "its gulpd has not joined the secure cluster yet") }
-        let caller = try await context.walledCaller(for: organisation)
-        if let gap = try await filter.confirm(), closesMetadata || caller == nil { throw Obstacle(description: gap) }
+        let caller = try await confirmFilter(for: organisation)
         let podman = try await findPodman()
         defer { withExtendedLifetime(podman) {} }
         var service = try Self.service(like: podman, group: caller?.group ?? MetadataFilter.closedGroup)
@@ -74,6 +72,16 @@ package struct WalledEngine: Sendable {
         }
         service.arguments.append("unix://\(socket)")
         return try await Self.run(service, at: socket, body)
+    }
+
+    /// Makes sure that the kernel has the rules, which also hold for every container on the engine's bridge.
+    ///
+    /// - Throws: ``Obstacle``.
+    package func confirmFilter(for organisation: String?) async throws -> WalledCaller? {
+        guard let filter else { throw Obstacle(description: "its gulpd has not joined the secure cluster yet") }
+        let caller = try await context.walledCaller(for: organisation)
+        if let gap = try await filter.confirm(), closesMetadata || caller == nil { throw Obstacle(description: gap) }
+        return caller
     }
 
     private func findPodman() async throws -> EngineProcess {

@@ -58,6 +58,7 @@ public struct AgentConfiguration: Sendable {
     public var keep: Duration = .seconds(7 * 86_400)
     /// It counts only if ``isDoor``.
     package var door = DoorConfiguration()
+    package var builder = BuilderConfiguration()
     package var storeUpload: StoreUpload?
     /// The hosts of `--host-whitelist`, in lower case. `*` stands for all.
     package var listedHosts: Set<String> = ["*"]
@@ -128,6 +129,23 @@ package struct DoorConfiguration: Sendable {
     package var program = "haproxy"
 }
 
+/// The settings of the container in which a node builds images.
+package struct BuilderConfiguration: Sendable {
+    package enum Image: Equatable, Sendable {
+        /// The cluster makes it.
+        case shared
+        /// The absolute path of an archive.
+        case file(String)
+        /// The node's engine builds.
+        case unwanted
+    }
+
+    package var image = Image.shared
+    /// nil for the default, as in the next field.
+    package var memoryBytes: Int64?
+    package var cacheBytes: Int64?
+}
+
 /// Why an agent cannot work, for the person who started it.
 public struct AgentError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Says what happened, on what, and what to do.
@@ -142,6 +160,17 @@ public struct AgentError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension AgentConfiguration {
+    /// This machine's ``NodeRecord/architecture``.
+    package static var architecture: String? {
+        #if arch(x86_64)
+            "amd64"
+        #elseif arch(arm64)
+            "arm64"
+        #else
+            nil
+        #endif
+    }
+
     /// The cores and the memory of this machine.
     public static func detectedCapacity() -> Resources {
         let info = ProcessInfo.processInfo

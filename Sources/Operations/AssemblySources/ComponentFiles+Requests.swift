@@ -23,19 +23,19 @@ extension ComponentFiles {
         return tree == nil ? try PackedBundle(file: draft.pack()) : try allowance.pack(entries)
     }
 
-    func pack(context path: String, dockerfile: String) throws -> PackedBundle {
+    func pack(context path: String, dockerfile: String) throws -> (bundle: PackedBundle, lacksGit: Bool) {
         let source = location(of: path)
         guard let tree else {
             guard Disk.isFolder(source) else { throw BundleError("\(source) is no folder; name the one to build from") }
-            return try BuildContext(dockerfile: dockerfile, isUpload: false) {
+            let context = try BuildContext(dockerfile: dockerfile, isUpload: false) {
                 try Disk.contents(ofFile: "\(source)/\($0)")
             }
-            .pack(source)
+            return (try context.pack(source), context.lacksGit)
         }
         guard !tree.contents.isEmpty, let real = tree.resolve(source) else { throw Self.notInUpload(path) }
         let context = try BuildContext(dockerfile: dockerfile, isUpload: true) { tree.file(at: "\(source)/\($0)") }
         try allowance.spend(8 << 20)
-        return try allowance.pack(tree.entries(below: real).filter { try context.includes($0.path) })
+        return (try allowance.pack(context.select(from: tree.entries(below: real))), false)
     }
 
     private static func notInUpload(_ path: String) -> BundleError {

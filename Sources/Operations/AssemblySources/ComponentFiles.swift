@@ -38,9 +38,18 @@ final class ComponentFiles {
         case .context(let path, let dockerfile):
             let root = FileRequest.cleaned(path).map { $0 == "." ? "" : $0 + "/" } ?? path
             let unwanted = privateFiles.filter { $0.hasPrefix(root) }.map { String($0.dropFirst(root.count)) }
-            return try pack(key, without: unwanted, by: ".dockerignore") {
-                try pack(context: path, dockerfile: dockerfile)
+            var lacksGit = false
+            let bundle = try pack(key, without: unwanted + [".git"], by: ".dockerignore") {
+                let made = try pack(context: path, dockerfile: dockerfile)
+                lacksGit = made.lacksGit
+                return made.bundle
             }
+            if lacksGit {
+                let note =
+                    ".git is left out for its size; list it in .dockerignore, or name it in the Dockerfile to send it"
+                advice[bundle.digest] = [advice[bundle.digest] ?? nil, note].compactMap(\.self).joined(separator: "; ")
+            }
+            return bundle
         }
     }
 

@@ -209,6 +209,7 @@ extension AssemblySpecification {
     /// The bundles that were packed from the user's files.
     var packedFiles: Set<FileBundle> {
         let contents = components.flatMap { $0.volumes ?? [] }.compactMap(\.content)
-        return Set(components.compactMap(\.files) + components.compactMap(\.container?.imageBuild?.context) + contents)
+        let folders = components.compactMap(\.container?.imageBuild).flatMap(\.folders)
+        return Set(components.compactMap(\.files) + folders + contents)
     }
 }

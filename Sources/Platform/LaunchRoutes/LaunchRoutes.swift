@@ -60,7 +60,7 @@ public final class Launches: Sendable {
             nodeRoutes, dataRoutes, secretRoutes, registryRoutes, requestRoutes, commandLineRoutes, organisationRoutes,
             cloudRoutes,
             poolRoutes, machineRoutes, certificateRoutes, addedRouteRoutes, issuerRoutes, upkeepRoutes,
-            incidentRoutes, networkRoutes, [metricsRoute], ClusterRoutes(client: client).routes,
+            incidentRoutes, networkRoutes, builderRoutes, [metricsRoute], ClusterRoutes(client: client).routes,
         ].joined().map(KeyVerbs.applied)
     }
 }

@@ -64,6 +64,11 @@ enum AgentProgram {
         (agent.door.http, agent.door.https) = (settings.door.http, settings.door.https)
         agent.door.tcpPorts = settings.door.tcpPorts
         agent.door.program = settings.door.program ?? agent.door.program
+        if let image = settings.builder.image {
+            agent.builder.image = image == "none" ? .unwanted : .file(try absolute(image))
+        }
+        agent.builder.memoryBytes = settings.builder.memoryBytes
+        agent.builder.cacheBytes = settings.builder.cacheBytes
         agent.keep = settings.keep ?? agent.keep
         if let backups = configuration.backups, let bucket = backups.bucket {
             agent.storeUpload = StoreUpload(

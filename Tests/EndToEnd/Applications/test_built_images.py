@@ -69,7 +69,7 @@ def shared(server: Server, programs: Programs, module_processes: Processes) -> I
 
         def prepare(site: Site) -> None:
             for agent, engine in zip(site.agents, engines, strict=True):
-                agent.flags = ("--agent-container-engine", engine.address, "--agent-keep", "1s")
+                agent.flags = ("--agent-container-engine", engine.address, "--agent-keep", "1s", "--agent-builder-image", "none")
 
         site = stack.enter_context(running_site(server, programs, module_processes, prepare, agents=2, engines=1, lease=30))
         for engine in engines:

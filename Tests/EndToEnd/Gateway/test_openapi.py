@@ -196,6 +196,7 @@ def tour_upkeep(tour: Tour) -> None:
     """Some operations succeed only in a created cluster, and Tests/Packages calls them there. Here an admin learns what is missing."""
     for line in ("POST /v2/reboot", "GET /v2/rollout", "DELETE /v2/rollout", "GET /v2/offsite", "DELETE /v2/offsite", "GET /v2/network"):
         tour.call(line)
+    tour.call("GET /v2/builder")
     tour.call("PATCH /v2/network", {"walls": "off"})
     packages = {"files": [{"name": "gulpd_9_amd64.deb", "sha256": "0" * 64, "bundle": {"digest": "0" * 64, "bytes": 1}}]}
     bucket = {"to": "elsewhere", "accessKey": "dummy", "secretKey": "dummy"}
@@ -203,6 +204,7 @@ def tour_upkeep(tour: Tour) -> None:
         ("POST /v2/upgrade", packages, "from a package"), ("POST /v2/errands/{errand}", None, "from a package"),
         ("PUT /v2/offsite", bucket, "s3:https"), ("POST /v2/offsite/backup", None, "no bucket"),
         ("POST /v2/offsite/automatic", None, "no bucket"), ("DELETE /v2/offsite/automatic", None, "no bucket"),
+        ("POST /v2/builder/renew", {"attempt": "first"}, "no node can make"),
         ("GET /v2/recovery", None, "no record"), ("POST /v2/recovery/key", None, "open cluster"), ("GET /v2/authority", None, "open cluster"),
     ):  # fmt: skip
         method, path = line.format(errand="reclaim").split()

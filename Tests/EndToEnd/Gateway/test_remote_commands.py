@@ -74,10 +74,11 @@ class Laptop:
         self.home, self.argv = home, [*prefix, str(program("megam"))]
         self.environment = clean_environment(XDG_CONFIG_HOME=str(home), **variables)
         self.login_file = home / "megam/login.json"
+        self.seconds = 90
 
     def __call__(self, line: str, expect: int | None = 0, typed: str = "") -> Answer:
         done = subprocess.run(
-            self.argv + shlex.split(line), input=typed, capture_output=True, errors="surrogateescape", timeout=90,
+            self.argv + shlex.split(line), input=typed, capture_output=True, errors="surrogateescape", timeout=self.seconds,
             env=self.environment, cwd=self.home,
         )  # fmt: skip
         assert expect in (None, done.returncode), f"megam {line}: {done.returncode}\n{done.stdout}{done.stderr}"

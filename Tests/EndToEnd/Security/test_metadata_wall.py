@@ -1,22 +1,15 @@
-"""An organisation with only `container-engine` builds and runs ordinary images, and nothing of it reaches a closed address.
-
-There are three hosts of the test's own: the nodes', a stand-in for a metadata service, and one for the internet.
-"""
+"""An organisation with only `container-engine` builds and runs ordinary images, and nothing of it reaches a closed address."""
 
 import json
-import shutil
 import subprocess
-import sys
-import uuid
-from collections.abc import Callable, Iterator
-from pathlib import Path
+from collections.abc import Iterator
 
 import pytest
 from cloud_drivers import installed
-from container_harness import DOCKERD, ContainerEngine, busybox_layer, require_containers
+from container_harness import DOCKERD
 from harness import Processes
-from hosts import HostsImpossible, make_hosts
 from launch_harness import Programs
+from metadata_scene import BASE, CLOSED, OPEN, REGISTRY, WAYS, build, running_scene, watch_stand_in, write
 from secure_scene import SERVE, Component, Scene
 from waiting import wait_until
 
@@ -26,12 +19,6 @@ pytestmark = [
     pytest.mark.skipif(bool(DOCKERD), reason="only podman builds behind the wall"),
 ]
 
-CLOSED, OPEN, STUB = "10.77.0.2", "10.77.0.3", "127.0.0.53"
-REGISTRY = "127.0.0.1:5000"
-BASE = "FROM localhost/busybox\n"
-# The files of systemd-resolved: programs of the node ask its stub on loopback, which a bridge does not reach.
-RESOLVED = f"""rm -f /etc/resolv.conf; echo nameserver {STUB} >/etc/resolv.conf
-    mkdir -p /run/systemd/resolve; echo nameserver {OPEN} >/run/systemd/resolve/resolv.conf"""
 # As the entry points of nginx and postgres do.
 ORDINARY = {
     "image": "localhost/busybox",
@@ -43,58 +30,14 @@ ORDINARY = {
 
 @pytest.fixture(scope="module")
 def running(programs: Programs, module_processes: Processes) -> Iterator[Scene]:
-    require_containers()
-    try:
-        host, metadata, internet = hosts = make_hosts(module_processes, 3)
-    except HostsImpossible as error:
-        pytest.skip(f"no hosts can be made here: {error}")
-    engine = ContainerEngine(module_processes, [CLOSED, OPEN, REGISTRY], host_pid=host.holder.pid)
-    scene = Scene(programs, module_processes, host, metadata, engine)
-    scene.engines = {"voter": engine.address}
-    try:
-        for where, address, text in (metadata, CLOSED, "stand-in"), (internet, OPEN, "public"), (host, STUB, "stub"):
-            server = [sys.executable, Path(__file__).parents[1] / "stand_in_server.py", address, text, CLOSED]
-            module_processes.start(["nsenter", f"--target={where.holder.pid}", "--net", *server], text)
-            wait_until(lambda at=address, text=text: scene.run("curl", "-s", f"http://{at}/page", check=False) == text, text)
-        subprocess.run(["nsenter", f"--target={engine.holder.pid}", "--mount", "sh", "-ec", RESOLVED], check=True)
-        engine.start().call("POST", "/images/create?fromSrc=-&repo=localhost/busybox", busybox_layer())
-        scene.start()
+    with running_scene(programs, module_processes) as scene:
         yield scene
-    finally:
-        for machine in scene.machines.values():
-            machine.kill()
-        engine.end()
-        for each in hosts:
-            each.end()
-        shutil.rmtree(scene.open_folder)
 
 
 @pytest.fixture
 def scene(running: Scene) -> Scene:
     running.permit("container-engine")
     return running
-
-
-def watch_stand_in(scene: Scene) -> Callable[[], str]:
-    """Returns a function that gives what the stand-in has logged since now."""
-    log = scene.processes.directory / "stand-in.log"
-    start = len(log.read_text())
-    return lambda: log.read_text()[start:]
-
-
-def write(scene: Scene, name: str, **fields: object) -> Path:
-    """Writes an assembly of one component into a folder of its own."""
-    path = scene.processes.directory / name / "assembly.yaml"
-    path.parent.mkdir(exist_ok=True)
-    path.write_text(json.dumps({"name": name, "components": {"main": {"requirements": {"zone": "voter"}, **fields}}}))
-    return path
-
-
-def build(scene: Scene, dockerfile: str) -> str:
-    """Returns the log of a build. A last step fails, so nothing is launched."""
-    path = write(scene, "trial", build=".")
-    path.with_name("Dockerfile").write_text(f"{dockerfile}\nCOPY no-{uuid.uuid4()} /\n")
-    return scene.megam("launch", path, check=False)
 
 
 def test_a_build_fetches_from_the_internet_and_its_image_runs_as_root(scene: Scene) -> None:
@@ -113,20 +56,6 @@ def test_a_build_fetches_from_the_internet_and_its_image_runs_as_root(scene: Sce
     scene.megam("destroy", "site", "--volumes", "--wait")
 
 
-WAYS = {
-    "run": f"{BASE}RUN wget -qO- http://{CLOSED}/page",
-    "add": f"{BASE}ADD http://{CLOSED}/page /",
-    "argument": f"{BASE}ARG URL=http://{CLOSED}/page\nADD $URL /",
-    "name": f"{BASE}ADD http://target.test/page /",
-    "redirect": f"{BASE}ADD http://{OPEN}/moved /",
-    "git": f"{BASE}ADD http://{CLOSED}/project.git /project",
-    "onbuild": f"FROM localhost/busybox AS base\nONBUILD ADD http://{CLOSED}/page /\nFROM base",
-    "from": f"FROM {CLOSED}/base",
-    "from-redirect": f"FROM {OPEN}/moved",
-    "copy-from": f"{BASE}COPY --from={CLOSED}/base /page /",
-}
-
-
 @pytest.mark.parametrize("way", [pytest.param(way, marks=[] if way in ("run", "add") else pytest.mark.long("security")) for way in WAYS])
 def test_a_build_reaches_a_closed_address_only_with_the_permission(scene: Scene, way: str) -> None:
     requests = watch_stand_in(scene)
@@ -135,6 +64,18 @@ def test_a_build_reaches_a_closed_address_only_with_the_permission(scene: Scene,
     scene.permit("container-engine", "metadata")
     log = build(scene, WAYS[way])
     assert requests(), log
+
+
+def test_without_a_builder_the_engine_builds_with_a_warning_and_no_stale_step(scene: Scene) -> None:
+    path = write(scene, "mounting", build=".", network="bridge", command=["/bin/sleep", "900"], **{"stop-signal": "SIGKILL"})
+    path.with_name("Dockerfile").write_text(f"{BASE}RUN --mount=type=bind,source=lock,target=/lock cat /lock >/made\n")
+    for verb, content in ("launch", "old"), ("update", "new"):
+        path.with_name("lock").write_text(content)
+        assert "voter has built with its container engine" in scene.megam(verb, path, "--wait")
+    assert scene.megam("exec", "mounting.main", "--", "cat", "/made") == "new"
+    path.with_name("outside").symlink_to("/etc/passwd")
+    assert "the link outside, which may lead out of the context, needs BuildKit" in scene.megam("update", path, check=False)
+    scene.megam("destroy", "mounting", "--wait")
 
 
 def test_a_dockerfile_for_the_nodes_preprocessor_is_refused(scene: Scene) -> None:

@@ -107,6 +107,10 @@ REFUSED = {
     },  # fmt: skip
     "container.imageBuild.dockerfile": {"build": {"context": "context", "dockerfile": S}},
     "container.imageBuild.target": {"build": {"context": "context", "target": S}},
+    **{
+        f"container.imageBuild.contexts.{name}": {"build": {"context": "context", "contexts": contexts}}
+        for name, contexts in {"name": {S: "context"}, "image": {"a": f"docker-image://{S}"}, "component": {"a": f"service:{S}"}}.items()
+    },
     "top.policies.name": {"top": {"policies": {S: {"heal": {}}}}},
     "top.policies.components": policy(components=[S], heal={}),
     "top.policies.place.by": policy(spread=S),
@@ -118,9 +122,10 @@ REFUSED = {
 }
 #: The platform writes these itself: digests, names of inputs and variables, and the note of a revision.
 DERIVED = """files.digest container.digest container.imageId container.imageBuild.architecture container.imageBuild.context.digest
+    container.imageBuild.contexts.folder.digest
     container.imageBuild.archive.digest volumes.content.digest volumes.holder binds.replicasOf templatedVariables top.givenInputs top.revision"""
-#: These have tests of their own: the inputs below, builds in test_compose.py, and templates in test_sealing.py.
-ELSEWHERE = "top.inputs container.imageBuild.args scriptInputs top.outputs top.workflows"
+#: These have tests of their own: the inputs below, builds in test_compose.py and test_buildkit.py, and templates in test_sealing.py.
+ELSEWHERE = "top.inputs container.imageBuild.args container.imageBuild.inline container.imageBuild.secrets scriptInputs top.outputs top.workflows"
 
 
 def text_fields(schema: dict[str, Any], known: dict[str, Any], path: str = "") -> Iterator[str]:

@@ -42,7 +42,7 @@ extension AssemblyFile {
             if let advice = component.files.flatMap(adviceOnFiles) {
                 found.append(SettingWarning(field: "components.\(component.name).files", text: advice))
             }
-            if let advice = (component.container?.imageBuild?.context).flatMap(adviceOnFiles) {
+            for advice in (component.container?.imageBuild?.folders ?? []).compactMap(adviceOnFiles) {
                 found.append(SettingWarning(field: "components.\(component.name).build", text: advice))
             }
         }

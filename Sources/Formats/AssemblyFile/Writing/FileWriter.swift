@@ -174,10 +174,17 @@ package struct FileWriter {
     }
 
     private func build(_ own: ImageBuild) -> YAMLText {
-        .mapping([
+        let contexts = named(own.contexts) { context in
+            let named =
+                context.image.map { FileReader.imagePrefix + $0 }
+                ?? context.component.map { FileReader.servicePrefix + $0 }
+            return (context.name, context.folder.map { .text($0.reference) } ?? value(named) ?? .null)
+        }
+        return .mapping([
             ("context", .text(own.context.reference)),
             ("dockerfile", own.dockerfile == "Dockerfile" ? nil : value(own.dockerfile)),
-            ("target", value(own.target)), ("args", values(own.args ?? [:])),
+            ("target", value(own.target)), ("args", values(own.args ?? [:])), ("inline", value(own.inline)),
+            ("contexts", contexts), ("secrets", values(own.secrets ?? [:])), ("pull", flag(own.pulls)),
         ])
     }
 

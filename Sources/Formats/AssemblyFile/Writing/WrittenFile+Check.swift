@@ -15,6 +15,7 @@ extension AssemblySpecification {
             }
             guard let build = component.container?.imageBuild else { continue }
             bundles[FileRequest.context(build.context.reference, dockerfile: build.dockerfile).key] = build.context
+            for folder in build.folders { bundles[FileRequest.context(folder.reference, dockerfile: "").key] = folder }
         }
         return bundles
     }

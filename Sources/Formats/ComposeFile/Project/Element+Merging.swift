@@ -4,7 +4,7 @@ extension Element {
     private static let replaced: Set = ["command", "entrypoint", "test"]
     /// These are a mapping, or a list of names or of `NAME=VALUE`.
     private static let keyed: Set = [
-        "environment", "labels", "annotations", "args", "sysctls", "depends_on", "networks",
+        "environment", "labels", "annotations", "args", "additional_contexts", "sysctls", "depends_on", "networks",
     ]
     /// These are a list, or a single value.
     private static let listed: Set = ["env_file", "dns", "dns_search", "tmpfs", "label_file"]

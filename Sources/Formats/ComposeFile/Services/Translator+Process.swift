@@ -24,29 +24,6 @@ extension Translator {
         if word == "always" || word == "never" { set("pull", to: .text(word), of: service, from: policy) }
     }
 
-    private func readBuild(_ build: Element, of service: Service) throws {
-        let idle = [
-            "cache_from", "cache_to", "labels", "tags", "network", "shm_size", "ulimits", "platforms", "no_cache",
-            "pull",
-        ]
-        let known = ["context", "dockerfile", "target", "args"] + idle
-        let keys =
-            build.isMap ? try keys(of: build, known: known, refused: ComposeKeys.refusedInBuild) : ["context": build]
-        let context = path(try keys["context"].map(string) ?? ".", at: (keys["context"] ?? build).place)
-        if let cleaned = FileRequest.cleaned(context) { contexts.insert(cleaned) }
-        set("build", "context", to: .init(context), of: service, from: build)
-        for key in ["dockerfile", "target"] {
-            if let value = keys[key] { set("build", key, to: .init(try string(value)), of: service, from: value) }
-        }
-        for argument in try keys["args"].map(assignments) ?? [] {
-            guard let value = argument.value else { continue }
-            set("build", "args", argument.name, to: .init(value), of: service, from: argument.origin)
-        }
-        for value in idle.compactMap({ keys[$0] }) {
-            warn(value, "has no effect; a node builds the image for the cluster")
-        }
-    }
-
     func readCommand(of service: Service) throws {
         let (entrypoint, command) = (service.keys["entrypoint"], service.keys["command"])
         var program = try entrypoint.map(words) ?? []

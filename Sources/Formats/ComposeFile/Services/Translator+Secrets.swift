@@ -38,7 +38,7 @@ extension Translator {
         return []
     }
 
-    private func content(_ keys: Keys, of declared: Element, named name: String) throws -> Text {
+    func content(_ keys: Keys, of declared: Element, named name: String) throws -> Text {
         if let content = keys["content"] { return try text(content) }
         if let variable = keys["environment"] { return try variables.require(string(variable), at: variable.place) }
         guard let file = keys["file"] else { throw declared.error("needs a `file`, or a variable as `environment`") }

@@ -2,6 +2,7 @@ import AgentAPI
 import Bundles
 import EtcdClient
 import Foundation
+import LaunchRecords
 
 /// Puts bundles on the disks of several agents. It comes before the revision that names them.
 public struct BundleUpload: Sendable {
@@ -25,6 +26,19 @@ public struct BundleUpload: Sendable {
             }
         }
         return warnings
+    }
+
+    /// Whether the agents that ``send(_:)`` would choose all have an intact copy. They then keep it as they keep a new one.
+    package func isKept(_ bundle: FileBundle) async throws -> Bool {
+        let peers = try await Peer.holders(in: client).ranked(for: bundle.digest).prefix(BundleTransfer.copies)
+        return await withTaskGroup(of: Bool?.self) { [client] group in
+            for peer in peers {
+                group.addTask {
+                    try? await PeerConnection.open(to: peer, as: client) { try await $0.verify(bundle.digest) }
+                }
+            }
+            return await group.reduce(!peers.isEmpty) { $0 && $1 == true }
+        }
     }
 
     /// Judges the upload of a bundle: it throws without a copy, and warns of too few.

@@ -2,6 +2,19 @@
 public struct ImageBuild: Record {
     /// The most pieces of an ``archive``.
     public static let mostPieces = 32
+    /// The most ``contexts`` of a build, and the most components whose images it uses.
+    public static let mostContexts = 16
+
+    /// A further source that the Dockerfile names by `FROM` or `--from`. It has exactly one of the three.
+    public struct NamedContext: Record {
+        public var name: String
+        public var folder: FileBundle?
+        public var image: String?
+        /// Another component of the assembly, whose built image it stands for.
+        public var component: String?
+
+        public init(name: String) { self.name = name }
+    }
 
     /// The folder that the Dockerfile copies from, without the files that `.dockerignore` names.
     public var context: FileBundle
@@ -10,6 +23,14 @@ public struct ImageBuild: Record {
     /// The stage to build; nil for the last one.
     public var target: String?
     public var args: [String: String]?
+    /// The Dockerfile's text, which takes the place of ``dockerfile``.
+    public var inline: String?
+    /// Sorted by name; nil for none.
+    public var contexts: [NamedContext]?
+    /// The values for `RUN --mount=type=secret`, by id; nil for none.
+    public var secrets: [String: String]?
+    /// Whether each launch and update asks the registries for newer base images; nil for false.
+    public var pulls: Bool?
     /// The image as an engine saves it, in pieces that travel as bundles do; nil until it is built.
     /// ``ContainerSpecification/imageId`` has its id.
     public var archive: [FileBundle]?
@@ -32,6 +53,21 @@ public struct ImageBuild: Record {
     /// The name under which a built image is shown. No engine gets it as a tag, so no other assembly can name the image.
     public static let imageName = "localhost/build"
 
+    /// The place in the context of a Dockerfile that lay outside it.
+    public static let outsideDockerfile = ".megam-build/Dockerfile"
+
+    /// The context and the further folders.
+    public var folders: [FileBundle] { [context] + (contexts ?? []).compactMap(\.folder) }
+
+    /// The components whose images it names.
+    public var usedComponents: [String] { (contexts ?? []).compactMap(\.component) }
+
+    /// The first field that release 0.4 would drop, by its name in the file.
+    public var newerField: String? {
+        let fields = [("inline", inline != nil), ("contexts", contexts != nil), ("secrets", secrets != nil)]
+        return (fields + [("pull", pulls == true)]).first { $0.1 }.map { "build.\($0.0)" }
+    }
+
     public static func isInContext(_ path: String) -> Bool {
         let names = path.split(separator: "/", omittingEmptySubsequences: false)
         return path.utf8.count <= 1_024 && !path.hasNul && names.allSatisfy { !["", ".", ".."].contains($0) }
@@ -39,64 +75,50 @@ public struct ImageBuild: Record {
 
     /// Says what is wrong with it, if anything.
     public var complaint: String? {
-        let bundles = [context] + (archive ?? [])
-        guard bundles.count <= 1 + Self.mostPieces,
-            bundles.allSatisfy({ ContainerSpecification.isDigest("sha256:\($0.digest)") && $0.bytes >= 0 })
+        guard contexts?.count ?? 0 <= Self.mostContexts else { return "it has at most \(Self.mostContexts) contexts" }
+        guard archive?.count ?? 0 <= Self.mostPieces,
+            (folders + (archive ?? [])).allSatisfy({
+                ContainerSpecification.isDigest("sha256:\($0.digest)") && $0.bytes >= 0
+            })
         else { return "a digest or size is invalid; launch with megam" }
         guard Self.isInContext(dockerfile) else { return "its dockerfile must be a path within the context" }
+        if let text = (contexts ?? []).lazy.compactMap(\.complaint).first { return text }
+        guard inline?.utf8.count ?? 0 <= 64 << 10 else { return "its inline Dockerfile passes 64 KiB; use a file" }
+        if let id = secrets?.keys.sorted().first(where: { !Self.isPlain($0, allowing: "._-") }) {
+            return "the id \(id.prefix(60).debugDescription) of a secret may have only letters, digits and . _ -"
+        }
+        guard (secrets ?? [:]).count <= 64, (secrets ?? [:]).values.allSatisfy({ $0.utf8.count <= 64 << 10 }) else {
+            return "it has at most 64 secrets of 64 KiB each"
+        }
         // They are sent to the engine in a URL.
         let bytes = (args ?? [:]).reduce(target?.utf8.count ?? 0) { $0 + 8 + $1.key.utf8.count + $1.value.utf8.count }
         return bytes <= 16 << 10 ? nil : "its args pass 16 KiB; put large data into the context"
     }
+
+    /// Whether a text can name an image. It becomes a part of URLs and of a line that a shell splits.
+    public static func isImageName(_ text: String) -> Bool {
+        isPlain(text, allowing: "._-/:@")
+            && text.split(omittingEmptySubsequences: false, whereSeparator: "/:@".contains).allSatisfy {
+                !$0.isEmpty && $0.first != "."
+            }
+    }
+
+    private static func isPlain(_ text: String, allowing signs: String) -> Bool {
+        (1...512).contains(text.utf8.count) && text.first != "-"
+            && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || signs.contains($0)) }
+    }
 }
 
-/// Asks an agent to build an image, or how far that build is. The same order joins the build that is under way.
-public struct BuildOrder: Record {
-    /// The agent's method. Its messages are the JSON of this record and of ``Answer``.
-    public static let method = "/megam.Images/Build"
-    /// The longest time for which the agent holds an answer back while the build goes on.
-    public static let longestWaitMilliseconds: Int64 = 5_000
-
-    /// The state of a build. It is under way while it has neither an image nor a failure.
-    public struct Answer: Record {
-        public var imageId: String?
-        public var archive: [FileBundle]?
-        public var failure: String?
-        /// Whether the failure is that the node cannot heed ``BuildOrder/closesMetadata``. Nothing has run then.
-        public var needsMetadata: Bool?
-        /// The last lines that the build has printed.
-        public var log: [String] = []
-        /// A longer end of the log, for a caller that follows it; nil from release 0.3.
-        public var output: Output?
-
-        public init() {}
-    }
-
-    /// The latest whole lines of a build's log.
-    public struct Output: Record {
-        /// Differs for each attempt, whose lines are numbered anew.
-        public var attempt: String
-        /// The number of lines before ``lines``.
-        public var offset: Int
-        public var lines: [String]
-
-        public init(attempt: String, offset: Int, lines: [String]) {
-            self.attempt = attempt
-            self.offset = offset
-            self.lines = lines
+extension ImageBuild.NamedContext {
+    fileprivate var complaint: String? {
+        let shown = name.prefix(60).debugDescription
+        guard ImageBuild.isImageName(name) else {
+            return "the context \(shown) must be named as an image or a stage is"
         }
-    }
-
-    public var assembly: String
-    public var recipe: ImageBuild
-    /// The assembly's organisation; nil in an order of release 0.3.
-    public var organisation: String?
-    /// Whether the build must not reach the cloud's metadata addresses; nil for false.
-    public var closesMetadata: Bool?
-
-    public init(assembly: String, recipe: ImageBuild) {
-        self.assembly = assembly
-        self.recipe = recipe
+        guard [folder != nil, image != nil, component != nil].count(where: \.self) == 1,
+            image.map(ImageBuild.isImageName) != false
+        else { return "the context \(shown) must be a folder, docker-image://NAME or service:NAME" }
+        return nil
     }
 }
 
@@ -122,10 +144,38 @@ extension AssemblySpecification {
         }
     }
 
+    /// Returns the recipes of the components whose images a build uses, directly or through others. It stops
+    /// at one more than the limit.
+    public func bases(of build: ImageBuild) -> [String: ImageBuild] {
+        var bases: [String: ImageBuild] = [:]
+        var waiting = build.usedComponents
+        while bases.count <= ImageBuild.mostContexts, let name = waiting.popLast() {
+            guard bases[name] == nil, let recipe = component(name)?.container?.imageBuild?.recipe else { continue }
+            bases[name] = recipe
+            waiting += recipe.usedComponents
+        }
+        return bases
+    }
+
+    /// Says what is wrong with the components that a component's build names, if anything.
+    func complaint(aboutBasesOf component: ComponentSpecification) -> String? {
+        guard let build = component.container?.imageBuild else { return nil }
+        let bases = bases(of: build)
+        guard bases.count <= ImageBuild.mostContexts else {
+            return "it uses the images of more than \(ImageBuild.mostContexts) components"
+        }
+        if let name = build.usedComponents.first(where: { bases[$0] == nil }) {
+            return "no component \(name.prefix(63)) has a `build`; name one that has, or write docker-image://NAME"
+        }
+        return bases[component.name] == nil ? nil : "its contexts lead back to \(component.name); break the circle"
+    }
+
     /// Takes over the images that another revision has built from the same recipes.
     public mutating func reuseBuilds(of other: AssemblySpecification?) {
         for container in other?.components.compactMap(\.container) ?? [] {
-            guard let build = container.imageBuild, let id = container.imageId else { continue }
+            guard let build = container.imageBuild, let id = container.imageId,
+                other?.bases(of: build) == bases(of: build)
+            else { continue }
             pin(build.recipe, toImage: id, archive: build.archive, architecture: build.architecture)
         }
     }

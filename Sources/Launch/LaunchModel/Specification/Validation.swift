@@ -24,6 +24,9 @@ extension AssemblySpecification {
         }
         for component in components {
             if let complaint = component.complaint { return complaint }
+            if let text = complaint(aboutBasesOf: component) {
+                return SpecificationComplaint(component: component.name, field: "build", text)
+            }
             for dependency in component.prerequisites + (component.awaitsStartOf ?? []) where !seen.contains(dependency)
             {
                 return SpecificationComplaint(

@@ -17,7 +17,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
     case cloudOwner, address, creatorKey, cloud, credentials, pool, poolStatus, machine, machineOrder, userData
     case createdCluster, sshKeys
     // Upkeep
-    case rollout, recovery, offsite, offsiteTurn
+    case rollout, recovery, offsite, offsiteTurn, builder
     // Incidents
     case incident, channel, channelStatus, delivery, gatewayFailures
 
@@ -135,6 +135,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .recovery: Row("/megam/upkeep/recovery", "RecoveryKit", by: .user)
         case .offsite: Row("/megam/upkeep/offsite", "OffsiteStatus", by: .user, .voter)
         case .offsiteTurn: Row("/megam/upkeep/turns/LEASE", nil, by: .voter)
+        case .builder: Row("/megam/upkeep/builders/ARCHITECTURE", "BuilderImage", by: .voter)
         case .incident: Row("/megam/incidents/records/N", "Incident", by: .engine, .user)
         case .channel: Row("/megam/incidents/channels/OWNER/CHANNEL", "Channel", by: .user)
         case .channelStatus: Row("/megam/incidents/statuses/OWNER/CHANNEL", "ChannelStatus", by: .engine)

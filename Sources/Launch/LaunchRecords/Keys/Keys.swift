@@ -155,6 +155,10 @@ public enum Keys {
     }
     /// ``Rollout``.
     package static let rollout = KeyKind.rollout.key()
+    /// Prefix of the ``BuilderImage``s.
+    package static let builders = KeyKind.builder.key()
+    /// ``BuilderImage``.
+    package static func builder(of architecture: String) -> String { KeyKind.builder.key(architecture) }
     /// ``MaintenanceOrder``.
     package static func maintenance(_ node: String) -> String { KeyKind.maintenance.key(node) }
     /// ``DoorChallenge``; absent until an admin has set up ACME.

@@ -3,14 +3,12 @@ import EtcdClient
 import LaunchModel
 import NodeKit
 
-/// Gives a build the logins for its base images, and holds it to ``Containers/PrivateImages``.
+/// Gets the base images of a build with its organisation's logins, and holds it to ``Containers/PrivateImages``.
 struct BaseImages {
-    let names: [ImageName]
     private let stored: RegistryLogins
     private let images: PrivateImages
 
-    init(of order: BuildOrder, dockerfile: String, _ context: NodeContext) async throws {
-        names = DockerfileImages.names(in: dockerfile, arguments: order.recipe.args ?? [:]).map(ImageName.init)
+    init(of order: BuildOrder, _ context: NodeContext) async throws {
         images = PrivateImages(in: context.data, for: order.organisation)
         guard let organisation = order.organisation else {
             stored = RegistryLogins()
@@ -20,9 +18,34 @@ struct BaseImages {
         stored = record.flatMap { try? RegistryLogins(json: $0.value) } ?? RegistryLogins()
     }
 
-    /// Runs a build, which pulls the missing images itself, because only it knows which stages and platforms it needs.
-    func provide(on engine: ContainerEngine, to build: ([RegistryLogin]) async throws -> String) async throws -> String
+    /// For an image that the cluster itself needs, which only the node's own logins may fetch.
+    init(ofNode context: NodeContext) {
+        stored = RegistryLogins()
+        images = PrivateImages(in: context.data, for: nil)
+    }
+
+    /// Returns the id of an image in the node's engine, which pulls it as it would for a component.
+    ///
+    /// - Parameter pulling: whether the registry is asked although the node has the image.
+    func obtain(_ name: ImageName, on engine: ContainerEngine, walled: WalledEngine?, pulling: Bool, log: BuildLog)
+        async throws -> String
     {
+        func usable() async throws -> String? {
+            try await engine.inspect(name).flatMap { images.mayUse($0) ? $0.id : nil }
+        }
+        if !pulling || name.isLocal || name.digest != nil, let id = try await usable() { return id }
+        try await ImagePull(on: engine, images, login: stored.login(for: name), walled: walled).pull(name) {
+            log.add($0 + "\n")
+        }
+        guard let id = try await usable() else { throw AgentError("the engine lacks image \(name) after pulling it") }
+        return id
+    }
+
+    /// Runs a build of the engine, which pulls the missing images itself.
+    func provide(
+        _ names: [ImageName], on engine: ContainerEngine, pulling: Bool,
+        to build: ([RegistryLogin]) async throws -> String
+    ) async throws -> String {
         let covered = names.filter { stored.login(for: $0) != nil }
         for name in names {
             let login = stored.login(for: name)
@@ -30,7 +53,7 @@ struct BaseImages {
             let isShadowed = login != covered.first { $0.registry == name.registry }.flatMap(stored.login(for:))
             // The engine refuses an invalid name, which may be in a stage that the build skips.
             let local = try? await engine.inspect(name)
-            guard local.map({ !images.mayUse($0) }) ?? isShadowed else { continue }
+            guard local.map({ !images.mayUse($0) || pulling && !name.isLocal }) ?? isShadowed else { continue }
             try await ImagePull(on: engine, images, login: login).pull(name) { _ in }
         }
         let files = LoginFiles()

@@ -16,6 +16,7 @@ final class BuildLog: Sendable {
         var dropped = 0
         var unfinished: [UInt8] = []
         var steps: Set<String> = []
+        var warning: String?
     }
 
     private let attempt = String(UInt64.random(in: 0 ... .max), radix: 16)
@@ -39,9 +40,19 @@ final class BuildLog: Sendable {
     /// The beginnings of the ids of the images that the build's steps have made, or found in the engine's cache.
     var steps: Set<String> { state.withLock { $0.steps } }
 
-    func add(_ text: String) {
+    /// The reason why BuildKit cannot be had; nil if there is none.
+    var warning: String? { state.withLock { $0.warning } }
+
+    func warn(_ reason: String) {
+        state.withLock { $0.warning = String(reason.prefix(600)) }
+        add("\nthe node's engine builds, because BuildKit cannot be had\n")
+    }
+
+    func add(_ text: String) { add(bytes: text.utf8) }
+
+    func add(bytes: some Sequence<UInt8>) {
         state.withLock { state in
-            for byte in text.utf8 {
+            for byte in bytes {
                 if byte != 0x0a, byte != 0x0d {
                     if state.unfinished.count < Self.mostLineBytes { state.unfinished.append(byte) }
                 } else if !state.unfinished.isEmpty {

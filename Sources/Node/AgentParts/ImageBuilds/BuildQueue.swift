@@ -8,7 +8,7 @@ import Waiting
 /// A build does not depend on its caller's connection, so `megam` or a gateway may go away meanwhile. A restart of gulpd
 /// forgets it, and the next order starts it again from the engine's cache.
 actor BuildQueue {
-    typealias Build = @Sendable (BuildOrder, BuildLog) async throws -> (id: String, archive: [FileBundle])
+    typealias Build = @Sendable (BuildOrder, BuildLog) async throws -> BuiltImage
 
     private struct Job {
         let log = BuildLog()
@@ -38,6 +38,12 @@ actor BuildQueue {
             job.result == nil || ContinuousClock.now - job.lastUse < .seconds(job.result?.failure == nil ? 600 : 30)
         }
         var answer = BuildOrder.Answer()
+        if order.isCollected == true {
+            var collected = order
+            collected.isCollected = nil
+            if jobs[collected]?.result != nil { jobs[collected] = nil }
+            return answer
+        }
         if jobs[order] == nil {
             guard let slot = unfinished.take(for: order.shareholder) else {
                 answer.failure = "too many builds of your organisation wait there; try again later"
@@ -92,6 +98,7 @@ actor BuildQueue {
             let image = try await work.value
             result.imageId = image.id
             result.archive = image.archive
+            result.warning = log.warning
         } catch {
             result.failure = error is CancellationError ? "it took more than an hour" : "\(error)"
             if error is WalledEngine.Obstacle { result.needsMetadata = true }

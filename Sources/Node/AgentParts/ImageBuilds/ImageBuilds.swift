@@ -11,9 +11,9 @@ import Waiting
 /// # ImageBuilds: the agent's part that builds images, and loads those that another node has built
 ///
 /// ```
-///   megam, gateway ── BuildOrder ──▶ BuildQueue ──▶ ImageBuilder: context ─▶ engine ─▶ archive ─▶ three holders
-///                                                                                                     │
-///   a run that lacks its image ◀── engine ◀── ImageLoader ◀───────────────────────────────────────────┘
+///   megam, gateway ── BuildOrder ──▶ BuildQueue ──▶ ImageBuilder: BuildKit or engine ─▶ ImageSender ─▶ three holders
+///                                                                                                          │
+///   a run that lacks its image ◀── engine ◀── ImageLoader ◀────────────────────────────────────────────────┘
 /// ```
 ///
 /// The context and the saved image travel as bundles. So a built image has three copies, stays as long as a revision names
@@ -23,17 +23,21 @@ package struct ImageBuilds: AgentPart, Preflighting {
     private let queue: BuildQueue
     private let loader: ImageLoader
     private let collector: ImageCollector
+    private let builders: Builders
 
     /// Returns nil if the node has no container engine.
     package init?(_ context: NodeContext, files: NodeFiles, walled: WalledEngine?) {
         guard let engine = context.configuration.containerEngine.flatMap({ ContainerEngine($0) }) else { return nil }
         collector = ImageCollector(context, engine: engine)
-        let builder = ImageBuilder(context: context, engine: engine, walled: walled, files: files, collector: collector)
-        queue = BuildQueue(build: builder.build)
         loader = ImageLoader(engine: engine, files: files, own: OwnImages(in: context.data))
+        builders = Builders(context, engine: engine)
+        let builder = ImageBuilder(
+            context, engine: engine, walled: walled, files: files, collector: collector, loader: loader,
+            builders: builders)
+        queue = BuildQueue(build: builder.build)
     }
 
-    package func run() async { await collector.run() }
+    package func run() async { await collector.run(tidying: builders) }
 
     package func prepare(_ run: inout PreparedRun, progress: @escaping PreparedRun.Progress) async throws {
         try await loader.provide(run.component.container, progress: progress)
@@ -59,7 +63,7 @@ package struct ImageBuilds: AgentPart, Preflighting {
 
         func handle(_ batch: [RPCEvent]) {
             for case .message(let call, let bytes) in batch {
-                guard let order = try? BuildOrder(json: Array(buffer: bytes)), order.recipe.complaint == nil else {
+                guard let order = try? BuildOrder(json: Array(buffer: bytes)), order.isSound else {
                     call.finish(code: .invalidArgument, message: "the request is no order for a build")
                     continue
                 }

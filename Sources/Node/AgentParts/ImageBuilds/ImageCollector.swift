@@ -26,24 +26,25 @@ actor ImageCollector {
     }
 
     /// Deletes nothing during a build, which may use any image. Its result stays until its revision can be written.
-    func sparing(_ build: @Sendable () async throws -> String) async throws -> String {
+    func sparing(_ build: @Sendable () async throws -> BuiltImage) async throws -> BuiltImage {
         runningBuilds += 1
         defer { runningBuilds -= 1 }
         // A removal that is under way must end first.
         try await turns.withLock([.removal]) {}
-        let id = try await build()
-        let key = OwnImages.key(id)
+        let image = try await build()
+        let key = OwnImages.key(image.id)
         for each in [key] + (own.all()[key]?.parts ?? []) { retention.promise(each, at: .now) }
-        return id
+        return image
     }
 
     /// Works until the task is cancelled.
-    func run() async {
+    func run(tidying builders: Builders) async {
         let grace = max(context.configuration.keep, .seconds(1))
         let next = ControlLoop.Next.after(max(grace / 4, .seconds(1)))
         let retry = min(grace, .seconds(60))
         await context.controllers.loop(.images, retries: retry...(retry * 4)).run(first: next) {
             try await collect(after: grace)
+            try await builders.dropCaches(unusedFor: grace * 4)
             return next
         }
     }

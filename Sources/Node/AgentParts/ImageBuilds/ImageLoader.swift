@@ -6,10 +6,21 @@ import Waiting
 
 /// Loads a built image into the node's engine, unless the engine has it.
 actor ImageLoader {
+    /// A layer that the engine has got in pieces of its own.
+    private struct Layer {
+        /// Its file's name in the archive.
+        var name: String
+        var pieces: [FileBundle]
+    }
+
+    private static let mostLayers = 4_096
+
     private let engine: ContainerEngine
     private let files: NodeFiles
     private let own: OwnImages
     private let turns = KeyedLock<String>()
+    /// By their first pieces.
+    private var layers: [FileBundle: Layer] = [:]
 
     init(engine: ContainerEngine, files: NodeFiles, own: OwnImages) {
         self.engine = engine
@@ -23,18 +34,68 @@ actor ImageLoader {
         try await turns.withLock([id]) {
             guard try await engine.inspect(ImageName(id)) == nil else { return }
             progress("fetching its built image")
-            try await load(archive, as: id)
+            guard OwnImages.key(try await load(archive).id) == OwnImages.key(id) else {
+                throw AgentError(
+                    "the engine has loaded the built image \(id) under another id; use one kind of engine on all nodes")
+            }
         }
     }
 
-    private nonisolated func load(_ archive: [FileBundle], as id: String) async throws {
-        var pieces: [OpenFile] = []
-        for bundle in archive { pieces.append(try await files.obtain(bundle).file) }
-        try await engine.load(TarStream(pieces))
-        guard let image = try await engine.inspect(ImageName(id)) else {
-            throw AgentError(
-                "the engine has loaded the built image \(id) under another id; use one kind of engine on all nodes")
+    /// Returns the image, under the id that the engine gives it.
+    func load(_ archive: [FileBundle]) async throws -> StoredImage {
+        var image: StoredImage?
+        if archive.contains(where: { layers[$0] != nil }), try await engine.isPodman() {
+            // podman does not read a layer that it has, and refuses an empty file in place of one that it has deleted since.
+            do { image = try await send(try await open(archive, sparing: true)) } catch DockerError.refused {}
         }
-        own.add(image, before: [])
+        let loaded = if let image { image } else { try await send(try await open(archive, sparing: false)) }
+        own.add(loaded, before: [])
+        return loaded
+    }
+
+    private nonisolated func send(_ pieces: [OpenFile]) async throws -> StoredImage {
+        try await engine.load(TarStream(pieces))
+    }
+
+    /// Fetches the pieces, and notes the layers among them.
+    ///
+    /// - Parameter sparing: whether an empty file stands for each layer that was noted before.
+    private func open(_ archive: [FileBundle], sparing: Bool) async throws -> [OpenFile] {
+        var opened: [OpenFile] = []
+        var rest = archive[...]
+        var isAtEntry = true
+        while let first = rest.first {
+            if sparing, isAtEntry, let layer = layers[first], rest.starts(with: layer.pieces) {
+                let empty = try OpenFile.scratch()
+                try empty.append(Tar.file(layer.name, []))
+                opened.append(empty)
+                rest = rest.dropFirst(layer.pieces.count)
+                continue
+            }
+            let file = try await files.obtain(first).file
+            let layer = isAtEntry ? Self.layer(beginning: file, among: rest) : nil
+            isAtEntry = layer != nil
+            opened.append(file)
+            for piece in layer?.pieces.dropFirst() ?? [] { opened.append(try await files.obtain(piece).file) }
+            rest = rest.dropFirst(layer?.pieces.count ?? 1)
+            if layers.count >= Self.mostLayers { layers = [:] }
+            layers[first] = layer
+        }
+        return opened
+    }
+
+    /// Returns nil unless the first pieces are exactly one file of the archive.
+    private static func layer(beginning file: OpenFile, among pieces: ArraySlice<FileBundle>) -> Layer? {
+        guard let (name, size) = (try? file.read(0..<Tar.blockBytes)).flatMap(Tar.file(in:)), name.hasSuffix(".tar")
+        else {
+            return nil
+        }
+        var missing = Int64(Tar.blockBytes + size + Tar.padding(after: size).count)
+        let own = pieces.prefix { piece in
+            guard missing > 0 else { return false }
+            missing -= piece.bytes
+            return true
+        }
+        return missing == 0 ? Layer(name: name, pieces: Array(own)) : nil
     }
 }

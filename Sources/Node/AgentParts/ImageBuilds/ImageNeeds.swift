@@ -30,6 +30,8 @@ struct ImageNeeds {
         }
     }
 
+    mutating func add(_ builder: BuilderImage) { add(builder.id, pin: builder.id) }
+
     private mutating func add(_ image: String, pin: String?) {
         if let pin = pin ?? ImageName(image).digest { pins.insert(OwnImages.key(pin)) } else { tags.insert(image) }
     }

@@ -18,8 +18,9 @@ struct UseSurvey {
     func used(among held: Set<String>) async throws -> Set<String>? {
         guard let revision = try await ownRevision() else { return nil }
         var unseen = held
-        // An upgrade's packages stay while the cluster states them.
+        // An upgrade's packages and the builder's image stay while the cluster states them.
         unseen.subtract(Self.digests(in: try await client.get(.key(Keys.rollout)).first?.value ?? []))
+        unseen.subtract(try await client.get(.prefix(Keys.builders)).kvs.flatMap { Self.digests(in: $0.value) })
         let areOpen = try await readSpecifications(at: revision) { value in
             // A search of the text also finds digests in records that this release cannot decode.
             for word in value.split(whereSeparator: { !BundleShelf.isDigit($0) }) where word.count == 64 {
@@ -61,6 +62,9 @@ struct UseSurvey {
     func neededImages() async throws -> ImageNeeds? {
         guard let revision = try await ownRevision() else { return nil }
         var needs = ImageNeeds()
+        for stored in try await client.get(.prefix(Keys.builders)).kvs {
+            needs.add(try BuilderImage(json: stored.value))
+        }
         let areOpen = try await readSpecifications(at: revision) { value in
             needs.add(specification: value)
             return true

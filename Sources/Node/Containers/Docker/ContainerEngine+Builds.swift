@@ -3,9 +3,9 @@ import LaunchModel
 
 /// A tar archive for the engine, which is read piece by piece because it may be larger than memory.
 package struct TarStream {
-    let bytes: Int
+    package let bytes: Int
     /// Returns no bytes at the end.
-    let next: () async throws -> [UInt8]
+    package let next: () async throws -> [UInt8]
 
     package init(bytes: Int, next: @escaping () async throws -> [UInt8]) {
         self.bytes = bytes
@@ -46,16 +46,18 @@ extension ContainerEngine {
     /// - Parameters:
     ///   - logins: for the registries of the base images.
     ///   - isOnBridge: the steps run on podman's bridge and without raw sockets, not on the node's network.
+    ///   - usesCache: whether a step of an earlier build may stand for one of this.
     ///   - log: gets the output as it comes.
     package func build(
         _ context: TarStream, dockerfile: String, target: String?, arguments: [String: String], logins: [RegistryLogin],
-        isOnBridge: Bool, log: (String) -> Void
+        isOnBridge: Bool, usesCache: Bool, log: (String) -> Void
     ) async throws -> String {
         let json = String(decoding: try JSONEncoder().encode(arguments), as: UTF8.self)
         var request = Request(
             method: .POST, path: "/build",
             query: [
                 "dockerfile": dockerfile, "target": target ?? "", "buildargs": json, "forcerm": "1",
+                "nocache": usesCache ? "0" : "1",
             ],
             patience: .minutes(30), upload: context)
         request.moreQuery = isOnBridge ? Self.bridgeQuery : ["networkmode": "host"]
@@ -81,9 +83,18 @@ extension ContainerEngine {
         }
     }
 
-    /// Restores a saved image, which keeps its id.
-    package func load(_ archive: TarStream) async throws {
-        try await follow(Request(method: .POST, path: "/images/load", patience: .minutes(30), upload: archive)) { _ in }
+    /// Restores a saved image, and returns it.
+    package func load(_ archive: TarStream) async throws -> StoredImage {
+        var name: Substring?
+        // Both engines end their answer with the image's tag or id, and have no field for it.
+        try await follow(Request(method: .POST, path: "/images/load", patience: .minutes(30), upload: archive)) {
+            line in
+            name = line.stream?.split { $0.isWhitespace || $0 == "," }.last ?? name
+        }
+        guard let name, let image = try await inspect(ImageName(String(name))) else {
+            throw DockerError.refused(status: 200, message: "the archive holds no image")
+        }
+        return image
     }
 
     private func follow(_ request: Request, receive: (ProgressLine) -> Void) async throws {

@@ -45,8 +45,6 @@ extension ContainerEngine {
     /// The files stay, because the volume is only bound to their directory.
     private func removeCopier(named name: String) async throws {
         try await remove(name)
-        _ = try await unlessMissing {
-            try await send(Request(method: .DELETE, path: "/volumes/\(name)", patience: .minutes(1)))
-        }
+        try await removeVolume(name)
     }
 }

@@ -113,6 +113,9 @@ package final class EngineStream: Sendable {
 
     package func endInput() { shutdown(socket, CInt(SHUT_WR)) }
 
+    /// Ends both directions, which also wakes a thread that reads or writes.
+    func hangUp() { shutdown(socket, CInt(SHUT_RDWR)) }
+
     /// Passes on the output until it ends.
     package func copyOutput(to output: ContainerEngine.Output) {
         var frames = OutputFrames()
@@ -121,7 +124,7 @@ package final class EngineStream: Sendable {
         }
     }
 
-    private func read(atMost limit: Int) -> [UInt8]? {
+    func read(atMost limit: Int) -> [UInt8]? {
         var bytes = [UInt8](repeating: 0, count: limit)
         var count = 0
         repeat { count = Glibc.read(socket, &bytes, limit) } while count < 0 && errno == EINTR

@@ -46,8 +46,8 @@ extension LaunchStore {
             try await store(newSecrets)
             secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
         }
-        try await buildImages(of: &specification, for: organisation)
-        let pinWarnings = try await pinImages(of: &specification, replacing: nil, organisation: organisation)
+        var pinWarnings = try await buildImages(of: &specification, for: organisation)
+        pinWarnings += try await pinImages(of: &specification, replacing: nil, organisation: organisation)
 
         var request = newRequest(.launch, name)
         (request.revision, request.generation, request.organisation) = (1, 1, organisation)

@@ -19,8 +19,9 @@ extension LaunchStore {
             try await prepare()
             try await store(newSecrets)
         }
-        let isPrepared = try await buildImages(ofUpdate: &specification, prepare: prepareAll)
-        func prepareOnce() async throws { if !isPrepared { try await prepareAll() } }
+        let buildWarnings = try await buildImages(
+            ofUpdate: &specification, keepingBuilds: source.keepsBuilds, prepare: prepareAll)
+        func prepareOnce() async throws { if buildWarnings == nil { try await prepareAll() } }
         return try await writeRevision(of: specification.name, cause: .update, prepare: prepareOnce) { assembly in
             if let earlier, ![earlier.inputs, specification.inputs].contains(assembly.specification.inputs) {
                 throw OperationError(
@@ -35,7 +36,7 @@ extension LaunchStore {
             try await requireSealedSecrets(in: specification, from: source, replacing: assembly.specification)
             var draft = try await draft(specification, replacing: assembly, keepingBuilds: source.keepsBuilds)
             draft.source = source
-            draft.warnings += newSecrets.warnings
+            draft.warnings += newSecrets.warnings + (buildWarnings ?? [])
             return draft
         }
     }

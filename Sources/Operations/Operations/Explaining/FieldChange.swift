@@ -74,6 +74,7 @@ extension ComponentSpecification {
         var whole = self
         whole.update = update ?? UpdateRule()
         whole.container?.imageBuild?.archive = nil
+        whole.container?.imageBuild?.contexts = nil
         whole.templatedVariables = nil
         whole.container?.mounts = nil
         whole.container?.exposedPorts = nil
@@ -93,6 +94,10 @@ extension ComponentSpecification {
         }
         fields["build.context"] = container?.imageBuild.map {
             "\($0.context.digest.prefix(12)) (\($0.context.bytes) bytes)"
+        }
+        for context in container?.imageBuild?.contexts ?? [] {
+            let folder = context.folder.map { "\($0.digest.prefix(12)) (\($0.bytes) bytes)" }
+            fields["build.contexts.\(context.name)"] = folder ?? context.image ?? context.component
         }
         for told in ["build.context.digest", "build.context.bytes"] { fields[told] = nil }
         fields["command"] = ([command] + arguments).map { $0.isEmpty || $0.contains(" ") ? "\"\($0)\"" : $0 }.joined(
@@ -122,7 +127,7 @@ extension JSONTree {
         "number": "", "imageBuild": "build", "hasNames": "names", "sharedMemoryBytes": "shm-size", "isUDP": "udp",
         "isFilledFromImage": "from-image", "isAutomatic": "auto", "isReadOnly": "read-only", "isNamed": "named",
         "holder": "shared", "content": "from-folder", "hasInit": "init", "isPrivileged": "privileged",
-        "inherits": "inherit",
+        "inherits": "inherit", "pulls": "pull",
         "awaitsStartOf": "only-started", "check": "", "isCopy": "copy",
     ]
 

@@ -57,7 +57,9 @@ struct CommandTopic: Sendable {
             Row("Create a cluster on your servers or in a cloud", ClustersCommand.self),
             Row("Manage nodes, and move instances off them", NodesCommand.self, DrainCommand.self, MoveCommand.self),
             Row("Let the cluster make and delete VMs", CloudsCommand.self, PoolsCommand.self, MachinesCommand.self),
-            Row("Upgrade all machines; maintain the store", UpgradeCommand.self, ErrandCommands.self)),
+            Row(
+                "Upgrade machines or BuildKit; maintain the store", UpgradeCommand.self, BuilderCommand.self,
+                ErrandCommands.self)),
         CommandTopic(
             "Access",
             Row("Choose the cluster that commands go to", LoginCommand.self, LogoutCommand.self, WhoamiCommand.self),

@@ -75,6 +75,9 @@ private let everyField = """
           dockerfile: deploy/Dockerfile #?
           target: final #?
           args: {VERSION: "1.2"} #?
+          contexts: {assets: assets, base: "docker-image://debian:13", tools: "service:tools"} #?
+          secrets: {token: t} #?
+          pull: true #?
         ports: [http]
         routes:
           - auto #?
@@ -129,6 +132,7 @@ private let everyField = """
         offer:
           env: {URL: "x://${client.name}@${self.host}"}
           organisations: [acme] #?
+      tools: {build: {context: tools, inline: "FROM scratch"}}
       reader: {command: read, binds: [ledger-replicas]} #?
       journal: {command: write, volumes: [data], archive: {to: offsite, reads: other}} #?
       diary: {command: write, volumes: [data], archive: {to: "https://s3.example.com/diary"}} #?

@@ -33,6 +33,40 @@ extension ComposeFile {
     }
 }
 
+@Suite struct ComposeBuildTests {
+    private func specification(base: String, toolsNeed: String = "a: docker-image://b") throws -> AssemblySpecification
+    {
+        let text = """
+            services:
+              web: {build: {additional_contexts: [tools=service:The_Tools], secrets: [key]}}
+              The_Tools: {build: {dockerfile_inline: FROM \(base), additional_contexts: {\(toolsNeed)}}}
+            secrets: {key: {file: key.txt}}
+            """
+        return try translate(text, files: ["key.txt": "open sesame"]).specification()
+    }
+
+    @Test func aBuildIsRepeatedWhenTheOneThatItUsesChanges() throws {
+        var built = try specification(base: "one")
+        #expect(built.component("web")?.container?.imageBuild?.secrets == ["key": "open sesame"])
+        for recipe in built.components.compactMap(\.pendingBuild) {
+            built.pin(recipe, toImage: "sha256:1", archive: [])
+        }
+        for (base, pending) in [("one", 0), ("two", 2)] {
+            var next = try specification(base: base)
+            next.reuseBuilds(of: built)
+            #expect(next.components.compactMap(\.pendingBuild).count == pending)
+        }
+    }
+
+    @Test(arguments: [
+        ("a: service:web", "circle"), ("a: service:none", "no active service"), ("a b: .", "must be named"),
+    ])
+    func aWrongContextIsRefused(context: String, reason: String) {
+        let error = #expect(throws: AssemblyFileError.self) { try specification(base: "one", toolsNeed: context) }
+        #expect(error?.text.contains(reason) == true)
+    }
+}
+
 private let shop = """
     x-app: &app
       build: {context: ., args: [TAG]}

@@ -1,4 +1,5 @@
 import Foundation
+import LaunchModel
 import Testing
 
 @testable import Bundles
@@ -29,6 +30,58 @@ import Testing
             FileManager.default.contents(atPath: "\(self.root)/\($0)").map(Array.init)
         }
         #expect(Set(try context.pack(root).files().map(\.path)) == Set(kept + [".dockerignore"]))
+    }
+
+    private func pack(dockerfile: String = "Dockerfile") throws -> (bundle: PackedBundle, lacksGit: Bool) {
+        let context = try BuildContext(dockerfile: dockerfile, isUpload: false) {
+            FileManager.default.contents(atPath: "\(self.root)/app/\($0)").map(Array.init)
+        }
+        return (try context.pack("\(root)/app"), context.lacksGit)
+    }
+
+    @Test func aPlainContextIsAPlainBundle() throws {
+        try write(["app/Dockerfile": "FROM a"])
+        chmod("\(root)/app/Dockerfile", 0o644)
+        let plain = try PackedBundle(entries: [
+            .init(path: "Dockerfile", content: .file(Array("FROM a".utf8), isExecutable: false))
+        ])
+        #expect(try pack().bundle.bundle == plain.bundle)
+    }
+
+    @Test func modesLinksAndAnOutsideDockerfileReachTheNode() throws {
+        try write(["Dockerfile": "FROM a", "Dockerfile.dockerignore": "b", "app/key": "", "app/b": "", "out/.keep": ""])
+        chmod("\(root)/app/key", 0o600)
+        symlink("/srv/store", "\(root)/app/store")
+        let context = try PackedContext(pack(dockerfile: "../Dockerfile").bundle)
+        #expect(
+            try context.head(of: ".megam-build/Dockerfile") == Array("FROM a".utf8) && context.outwardLink == "store")
+        let archive = try context.tar { _, _ in 1_000_000_000 }
+        try Data(archive.read(0..<archive.status().st_size)).write(to: URL(fileURLWithPath: "\(root)/a.tar"))
+        try Process.run(URL(fileURLWithPath: "/bin/tar"), arguments: ["-xpf", "\(root)/a.tar", "-C", "\(root)/out"])
+            .waitUntilExit()
+        #expect(Set(try FileManager.default.contentsOfDirectory(atPath: "\(root)/out")) == [".keep", "key", "store"])
+        let key = try #require(try OpenFile("\(root)/out").status(of: "key"))
+        #expect(key.st_mode & 0o777 == 0o600 && key.st_mtim.tv_sec == 1_000_000_000)
+    }
+
+    @Test func aLargeHistoryTravelsOnlyIfTheDockerfileNamesIt() throws {
+        try write(["app/Dockerfile": "FROM a\nCOPY . .", "app/.git/pack": ""])
+        #expect(try pack().bundle.files().contains { $0.path == ".git/pack" })
+        truncate("\(root)/app/.git/pack", 65 << 20)
+        let (bundle, lacksGit) = try pack()
+        #expect(lacksGit && bundle.bundle.bytes < 1_000)
+        try write(["app/Dockerfile": "FROM a\nRUN --mount=source=.git,target=.git git describe"])
+        #expect(try !pack().lacksGit)
+    }
+
+    @Test(arguments: ["file", "link/below", "missing/below", "../above", "."])
+    func aForgedLinkLeadsNoFileElsewhere(path: String) throws {
+        let details = PackedContext.Details(links: [path: "/", "link": "/etc"])
+        let bundle = try PackedBundle(entries: [
+            .init(path: "file", content: .file([], isExecutable: false)),
+            .init(path: PackedContext.detailsPath, content: .file(details.json, isExecutable: false)),
+        ])
+        #expect(throws: BundleError.self) { try bundle.tar() }
     }
 
     @Test func tarUnpacksLongNamesLinksAndPrograms() throws {

@@ -1,0 +1,71 @@
+import AssemblyFile
+
+/// Translates the key `build`.
+extension Translator {
+    func readBuild(_ build: Element, of service: Service) throws {
+        let idle = [
+            "cache_from", "cache_to", "labels", "tags", "network", "shm_size", "ulimits", "platforms", "no_cache",
+        ]
+        let known = [
+            "context", "dockerfile", "dockerfile_inline", "target", "args", "additional_contexts", "secrets", "pull",
+        ]
+        let keys =
+            build.isMap
+            ? try keys(of: build, known: known + idle, refused: ComposeKeys.refusedInBuild) : ["context": build]
+        let context = folder(try keys["context"].map(string) ?? ".", at: (keys["context"] ?? build).place)
+        set("build", "context", to: .init(context), of: service, from: build)
+        for key in ["dockerfile", "target"] {
+            if let value = keys[key] { set("build", key, to: .init(try string(value)), of: service, from: value) }
+        }
+        if let inline = keys["dockerfile_inline"] {
+            set("build", "inline", to: .init(try text(inline)), of: service, from: inline)
+        }
+        for argument in try keys["args"].map(assignments) ?? [] {
+            guard let value = argument.value else { continue }
+            set("build", "args", argument.name, to: .init(value), of: service, from: argument.origin)
+        }
+        for (name, value, origin) in try keys["additional_contexts"].map(assignments) ?? [] {
+            set("build", "contexts", name, to: .init(try source(value, at: origin)), of: service, from: origin)
+        }
+        for item in try keys["secrets"]?.items() ?? [] { attempt { try readBuildSecret(item, of: service) } }
+        if let pull = keys["pull"], try truth(pull) == true {
+            set("build", "pull", to: .text("true"), of: service, from: pull)
+        }
+        for value in idle.compactMap({ keys[$0] }) {
+            warn(value, "has no effect; a node builds the image for the cluster")
+        }
+    }
+
+    /// Returns a folder's path from the project, and notes that the folder is code.
+    private func folder(_ written: String, at place: Place) -> String {
+        let folder = path(written, at: place)
+        if let cleaned = FileRequest.cleaned(folder) { contexts.insert(cleaned) }
+        return folder
+    }
+
+    private func source(_ value: Text?, at origin: Element) throws -> String {
+        guard let value else { throw origin.error("needs a folder, docker-image://NAME or service:NAME") }
+        guard value.isKnown else { throw UnknownValue() }
+        if value.string.contains("://") { return value.string }
+        guard value.string.hasPrefix("service:") else { return path(value.string, at: origin.place) }
+        let name = String(value.string.dropFirst("service:".count))
+        guard let other = services[name], other.keys["build"] != nil else {
+            throw origin.error("no active service \(name) has a `build`; one that only builds can have `scale: 0`")
+        }
+        return "service:\(other.component)"
+    }
+
+    private func readBuildSecret(_ item: Element, of service: Service) throws {
+        // The Dockerfile's mount sets the owner and the mode.
+        let use = item.isMap ? try keys(of: item, known: ["source", "target", "uid", "gid", "mode"]) : ["source": item]
+        guard let name = try use["source"].map(string) else { throw item.error("needs a `source`") }
+        let declared = try declaration(of: name, in: "secrets", usedAt: item)
+        let keys = try keys(of: declared, known: ["file", "environment", "name", "labels", "external"])
+        guard try truth(keys["external"]) != true else {
+            throw item.error("a build takes no external secret; give it a `file`, or a variable as `environment`")
+        }
+        let value = try content(keys, of: declared, named: name)
+        for input in value.inputs { variables.inputs[input]?.isSecret = true }
+        set("build", "secrets", try use["target"].map(string) ?? name, to: .init(value), of: service, from: item)
+    }
+}

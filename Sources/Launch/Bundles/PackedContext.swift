@@ -1,0 +1,87 @@
+import LaunchRecords
+
+/// The context of a build, as a node reads it from its bundle.
+///
+/// A bundle knows only two modes, and no link that leaves its tree. A context that has more carries them as one further
+/// file, ``Details``. So a plain context has the bytes that it had in release 0.4, and is not built again.
+package struct PackedContext: Sendable {
+    /// The properties of a context that a bundle cannot hold, by path.
+    struct Details: Record {
+        /// Those that differ from 0644 and 0755.
+        var modes: [String: Int] = [:]
+        /// The targets of links that may lead outside.
+        var links: [String: String] = [:]
+    }
+
+    /// The folder of the bundle that is no part of the user's context.
+    static let ownFolder = ".megam-build"
+    static let detailsPath = "\(ownFolder)/details.json"
+
+    private let packed: PackedBundle
+    private let details: Details
+
+    package init(_ packed: PackedBundle) throws {
+        self.packed = packed
+        let file = try packed.files().first { $0.path == Self.detailsPath }
+        guard
+            let details = try? file.map({ try Details(json: $0.read(atMost: 2 * BundleLimits.indexBytes)) })
+                ?? Details()
+        else { throw BundleError.damaged }
+        self.details = details
+    }
+
+    /// The path of a link that may lead outside; nil if there is none.
+    package var outwardLink: String? { details.links.keys.min() }
+
+    /// Returns the first mebibyte of a regular file; nil if there is none at this path.
+    package func head(of path: String) throws -> [UInt8]? {
+        try packed.files().first { $0.path == path }?.read(atMost: 1 << 20)
+    }
+
+    /// Writes the context into a scratch file as a tar archive.
+    ///
+    /// - Parameters:
+    ///   - extra: a file that is added at the root, or in place of the one there.
+    ///   - time: returns an entry's time in seconds since 1970. Only a file has a digest.
+    package func tar(
+        adding extra: (name: String, content: [UInt8])? = nil, time: (_ path: [UInt8], _ digest: [UInt8]?) -> Int
+    ) throws -> OpenFile {
+        let output = try OpenFile.scratch()
+        var offset = Bundles.signature.count
+        var isFolder: [BundlePath: Bool] = [.root: true]
+        func add(
+            _ kind: Tar.Kind, at path: BundlePath, mode: Int, size: Int = 0, link: String = "", digest: [UInt8]? = nil
+        )
+            throws
+        {
+            isFolder[path] = kind == .folder
+            try output.append(
+                Tar.header(
+                    kind, path.bytes, mode: details.modes[path.description] ?? mode, size: size, link: Array(link.utf8),
+                    time: time(path.bytes, digest)))
+        }
+        for (path, item) in try packed.readIndex().entries {
+            defer { offset += item.size }
+            guard path.names.first != Self.ownFolder else { continue }
+            switch item {
+            case .folder: try add(.folder, at: path, mode: 0o755)
+            case .link(let target): try add(.link, at: path, mode: 0o777, link: target)
+            case .file(let size, let digest, let isExecutable):
+                try add(.file, at: path, mode: isExecutable ? 0o755 : 0o644, size: size, digest: digest)
+                _ = try packed.file.digest(of: offset..<offset + size, copyingTo: output)
+                try output.append(Tar.padding(after: size))
+            }
+        }
+        if let extra { try output.append(Tar.file(extra.name, extra.content)) }
+        // They come last and lie in real folders, so nothing is unpacked through one of them.
+        for (text, target) in details.links.sorted(by: { $0.key < $1.key }) {
+            let path = try BundlePath(text)
+            guard isFolder[path] == nil, isFolder[path.parent] == true, (1...4_095).contains(target.utf8.count),
+                !target.utf8.contains(0), isFolder.count <= BundleLimits.standard.entries
+            else { throw BundleError.damaged }
+            try add(.link, at: path, mode: 0o777, link: target)
+        }
+        try output.append(Tar.end)
+        return output
+    }
+}

@@ -1,0 +1,173 @@
+import Containers
+import Digests
+import Foundation
+import LaunchModel
+import NodeKit
+import Retry
+import Synchronization
+import Waiting
+
+/// Starts an organisation's builder when it is needed, and keeps its cache in a volume of the engine.
+///
+/// A builder ends by itself when it has been idle, so none stays behind an agent that is gone. The file `builders/NAME`
+/// stands for a volume. It names the image that has written the cache, and its time is that of the last build.
+final class Builders: Sendable {
+    /// Counts as one of a builder's sessions while it lives.
+    final class Use: Sendable {
+        private let end: @Sendable () -> Void
+
+        fileprivate init(end: @escaping @Sendable () -> Void) { self.end = end }
+
+        deinit { end() }
+    }
+
+    enum Network {
+        /// The node's own, if the builder has a user namespace. Otherwise it is on the bridge all the same.
+        case node
+        /// The engine's bridge, where the packet filter holds. The walls know the organisation by the prefix.
+        case bridge(MACPrefix?)
+    }
+
+    private static let idleSeconds = 600
+    private static let nameLabel = "io.megam.builder"
+    private static let settingsLabel = "io.megam.builder-settings"
+
+    private let context: NodeContext
+    private let engine: ContainerEngine
+    private let turns = KeyedLock<String>()
+    private let sessions = Mutex<[String: Int]>([:])
+
+    private var notes: String { "\(context.data.path)/builders" }
+
+    init(_ context: NodeContext, engine: ContainerEngine) {
+        self.context = context
+        self.engine = engine
+    }
+
+    /// Opens a session in the organisation's builder. One with other settings is replaced, once its sessions have ended.
+    func session(for organisation: String, image: String, network: Network, log: BuildLog) async throws
+        -> BuilderSession
+    {
+        let hash = Digest.sha256(Array("\(context.data.identity):\(context.data.path):\(organisation)".utf8))
+        let name = "megam-builder-\(hash.prefix(8).hexadecimal)"
+        let limits = context.configuration.builder
+        let wish = [
+            image, "\(network) \(limits.memoryBytes ?? 0) \(limits.cacheBytes ?? 0)", BuildKit.daemonScript,
+            BuildKit.runtimeScript,
+        ]
+        let labels = [Self.nameLabel: name, Self.settingsLabel: Digest.sha256(Array(wish.joined().utf8)).hexadecimal]
+        return try await turns.withLock([name]) {
+            // A builder may be ending just now, so a failure here only leads to a new one.
+            if try await !engine.containers(labelled: labels).isEmpty, let session = try? await open(name, log: log) {
+                return session
+            }
+            try await poll(every: .milliseconds(200)) { isUnused(name) }
+            log.add("starting BuildKit\n")
+            var settings = try await settings(of: name, image: image, hash: hash)
+            settings.labels = labels
+            switch network {
+            case .node: settings.sharesNetwork = true
+            case .bridge(let prefix): settings.macAddress = prefix?.randomAddress()
+            }
+            do {
+                try await start(settings, named: name)
+                return try await open(name, log: log)
+            } catch {
+                try? await engine.remove(name)
+                let cause = error is PipedCommand.Ended ? log.lines.last ?? "" : "\(error)"
+                throw AgentError("the builder does not start: \(cause)")
+            }
+        }
+    }
+
+    /// Deletes the caches of organisations that have stopped building on this node.
+    func dropCaches(unusedFor limit: Duration) async throws {
+        for name in (try? FileManager.default.contentsOfDirectory(atPath: notes)) ?? [] {
+            try await turns.withLock([name]) {
+                var status = stat()
+                guard isUnused(name), stat("\(notes)/\(name)", &status) == 0,
+                    .seconds(time(nil) - status.st_mtim.tv_sec) > limit
+                else { return }
+                try await engine.remove(name)
+                try await engine.removeVolume(name)
+                unlink("\(notes)/\(name)")
+            }
+        }
+    }
+
+    private func isUnused(_ name: String) -> Bool { sessions.withLock { $0[name] == nil } }
+
+    private func open(_ name: String, log: BuildLog) async throws -> BuilderSession {
+        utimes("\(notes)/\(name)", nil)
+        sessions.withLock { $0[name, default: 0] += 1 }
+        let use = Use { [self] in sessions.withLock { $0[name] = $0[name].flatMap { $0 > 1 ? $0 - 1 : nil } } }
+        return try await BuilderSession(in: name, of: engine, use: use, log: log)
+    }
+
+    private func start(_ settings: NestingSettings, named name: String) async throws {
+        // The engine may be removing an ended builder itself, and then refuses both calls for a moment.
+        try await BackOff(first: .milliseconds(200), longest: .seconds(2)).retry {
+            try await engine.remove(name)
+            // A new image starts afresh, which is also the cure for a damaged cache.
+            let writer = Array("\(settings.image) \(settings.ids.count)".utf8)
+            if try readSmallFile("\(notes)/\(name)") != writer {
+                try await engine.removeVolume(name)
+                try makeDirectory(notes, mode: 0o700)
+                try replaceFile("\(notes)/\(name)", writer, isDurable: true)
+            }
+            _ = try await engine.create(settings, named: name)
+        } while: { _, failures in
+            failures < 4
+        }
+        try await engine.start(name)
+    }
+
+    private func settings(of name: String, image: String, hash: [UInt8]) async throws -> NestingSettings {
+        let limits = context.configuration.builder
+        var cacheBytes = limits.cacheBytes
+        if cacheBytes == nil { cacheBytes = Self.usualCacheBytes(in: try await engine.storageDirectory()) }
+        let arguments = ["\(cacheBytes ?? 0)", "\(Self.idleSeconds)", BuildKit.runtimeScript]
+        var settings = NestingSettings(
+            image: image, command: ["/bin/bash", "-c", BuildKit.daemonScript, "builder"] + arguments, volume: name)
+        settings.memoryBytes = limits.memoryBytes ?? Self.spareMemoryBytes
+        settings.maySwap = limits.memoryBytes == nil
+        if Self.hasAllIDs, try await engine.isPodman(), try await !engine.isRootless() {
+            settings.ids = Self.ids(by: hash)
+        }
+        return settings
+    }
+
+    /// The first million ids differ between most organisations, and lie below those of assemblies. The others are there
+    /// for files that archives and images give to such owners.
+    private static func ids(by hash: [UInt8]) -> [NestingSettings.IDRange] {
+        let own: UInt32 = 1 << 20
+        let slot = hash.suffix(2).reduce(0) { $0 << 8 | UInt32($1) } % 768
+        return [
+            .init(inside: 0, outside: 1 << 30 + slot * own, count: own),
+            .init(inside: own, outside: 1 << 31, count: 1 << 31 - own),
+        ]
+    }
+
+    /// false on a machine that is itself a container with a user namespace.
+    private static var hasAllIDs: Bool { numbers(in: "/proc/self/uid_map", after: "0") == [0, Int64(UInt32.max)] }
+
+    /// The limit keeps a build from pushing the components out of memory, even before the kernel kills anything.
+    private static var spareMemoryBytes: Int64 {
+        let available = numbers(in: "/proc/meminfo", after: "MemAvailable:").first ?? 0
+        return max(available * 1_024 - 128 << 20, 256 << 20)
+    }
+
+    private static func usualCacheBytes(in directory: String?) -> Int64 {
+        let most: Int64 = 20 << 30
+        var disk = statvfs()
+        guard let directory, statvfs(directory, &disk) == 0, disk.f_blocks > 0 else { return most }
+        return Int64(min(Double(disk.f_blocks) * Double(disk.f_frsize) / 5, Double(most)))
+    }
+
+    /// Returns the numbers in the line of a file that begins with a word.
+    private static func numbers(in path: String, after word: String) -> [Int64] {
+        let lines = String(decoding: (try? readSmallFile(path)) ?? [], as: UTF8.self).split(separator: "\n")
+        let words = lines.map { $0.split(separator: " ") }.first { $0.first.map(String.init) == word } ?? []
+        return words.dropFirst().compactMap { Int64($0) }
+    }
+}

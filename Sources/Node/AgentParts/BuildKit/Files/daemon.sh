@@ -1,0 +1,61 @@
+#!/bin/bash
+# The first process of a builder: daemon.sh CACHE_BYTES IDLE_SECONDS RUNTIME_SCRIPT
+# It runs Docker's daemon, whose BuildKit builds, keeps the cache within its limit, and ends when it has been idle.
+set -eu
+cache_bytes=$1 idle_seconds=$2
+cache=/var/lib/docker
+export PATH=/run/builder/bin:/usr/sbin:/usr/bin HOME=/run/builder
+
+mkdir -p /run/builder/bin
+printf %s "$3" >/run/builder/bin/runc
+chmod +x /run/builder/bin/runc
+# Each session holds this file's lock as a reader, and sets its time when it ends.
+exec 9>/run/builder/busy
+rm -rf $cache/sessions
+mkdir $cache/sessions $cache/sessions/{lower,upper,work,both}
+
+# An overlay cannot lie on every file system. Without one, each step copies its files.
+driver=native options=lowerdir=lower,upperdir=upper,workdir=work
+grep -q ' 4294967295$' /proc/self/uid_map || options+=,userxattr
+if (cd $cache/sessions && mount -t overlay -o $options none both && umount both) 2>/dev/null; then driver=overlayfs; fi
+
+# With containerd's store each layer is a file, so a session can hand out only those that have changed.
+cat >/run/builder/daemon.json <<END
+{"features": {"containerd-snapshotter": true}, "storage-driver": "$driver", "log-level": "error",
+ "bridge": "none", "iptables": false, "ip-forward": false, "ip-masq": false, "userland-proxy": false,
+ "builder": {"gc": {"enabled": true, "defaultKeepStorage": "$cache_bytes"}}}
+END
+dockerd --config-file /run/builder/daemon.json >/run/builder/log 2>&1 9>&- &
+daemon=$!
+trap 'kill $daemon 2>/dev/null; wait' EXIT
+trap exit TERM
+
+is_too_large() { [ "$(du -sxB1 $cache 2>/dev/null | cut -f 1)" -gt "$cache_bytes" ]; }
+
+# BuildKit bounds its steps by itself, but not the base images, or the results of sessions that were killed.
+trim() {
+    docker image ls --format '{{.Repository}}' 'result.invalid/*' | xargs -r docker image rm
+    is_too_large || return 0
+    docker builder prune --all --force --keep-storage $((cache_bytes / 4))
+    is_too_large || return 0
+    docker image prune --all --force
+    docker builder prune --all --force
+}
+
+# The daemon's end may be the last thing that a waiting session needs to hear of, so this outlasts it for a moment.
+trimmed_after=
+while kill -0 $daemon 2>/dev/null; do
+    sleep 2 9>&- &
+    wait $!
+    flock --exclusive --nonblock 9 || continue
+    used=$(stat -c %Y /run/builder/busy)
+    if [ "$used" != "$trimmed_after" ] && [ $((EPOCHSECONDS - used)) -ge $((idle_seconds / 20)) ]; then
+        trim >/dev/null 2>&1 || true
+        trimmed_after=$used
+    fi
+    # The lock stays taken, so no session begins in a builder that is ending.
+    [ $((EPOCHSECONDS - used)) -lt "$idle_seconds" ] || exit 0
+    flock --unlock 9
+done
+touch /run/builder/failed
+sleep 5

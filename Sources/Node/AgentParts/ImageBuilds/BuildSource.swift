@@ -1,0 +1,52 @@
+import Bundles
+import Dispatch
+import LaunchModel
+import Waiting
+
+/// A recipe with its files, as the node has fetched them.
+struct BuildSource: Sendable {
+    let recipe: ImageBuild
+    let context: PackedContext
+    /// The folders among the recipe's further contexts, by name.
+    let folders: [String: PackedContext]
+    /// nil if it is no regular file of the context.
+    let dockerfile: [UInt8]?
+    /// The content of `DOCKERFILE.dockerignore`, if there is such a file.
+    let ownIgnoreFile: [UInt8]?
+    private let times: FileTimes
+    private let owner: String
+
+    init(_ recipe: ImageBuild, of order: BuildOrder, files: NodeFiles, times: FileTimes) async throws {
+        func open(_ bundle: FileBundle) async throws -> PackedContext {
+            let packed = try await files.obtain(bundle)
+            return try await DispatchQueue.global().result { try PackedContext(packed) }
+        }
+        self.recipe = recipe
+        self.times = times
+        owner = "\(order.shareholder)/\(order.assembly)"
+        context = try await open(recipe.context)
+        var folders: [String: PackedContext] = [:]
+        for named in recipe.contexts ?? [] {
+            if let folder = named.folder { folders[named.name] = try await open(folder) }
+        }
+        self.folders = folders
+        (dockerfile, ownIgnoreFile) = try await DispatchQueue.global().result { [context] in
+            if let inline = recipe.inline { return (Array(inline.utf8), nil) }
+            return (try context.head(of: recipe.dockerfile), try context.head(of: "\(recipe.dockerfile).dockerignore"))
+        }
+    }
+
+    var dockerfileText: String { String(decoding: dockerfile ?? [], as: UTF8.self) }
+
+    /// Writes the context, or one of the ``folders``, as a tar archive.
+    func tar(of folder: PackedContext? = nil, adding extra: (name: String, content: [UInt8])? = nil) async throws
+        -> OpenFile
+    {
+        let now = Int(Timestamp.now.milliseconds / 1_000)
+        return try await DispatchQueue.global().result {
+            try (folder ?? context).tar(adding: extra) { path, digest in
+                digest.map { times.time(of: path, in: owner, digest: $0, now: now) } ?? now
+            }
+        }
+    }
+}

@@ -1,0 +1,167 @@
+"""Builds by BuildKit on a secure cluster whose node has the builder's image as a file: docs/reference/images.md."""
+
+import json
+import os
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from builder_image import builder_archive
+from container_harness import DOCKERD
+from harness import Processes
+from launch_harness import Programs
+from metadata_scene import BASE, CLOSED, OPEN, WAYS, build, running_scene, watch_stand_in
+from secure_scene import Scene
+from waiting import wait_until
+
+pytestmark = [pytest.mark.long("builder"), pytest.mark.needs_root("it runs a container engine"), pytest.mark.gulpd_only("etcd has no agent")]
+
+SECRET = "open-sesame-42"
+
+
+@pytest.fixture(scope="module")
+def running(programs: Programs, module_processes: Processes) -> Iterator[Scene]:
+    with running_scene(programs, module_processes, f"--agent-builder-image={builder_archive()}", "--agent-builder-memory=600MiB") as scene:
+        yield scene
+
+
+class Project:
+    """A folder with a compose file, whose service `web` only sleeps."""
+
+    def __init__(self, scene: Scene, folder: Path) -> None:
+        self.scene, self.folder = scene, folder
+
+    def write(self, files: dict[str, str], build: Any = ".", others: dict[str, Any] | None = None, **sections: Any) -> None:
+        web = {"build": build, "command": ["/bin/sleep", "900"], "stop_signal": "SIGKILL", "x-megam": {"ready-after": "10ms"}}
+        for name, text in {"compose.yaml": json.dumps({"services": {"web": web, **(others or {})}, **sections}), **files}.items():
+            (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.folder / name).write_text(text)
+
+    def deploy(self, verb: str, check: bool = True) -> str:
+        said = self.scene.megam(verb, self.folder, "--wait", check=check)
+        assert "has built with its container engine" not in said and SECRET not in said, said
+        return said
+
+    def inside(self, script: str) -> str:
+        return self.scene.megam("exec", "app.web", "--", "/bin/sh", "-c", script)
+
+
+@pytest.fixture
+def scene(running: Scene) -> Scene:
+    running.permit("container-engine")
+    return running
+
+
+@pytest.fixture
+def project(scene: Scene, tmp_path: Path) -> Iterator[Project]:
+    yield Project(scene, tmp_path / "app")
+    scene.megam("destroy", "app", "--wait", check=False)
+
+
+def builders(scene: Scene) -> list[str]:
+    return [each["Id"] for each in scene.engine.containers() if "io.megam.builder" in each["Labels"]]
+
+
+def test_todays_syntax_builds_and_a_secret_stays_out_of_sight(project: Project) -> None:
+    dockerfile = f"""# syntax=docker/dockerfile:1
+FROM tools AS Earlier
+FROM unreachable.invalid/unused AS unused
+{BASE}WORKDIR /app
+ARG NOTE
+COPY --link --from=earlier /made tool
+COPY --from=assets logo .
+RUN --mount=type=bind,source=lock,target=lock --mount=type=secret,id=token <<END
+cat lock >mounted; echo "$NOTE" >note; wc -c </run/secrets/token >length; cat /run/secrets/token; chown 1000670000 note
+cat /proc/self/uid_map >ids; grep CapBnd /proc/self/status | cut -f2 >capabilities
+END
+ADD http://{OPEN}/page added
+HEALTHCHECK --start-period=9s --start-interval=1s CMD ls
+"""
+    recipe = {
+        "context": "web", "dockerfile": "../Dockerfile", "args": {"NOTE": "$$5 for a caf\u00e9"}, "secrets": [{"source": "key", "target": "token"}],
+        "additional_contexts": {"assets": "assets", "tools": "service:tools"},
+    }  # fmt: skip
+    tools = {"build": {"context": "assets", "dockerfile_inline": f"{BASE}RUN echo first >/made"}, "scale": 0}
+    files = {"Dockerfile": dockerfile, "web/lock": "locked\n", "assets/logo": "logo\n", "key": SECRET}
+    project.write(files, recipe, {"tools": tools}, secrets={"key": {"file": "key"}})
+    project.deploy("launch")
+    assert project.inside("cat tool logo mounted note length added").split("\n") == ["first", "logo", "locked", "$5 for a caf\u00e9", "14", "public"]
+    assert project.inside(f"grep -rl {SECRET} /app /run || true") == "" and SECRET not in project.scene.megam("history", "app")
+    net_raw, mknod, sys_admin = 1 << 13, 1 << 27, 1 << 21
+    assert not int(project.inside("cat capabilities"), 16) & (net_raw | mknod | sys_admin)
+    assert DOCKERD or int(project.inside("cat ids").split()[1]) >= 1 << 30
+
+    tools["build"] = {"context": "assets", "dockerfile_inline": f"{BASE}RUN echo second >/made"}
+    project.write(files, recipe, {"tools": tools}, secrets={"key": {"file": "key"}})
+    project.deploy("update")
+    assert project.inside("cat tool") == "second"
+
+
+def test_a_context_arrives_as_docker_sends_it_and_a_release_moves_only_its_change(project: Project) -> None:
+    dockerfile = f"{BASE}RUN head -c 5000000 /dev/urandom >/large\nRUN --mount=source=page,target=/page cat /page >/mounted\nCOPY . /app\n"
+    files = {"Dockerfile": dockerfile, ".dockerignore": "*\n!page\n!key\n!store\n!.git\n!**/*.go\n", "sub/main.go": "", "key": "", ".git/HEAD": ""}
+    project.write(files | {"page": "one"})
+    (project.folder / "key").chmod(0o600)
+    (project.folder / "store").symlink_to("/srv/store")
+    assert "the folder holds .git" in project.deploy("launch")
+    assert project.inside("cd /app; find . ! -type d | sort; stat -c %a key; readlink store").split() == [
+        "./.git/HEAD", "./key", "./page", "./store", "./sub/main.go", "600", "/srv/store"
+    ]  # fmt: skip
+    first = project.inside("stat -c %Y /app/page /app/key; md5sum /large").split()
+
+    os.utime(project.folder / "page")
+    assert "nothing to change" in project.deploy("update")
+
+    # Without its large layer, the builder can give only a release that does not ask for it.
+    (builder,) = builders(project.scene)
+    pid = json.loads(project.scene.engine.call("GET", f"/containers/{builder}/json"))["State"]["Pid"]
+    blobs = Path(f"/proc/{pid}/root/var/lib/docker/containerd/daemon/io.containerd.content.v1.content/blobs/sha256")
+    (large,) = [blobs / name for name in os.listdir(blobs) if 5_000_000 < (blobs / name).stat().st_size < 5_100_000]
+    with large.open("r+b") as layer:
+        layer.write(b"damaged")
+    project.write(files | {"page": "two"})
+    project.deploy("update")
+    second = project.inside("stat -c %Y /app/page /app/key; md5sum /large").split()
+    assert project.inside("cat /mounted") == "two" and int(second[0]) > int(first[0]) and second[1:] == first[1:]
+
+
+def test_a_build_that_exhausts_memory_fails_alone_and_says_so(project: Project) -> None:
+    project.write({"Dockerfile": BASE})
+    project.deploy("launch")
+    before = builders(project.scene), project.inside("hostname")
+    project.write({"Dockerfile": f"{BASE}RUN head -c 2000000000 /dev/zero | tail -c 2000000000 >/dev/null\n"})
+    assert "it ran out of memory" in project.deploy("update", check=False)
+    project.write({"Dockerfile": f"{BASE}RUN exit 137\n"})
+    said = project.deploy("update", check=False)
+    assert "exit code: 137" in said and "out of memory" not in said
+    assert (builders(project.scene), project.inside("hostname")) == before
+
+
+def test_a_killed_builder_fails_its_build_and_the_next_one_gets_another(project: Project) -> None:
+    project.write({"Dockerfile": f"{BASE}RUN echo waiting; sleep 600\n"})
+    scene = project.scene
+    argv = scene.as_root(scene.programs.megam, "--endpoints=https://127.0.0.1:2379", "launch", project.folder)
+    with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=scene.environment) as launch:
+        assert launch.stdout and any(line.endswith(" waiting\n") for line in launch.stdout)
+        scene.engine.remove(*builders(scene))
+        assert "the builder has ended meanwhile" in launch.stdout.read()
+    wait_until(lambda: not builders(scene), "the builder to be gone")
+    project.write({"Dockerfile": f"{BASE}RUN touch /built\n"})
+    project.deploy("launch")
+
+
+@pytest.mark.parametrize("way", ["run", "add", "redirect", "git", "from", "host"])
+def test_nothing_of_a_build_reaches_a_closed_address(scene: Scene, way: str) -> None:
+    requests = watch_stand_in(scene)
+    step = f"{BASE}RUN --network=host wget -qO- http://{CLOSED}/page" if way == "host" else WAYS[way]
+    log = build(scene, step, last="RUN false")
+    assert any(refusal in log.lower() for refusal in ("connection refused", "couldn't connect", "could not connect")) and not requests(), log
+
+
+def test_with_the_permission_metadata_the_steps_have_the_nodes_network(scene: Scene) -> None:
+    requests = watch_stand_in(scene)
+    scene.permit("container-engine", "metadata")
+    log = build(scene, f"{WAYS['run']}\nRUN wget -qO- http://127.0.0.53/page", last="RUN false")
+    assert requests() and (DOCKERD or " stub" in log), log
