@@ -36,6 +36,7 @@ CALLED = {
 #: These name an address, a port or a node, and the platform calls nothing of the organisation's choice by them.
 NEVER_CALLED = {
     **dict.fromkeys(["PortSpecification.inside", "NetworkPort.number"], "the port in the container, or at the component's name"),
+    **dict.fromkeys(["PortSpecification.lowest", "PortSpecification.highest"], "the agent takes only a port that is free, as for `auto`"),
     **dict.fromkeys(["RouteSpecification.host", "RouteSpecification.tcp", "RouteOrder.address"], "the doors listen there"),
     **dict.fromkeys(["RouteSpecification.allowFrom", "RouteOrder.allowFrom"], "the doors compare their clients with it"),
     **dict.fromkeys(["RouteSpecification.redirectTo", "RouteOrder.redirectTo", "ChannelOrder.page"], "only a client follows it"),
@@ -65,6 +66,7 @@ NO_PLACE = {
     "ComponentSpecification": """aliases arguments awaitsStartOf command count dependsOn environment name restartedByRevision
         scriptInputs stopSignal templatedVariables user workingDirectory""",
     "ComposeExcerpt": "files overlays reading variables",
+    "ContainerHook": "command environment user workingDirectory",
     "ContainerOptions": "capAdd capDrop devices dnsOpt dnsSearch groupAdd hostname nodeNamespaces pidsLimit securityOpt sysctls tmpfs",
     "ContainerOptionsLimit": "hard name soft",
     "ContainerSpecification": "digest imageId",
@@ -92,7 +94,7 @@ NO_PLACE = {
     "LogPositionMark": "nanoseconds number",
     "LogProgress": "launch",
     "Login": "email password token",
-    "MountSpecification": "file nodePath path variable volume",
+    "MountSpecification": "file gid mode nodePath path uid variable volume",
     "NewCatalogueEntry": "base64 description entry fileName name organisation text",
     "NewProgramKey": "assemblies expiresAt name organisation",
     "NewRegistryLogin": "organisation password user",

@@ -30,7 +30,8 @@ AGENTS_OWN = {
     "AgentParts/OffsiteBackups/EtcdClient+SnapshotFile.swift": "rename unlink",
     "AgentParts/Telemetry/MetricSocket.swift": "fchmodat open symlink unlink unlink",  # metrics/, and the link to it
     "AgentParts/Telemetry/ProcFiles.swift": "open opendir",
-    "Containers/FileMounts.swift": "chmod",  # mounts/
+    "Containers/Attendant.swift": "lchown",  # mounts/
+    "Containers/FileMounts.swift": "chmod lchown",  # mounts/
     "Containers/OwnImages.swift": "unlink",
     "Containers/PrivateImages.swift": "unlink",
     "NodeKit/FirstContent.swift": "rename",  # within the volume's folder, which is above its data

@@ -34,8 +34,13 @@ public struct ComposeFile {
 
         /// The files to merge over it, in order.
         public var overlays: [String] = []
-        /// Release 0.3 has kept the file. It keeps the meaning that it had then, so that a new input changes nothing else.
-        public var isFirstReading = false
+        /// The rules of the release that has kept the file: 1 for release 0.3, and 2 for 0.4. The file keeps the meaning
+        /// that it had then, so that a new input changes nothing else.
+        public var reading = 3
+
+        var isFirstReading: Bool { reading < 2 }
+        /// Whether terminals, modes, ranges of ports and a lone service's `expose` count.
+        var isThirdReading: Bool { reading >= 3 }
 
         public init() {}
     }

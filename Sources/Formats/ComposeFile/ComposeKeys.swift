@@ -6,15 +6,13 @@ enum ComposeKeys {
         working_dir container_name networks secrets env_file hostname stop_signal stop_grace_period deploy links configs \
         cpus mem_limit mem_reservation network_mode profiles pull_policy scale shm_size develop attach init ulimits tmpfs \
         read_only cap_add cap_drop security_opt pids_limit extra_hosts dns dns_opt dns_search group_add sysctls devices \
-        privileged pid ipc x-megam
+        privileged pid ipc tty stdin_open post_start pre_stop x-megam
         """.split(separator: " ").map(String.init)
 
     /// The reason why each has no effect.
     static let idleInService = table([
         "platform": "each node pulls the image for its own architecture",
         "logging": "the nodes keep and rotate the output, and megam logs shows it",
-        "tty": "a container has no terminal, so a bare shell ends at once",
-        "stdin_open": "a container's standard input is empty",
         "labels label_file annotations": "for a proxy's host name write `x-megam: {routes: [HOST]}`",
         "domainname external_links mac_address": "the cluster gives containers their names and addresses",
         "oom_kill_disable oom_score_adj memswap_limit mem_swappiness blkio_config storage_opt cpu_count cpu_percent cpu_period cpu_quota cpu_shares cpuset":
@@ -28,7 +26,6 @@ enum ComposeKeys {
             "name the `devices`, or write `privileged: true`",
         "uts userns_mode cgroup cgroup_parent": "remove it, or run the program as a process in megam's own form",
         "use_api_socket": "mount /var/run/docker.sock",
-        "post_start pre_stop": "run the command in the entry point, or as a service that others wait for",
         "credential_spec isolation models provider": "remove it",
     ])
 

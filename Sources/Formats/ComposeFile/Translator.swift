@@ -47,6 +47,12 @@ final class Translator {
     var exposed: [String: Set<NetworkPort>] = [:]
     /// The addresses that occur in the services' variables and commands.
     var calledAddresses: [(host: String, port: Int)] = []
+    /// The services whose variables say where PostgreSQL keeps its data.
+    var placesOwnData: Set<String> = []
+    /// The services from which another one takes `volumes_from`.
+    var lenders: Set<String> = []
+    /// The services that have a volume without a name.
+    var ownersOfUnnamed: Set<String> = []
     var networks: [String: Set<String>] = [:]
     /// The `build` of each image that a service builds.
     var builds: [String: Element] = [:]
@@ -115,6 +121,8 @@ final class Translator {
             }
             services[service.name] = service
             components.set(service.component, .map(OwnForm()), from: service.place)
+            lenders.formUnion(lenderNames(of: service))
+            if hasUnnamedVolume(service) { ownersOfUnnamed.insert(service.name) }
             if let build = service.keys["build"], let image = try? service.keys["image"].map(string) {
                 builds[image] = build
             }

@@ -36,6 +36,9 @@ public struct Assignment: Record {
     public var handsOver: Bool?
     /// The other organisations that bind the component. The engine keeps them up to date, which restarts nothing.
     public var guests: Guests?
+    /// The image's `HEALTHCHECK` may be meant for another component, so it counts only once the run has passed it; nil for
+    /// false. The engine keeps this up to date, which restarts nothing.
+    public var doubtsImageCheck: Bool?
     public var notes: Notes?
 
     public init(instance: InstanceID, launch: Int64, generation: Int, run: Bool, component: ComponentSpecification) {

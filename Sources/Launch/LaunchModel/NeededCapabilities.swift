@@ -26,7 +26,16 @@ extension ComponentSpecification {
         }
         if let field = fieldOfRelease04 { needed += [(field, .composeFieldsInEngine), (field, .composeFields)] }
         if let field = fieldOfPrimaries { needed += [(field, .primariesInEngine), (field, .primaries)] }
+        if let field = fieldOfHooksAndPorts { needed += [(field, .hooksAndPortsInEngine), (field, .hooksAndPorts)] }
         return needed
+    }
+
+    /// A terminal, an open input and a file's mode are not among these. Release 0.4 launched such files without them, and
+    /// must go on doing so.
+    private var fieldOfHooksAndPorts: String? {
+        if let first = container?.options?.hooks.first { return "options.\(first.field)" }
+        if ports?.contains(where: { $0.choices != nil }) == true { return "ports" }
+        return portsOpenedByRoutes.isEmpty ? nil : "expose"
     }
 
     private var fieldOfPrimaries: String? {

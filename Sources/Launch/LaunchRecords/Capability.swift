@@ -83,6 +83,12 @@ public struct Capability: Hashable, Sendable {
     /// The engine passes these on to the agents, places the users of a volume together, and knows `update.order`.
     public static let composeFieldsInEngine = Capability(name: "compose-fields", program: .engine)
 
+    /// The agent runs a container's hooks, chooses a port from a range, and opens an exposed port for a route where there
+    /// are no names. Release 0.4 lacks this too.
+    public static let hooksAndPorts = Capability(name: "hooks-and-ports", program: .agent)
+    /// The engine passes these on to the agents.
+    public static let hooksAndPortsInEngine = Capability(name: "hooks-and-ports", program: .engine)
+
     /// The agent backs up to the cluster's bucket, and asks the repository for the newest backup. Release 0.3 lacks this too.
     public static let offsite = Capability(name: "offsite", program: .agent)
     /// The engine carries out rollouts, drains with data, and orders that wait for a node.
@@ -108,6 +114,7 @@ public struct Capability: Hashable, Sendable {
         primaries, primariesInEngine,
         offsite, upkeep, incidents,
         composeFields, composeFieldsInEngine,
+        hooksAndPorts, hooksAndPortsInEngine,
         limits, limitsInEngine,
         registries, registriesInEngine,
         backups, backupsInEngine,

@@ -19,12 +19,14 @@ package enum SecretPlaces {
                 "command", "arguments", "workingDirectory", "scriptInputs", "backup.before", "health.command",
                 "health.path", "health.host", "container.image", "container.imageBuild.args", "container.mounts.path",
                 "container.mounts.file", "volumes.path", "primary.check.command", "primary.check.path",
-                "primary.check.host", "primary.handOver", "container.imageBuild.inline",
+                "primary.check.host", "primary.handOver", "container.options.postStart.command",
+                "container.options.preStop.command", "container.imageBuild.inline",
             ].map { "components.\($0)" })
     /// The same for the values of these maps. Answers do not hide their keys.
     private static let sealedValues: Set = [
         "components.environment", "components.health.headers", "components.primary.check.headers",
-        "components.offer.environment", "components.container.imageBuild.secrets",
+        "components.offer.environment", "components.container.options.postStart.environment",
+        "components.container.options.preStop.environment", "components.container.imageBuild.secrets",
     ]
     /// A shorter value would be found by chance, as `main` or `http` would.
     private static let shortest = 8

@@ -39,6 +39,8 @@ package enum Event: Sendable {
     /// The end of the log of a run that has failed. `ended` follows.
     case lastLines(RunKey, [String])
     case started(RunKey, pid: Int32, at: Int64)
+    /// The run's main process is dead. `ended` follows when its runtime has cleared it away.
+    case dying(RunKey)
     case ended(RunKey, RunOutcome)
     case startFailed(RunKey, String)
     case killFailed(RunKey)

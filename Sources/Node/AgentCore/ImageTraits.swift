@@ -4,6 +4,8 @@ import LaunchModel
 package struct ImageTraits: Record {
     /// Its `HEALTHCHECK`.
     package var check: HealthCheck?
+    /// The run has passed that check at least once; nil for false.
+    var hasPassed: Bool?
     /// The paths of its `VOLUME`s at which the component mounts nothing.
     package var dataPaths: [String] = []
 

@@ -41,7 +41,7 @@ extension InstanceMachine {
     /// When the present run counts as running, if it does not yet and has no health check.
     var readyAt: BootTime? {
         guard let record, record.state != .running, let assignment = record.assignment,
-            dueCheck == nil, !record.awaitsRunner
+            dueCheck == nil || doubtsCheck, !record.awaitsRunner, notes.endDueAt == nil
         else { return nil }
         return state.upSince.map { $0 + .milliseconds(assignment.component.readyAfterMilliseconds) }
     }
@@ -79,6 +79,9 @@ extension InstanceMachine {
             // The assignment may now spell out a default that it had left unset.
             if let assignment = record?.assignment { record?.revision = assignment.revision }
             if let readyAt, readyAt <= now.boot { record?.enter(.running, now) }
+            if let due = notes.endDueAt, due <= now.boot, record?.state == .running {
+                record?.enter(.starting, now, reason: "has ended; the container engine has not said how yet")
+            }
             return rebind(run.key, now)
         case .stopping:
             updateRecord(now)

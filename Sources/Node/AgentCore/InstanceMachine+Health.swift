@@ -16,6 +16,14 @@ extension InstanceMachine {
         return check
     }
 
+    /// Whether the check is the image's, may be meant for another component, and has never passed.
+    /// `ready-after` then decides.
+    var doubtsCheck: Bool {
+        guard let record, let assignment = record.assignment, let image = record.image else { return false }
+        return assignment.doubtsImageCheck == true && assignment.component.health == nil && image.check != nil
+            && image.hasPassed != true
+    }
+
     /// Has a run probed for as long as it is up. An adopted run keeps its health until the probes say otherwise.
     mutating func settleChecks(_ now: Now) -> [Effect] {
         if let (key, openPorts) = checked {
@@ -32,19 +40,27 @@ extension InstanceMachine {
         else { return [] }
         checked = (run.key, notes.openRoutePorts)
         let target = ProbeTarget(check, of: component, numbers: record.ports ?? [:])
-        let health = record.state == .running ? .healthy : record.unhealthy.map(Health.unhealthy) ?? .pending(nil)
+        let known = record.state == .running ? .healthy : record.unhealthy.map(Health.unhealthy) ?? .pending(nil)
+        let health = doubtsCheck ? .pending(nil) : known
         return [.check(run.key, HealthJudge(check, health, upSince: since, now.boot), target)]
     }
 
     mutating func healthChanged(_ key: RunKey, to health: Health, _ now: Now) {
-        guard case .up(let run, _) = state, run.key == key else { return }
+        guard case .up(let run, _) = state, run.key == key, notes.endDueAt == nil else { return }
         let isImplied = record?.assignment?.component.health == nil && record?.image?.check == nil
         switch health {
         case .healthy where isImplied:
             notes.openRoutePorts += 1
             // From here on `ready-after` decides.
             if record?.state != .running { record?.enter(.starting, now) }
-        case .healthy: record?.enter(.running, now)
+        case .healthy:
+            record?.image?.hasPassed = true
+            record?.enter(.running, now)
+        case .pending where doubtsCheck: return
+        case .unhealthy(let answer) where doubtsCheck:
+            guard record?.state == .running else { return }
+            record?.enter(
+                .running, now, reason: "has never passed its image's HEALTHCHECK, so that does not count: \(answer)")
         case .pending(let answer) where isImplied:
             guard record?.state != .running else { return }
             record?.enter(.starting, now, reason: answer.map { "does not listen at the port of its route: \($0)" })

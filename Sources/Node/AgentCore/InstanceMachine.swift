@@ -34,6 +34,8 @@ struct InstanceMachine: Sendable {
         var lastLines: [String]?
         /// How many of the ports with routes have accepted a connection.
         var openRoutePorts = 0
+        /// Set when the main process is dead: the moment until which the run's report may wait for its end.
+        var endDueAt: BootTime?
     }
 
     let instance: InstanceID
@@ -54,6 +56,8 @@ struct InstanceMachine: Sendable {
 
     /// A run with a deadline starts only if it has at least this much time.
     static let shortestLife: Duration = .seconds(1)
+    /// A container engine usually tells an end within this time, and one report then does for both.
+    static let endPatience: Duration = .seconds(2)
     /// A report names at most this many missing permissions.
     static let mostRefusals = 8
 
@@ -130,7 +134,7 @@ struct InstanceMachine: Sendable {
         let moment: BootTime? =
             switch state {
             case .waiting(let moment), .stopping(_, _, let moment), .clearFailed(let moment): moment
-            case .up, .starting: [readyAt, notes.rebindAt].compactMap { $0 }.filter { $0 > now }.min()
+            case .up, .starting: [readyAt, notes.rebindAt, notes.endDueAt].compactMap { $0 }.filter { $0 > now }.min()
             case .idle, .preparing, .cancelling, .prepared, .clearing: nil
             }
         return moment.flatMap { $0 > now ? $0 : nil }
@@ -153,6 +157,11 @@ extension InstanceMachine {
         state.started(at: now.boot - .milliseconds(max(0, now.wall.milliseconds - startedAt)))
         record?.pid = pid
         record?.startedAt = Timestamp(milliseconds: startedAt)
+    }
+
+    /// Keeps a run whose main process is dead from becoming ready while its end is on the way.
+    mutating func dying(_ key: RunKey, _ now: Now) {
+        if state.run?.key == key, notes.endDueAt == nil { notes.endDueAt = now.boot + Self.endPatience }
     }
 
     /// Handles the end of a run. All of its processes are dead.

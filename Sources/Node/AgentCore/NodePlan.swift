@@ -142,6 +142,7 @@ package struct NodePlan: Sendable {
         case .rebound(let key, let change, let succeeded): machines[key.instance]?.rebound(key, change, succeeded, now)
         case .lastLines(let key, let lines): machines[key.instance]?.hasLastLines(key, lines)
         case .started(let key, let pid, let time): machines[key.instance]?.started(key, pid: pid, at: time, now)
+        case .dying(let key): machines[key.instance]?.dying(key, now)
         case .ended(let key, let outcome): machines[key.instance]?.ended(key, outcome, now)
         case .startFailed(let key, let reason): machines[key.instance]?.startFailed(key, reason, now)
         case .killFailed(let key): machines[key.instance]?.state.killFailed(key, now.boot)

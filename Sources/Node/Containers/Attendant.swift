@@ -19,6 +19,9 @@ actor Attendant {
     /// Whether the engine was asked to start the container, and has answered or failed to.
     private var isStarted = false
     private var wasSeenRunning = false
+    /// Whether the agent has been told of the start. That waits for the hooks after it.
+    private var isAnnounced = false
+    private var failedHook: HookRunner.Failure?
     private var isAskedToEnd = false
 
     private static let pauses = BackOff(first: .milliseconds(20), longest: .milliseconds(500))
@@ -52,7 +55,14 @@ actor Attendant {
 
     /// Sends the stop signal or SIGKILL as soon as that is possible.
     func endContainer(byForce: Bool) async {
+        let isFirstRequest = !isAskedToEnd
         isAskedToEnd = true
+        // The guard's grace bounds the hooks: its kill arrives by another call.
+        if !byForce, isFirstRequest, isAnnounced, let id, let hooks = plan.preStop,
+            let failure = await HookRunner(engine: engine, container: id).run(hooks, named: "pre-stop")
+        {
+            RunLog.say(failure.text)
+        }
         var pauses = Self.pauses
         while true {
             let signal = byForce ? SIGKILL : stopSignal
@@ -109,6 +119,8 @@ actor Attendant {
         guard let user = ContainerUser(name, passwd: passwd ?? Data(), groups: groups ?? Data()), user.uid != 0 else {
             return
         }
+        // Only the agent can reach the folder of these files.
+        for path in plan.userFiles ?? [] where plan.isConfined != true { _ = lchown(path, user.uid, gid_t.max) }
         for mount in plan.settings.hostConfig.mounts
         where !mount.readOnly && plan.nodeTargets?.contains(mount.target) != true {
             guard let source = try? pins.source(of: mount) else { continue }
@@ -129,8 +141,12 @@ actor Attendant {
     /// Returns once the output flows. The task ends with the container or the connection.
     private func copyOutput(of id: String) async throws -> Task<Void, Never> {
         let (attachment, continuation) = AsyncThrowingStream.makeStream(of: Void.self)
-        let task = Task.detached { [engine] in
-            do { try await engine.attach(to: id, attached: { continuation.finish() }, output: RunLog.copy) } catch {
+        let task = Task.detached { [engine, plan] in
+            do {
+                try await engine.attach(
+                    to: id, hasTerminal: plan.settings.tty == true, holdsInput: plan.holdsInput == true,
+                    attached: { continuation.finish() }, output: RunLog.copy)
+            } catch {
                 continuation.finish(throwing: error)
             }
         }
@@ -176,6 +192,9 @@ actor Attendant {
         guard let state = try await engine.state(of: id) else {
             return End(detail: "ended when somebody removed its container")
         }
+        if state.hasEnded, state.exitCode == 128 + SIGKILL, let failedHook {
+            return End(code: failedHook.code, detail: "was killed, because its \(failedHook.text)")
+        }
         if state.hasEnded { return End(code: state.exitCode, detail: describeMemoryKill(state)) }
         if state.isNew {
             // The request to start may still be under way in the engine.
@@ -184,16 +203,35 @@ actor Attendant {
                 ? End(detail: "ended, and the container engine does not know how")
                 : End(refusal: "the container engine was interrupted", isTransient: true)
         }
+        if !isAnnounced { try await completeStart(of: id, state) }
+        return nil
+    }
+
+    /// Gives a running container its names, runs its hooks, and tells the agent of it. A call after a failure goes on.
+    private func completeStart(of id: String, _ state: ContainerState) async throws {
         if !wasSeenRunning {
             let pid = Kernel.confirm(state.pid, inContainer: id)
-            try run.recordAttended(pid)
-            if let pid, let servers = plan.nameServers { NameServer(inContainer: pid, passingTo: servers).start() }
-            if plan.hasNames == true {
+            if plan.hasNames == true, !hasEnded(state.pid) {
                 try ContainerNote(id: id, pid: pid, address: state.address ?? "").write(in: run.path)
             }
+            wasSeenRunning = true
+            if let pid, let servers = plan.nameServers { NameServer(inContainer: pid, passingTo: servers).start() }
+            if let hooks = plan.postStart, !isAskedToEnd {
+                let failure = await HookRunner(engine: engine, container: id).run(hooks, named: "post-start")
+                // A stop may have ended the hook, and the container then keeps its grace.
+                if !isAskedToEnd { failedHook = failure }
+            }
         }
-        wasSeenRunning = true
-        return nil
+        guard failedHook == nil else { return try await engine.signal(id, SIGKILL) }
+        // The agent must hear of a dead process too. It would take one that is not named for invisible, and so for alive.
+        try run.recordAttended(Kernel.confirm(state.pid, inContainer: id) ?? (hasEnded(state.pid) ? state.pid : nil))
+        isAnnounced = true
+    }
+
+    /// Whether the container's first process is known to be dead. An engine may need seconds to notice that.
+    private func hasEnded(_ pid: Int32?) -> Bool {
+        guard plan.sharesPids == true, let pid, pid > 1 else { return false }
+        return Kernel.hasEnded(pid)
     }
 
     private func describeMemoryKill(_ state: ContainerState) -> String? {

@@ -6,7 +6,7 @@ import NodeKit
 /// Passes a component's `options` on to the engine.
 extension ContainerPlan {
     /// Call it after the confinement is imposed, to which it only adds.
-    mutating func apply(_ options: ContainerOptions, to run: PreparedRun, nodeAddress: String) {
+    mutating func apply(_ options: ContainerOptions, to run: PreparedRun, nodeAddress: String, engine: EngineTraits) {
         let needed = run.component.neededPermissions(assembly: run.key.instance.assembly)
         isPrivileged = needed.contains { $0.permission == .privileged }
         var host = settings.hostConfig
@@ -26,6 +26,7 @@ extension ContainerPlan {
             $0.replacing(":" + ContainerOptions.nodeAddress, with: ":" + Self.address(of: nodeAddress))
         }
         host.extraHosts = Self.joined(hosts, host.extraHosts)
+        if isOnBridge { host.extraHosts = Self.joined(host.extraHosts, Self.ownName(of: run, options)) }
         (host.dns, host.dnsSearch, host.dnsOptions) = (options.dns, options.dnsSearch, options.dnsOpt)
         // The plan has refused these without their permission. They stay out all the same.
         if isConfined != true {
@@ -37,7 +38,30 @@ extension ContainerPlan {
             if options.nodeNamespaces?.contains("ipc") == true { host.ipcMode = "host" }
         }
         settings.hostConfig = host
+        settings.tty = options.hasTerminal
+        settings.openStdin = options.keepsInputOpen
+        settings.addDockersDefaults(on: engine, isConfined: isConfined)
+        holdsInput = engine.isPodman && options.keepsInputOpen == true && options.hasTerminal != true
+        sharesPids = engine.sharesPids
+        postStart = options.postStart?.map(confined)
+        preStop = options.preStop?.map(confined)
         if isOnBridge, hasNames == true, geteuid() == 0 { answerNames(of: run) }
+    }
+
+    /// A hook has no more power than its container. The plan has refused such a hook, and this holds all the same.
+    private func confined(_ hook: ContainerHook) -> ContainerHook {
+        var hook = hook
+        if isConfined == true { (hook.user, hook.isPrivileged) = (nil, nil) }
+        return hook
+    }
+
+    /// Returns the line of /etc/hosts by which the only service of a compose file calls itself. It has no names otherwise.
+    private static func ownName(of run: PreparedRun, _ options: ContainerOptions) -> [String]? {
+        let name = run.key.instance.component
+        guard run.component.hasNames != true, run.component.container?.inherits != nil, options.hostname != name,
+            options.extraHosts?.contains(where: { $0.hasPrefix(name + ":") }) != true
+        else { return nil }
+        return ["\(name):127.0.0.1"]
     }
 
     private mutating func answerNames(of run: PreparedRun) {

@@ -34,6 +34,13 @@ struct ContainerPlan: Codable, Sendable {
     var isPrivileged: Bool?
     /// Set if the attendant answers DNS in the container: the servers that it passes other questions to.
     var nameServers: [String]?
+    var postStart, preStop: [ContainerHook]?
+    /// Whether the engine's pids mean the same processes here; nil for false.
+    var sharesPids: Bool?
+    /// Whether the attendant must keep the container's input open. podman closes it unless somebody is connected to it.
+    var holdsInput: Bool?
+    /// The node's files that the container's user must own, because their mode keeps other users out.
+    var userFiles: [String]?
 
     static let filesInside = "/megam/files"
     static let credentialsInside = "/megam/credentials"
@@ -84,7 +91,8 @@ struct ContainerPlan: Codable, Sendable {
         settings.hostConfig.shmSize = container.sharedMemoryBytes
         hasNames = component.hasNames
         addHostNames(of: run)
-        if container.network == .bridge { notices = bridge.connect(&inside, &settings) }
+        notices = run.notices
+        if container.network == .bridge { notices += bridge.connect(&inside, &settings) }
         settings.entrypoint = component.command.isEmpty ? nil : [component.command]
         settings.cmd = component.arguments.isEmpty ? nil : component.arguments
         // An image's own entry point expects the image's directory, and so does a container whose files have their places.
@@ -119,6 +127,10 @@ struct ContainerPlan: Codable, Sendable {
             }
         }
         nodeTargets = mounts.filter { $0.mount.nodePath != nil }.map(\.mount.path)
+        userFiles = mounts.compactMap { source, mount in
+            guard mount.variable != nil, mount.uid == nil, let mode = mount.mode else { return nil }
+            return mode & 0o004 == 0 ? source : nil
+        }
         sharedTargets = targets(where: \.isShared)
         filledTargets = targets { $0.content != nil }
         partlyMounted = mounts.compactMap { source, mount in

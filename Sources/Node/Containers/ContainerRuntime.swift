@@ -1,4 +1,5 @@
 import AgentCore
+import Foundation
 import Glibc
 import Guard
 import LaunchModel
@@ -7,6 +8,7 @@ import NIOPosix
 import NodeKit
 import Retry
 import RunModel
+import Synchronization
 import Waiting
 
 /// Runs each component as a container, whose attendant the runtime of processes holds.
@@ -20,6 +22,9 @@ package final class ContainerRuntime: Runtime {
     private let walled: WalledEngine?
     private let bridge: Bridge
     private let checks: CommandChecks
+    private let imageChecks: ImageChecks
+    /// As the last preparation has found them. Every run has one.
+    private let engineTraits = Mutex(EngineTraits())
     private let leftovers: LeftoverContainers
     /// Cancelled when the runtime is closed.
     private let tidying: Task<Void, Never>
@@ -39,6 +44,7 @@ package final class ContainerRuntime: Runtime {
         attendantExecutable = context.configuration.ownExecutable
         bridge = Bridge(context.configuration)
         checks = CommandChecks(engine)
+        imageChecks = ImageChecks(engine)
         leftovers = LeftoverContainers(context, process, engine)
         tidying = Task { [leftovers] in await leftovers.run() }
     }
@@ -60,11 +66,15 @@ package final class ContainerRuntime: Runtime {
         let images = PrivateImages(in: data, for: run.organisation)
         let walled = run.limits?.reachesMetadata == false ? walled : nil
         try await ImagePull(on: engine, images, login: context.registryLogins[run.key.instance], walled: walled)
-            .perform(container, progress: progress)
+            .perform(container, asking: ImageResolver(context: context, engine: engine), progress: progress)
+        let traits = try await EngineTraits(of: engine)
+        engineTraits.withLock { $0 = traits }
         if container.network == .bridge { try await bridge.prepare(&run) }
         let image = try await engine.settings(of: container.build) ?? ImageSettings()
         if container.network == .bridge, run.component.hasNames == true {
             run.exposedPorts = Self.exposedPorts(of: run.component, image: Array((image.exposedPorts ?? [:]).keys))
+        } else {
+            run.exposedPorts = run.component.portsOpenedByRoutes
         }
         run.imageVariables = Set((image.env ?? []).map { String($0.prefix { $0 != "=" }) })
         try await inherit(from: image, container, &run)
@@ -83,9 +93,16 @@ package final class ContainerRuntime: Runtime {
         guard let inherits = container.inherits else { return }
         var traits = ImageTraits()
         if inherits.contains(.health), run.component.health == nil {
-            traits.check = try await engine.healthCheck(of: container.build, image)
+            switch try await imageChecks.find(of: container.build, image, engineTraits.withLock { $0 }) {
+            case .found(let check): traits.check = check
+            case .unreadable:
+                run.notices.append(
+                    "gulpd cannot read podman's storage, so a HEALTHCHECK of this image is not run; write the check into the file"
+                )
+            }
         }
         if inherits.contains(.volumes) { traits.dataPaths = Self.dataPaths(of: run.component, image: image) }
+        run.notices += MisplacedVolumes.warnings(about: run.component, dataPaths: traits.dataPaths, image: image)
         for path in traits.dataPaths {
             run.imageData[path] = "\(data.folder(of: run.key.instance))/image-data/\(VolumeFill.folderName(of: path))"
         }
@@ -122,7 +139,9 @@ package final class ContainerRuntime: Runtime {
         var run = run
         let mounts = try FileMounts.resolve(&run, in: "\(data.folder(of: key.instance))/mounts", engine: engine.address)
         var plan = ContainerPlan(run, container, engine: engine.address, name: name, bridge: bridge, mounts: mounts)
-        plan.apply(container.options ?? ContainerOptions(), to: run, nodeAddress: context.configuration.advertiseHost)
+        plan.apply(
+            container.options ?? ContainerOptions(), to: run, nodeAddress: context.configuration.advertiseHost,
+            engine: engineTraits.withLock { $0 })
         plan.settings.labels = leftovers.labels(for: key)
         // With the marker, the sweep after a guard's death also finds the container's processes.
         plan.settings.env.append("GULP_RUN=\(data.runID(key))")
@@ -219,6 +238,7 @@ package final class ContainerRuntime: Runtime {
     /// Holds an attendant's end back until its container is dead, and tells the container's end instead.
     private func relay(_ key: RunKey, to observer: @escaping Observer) -> Observer {
         { [self] event in
+            if case .started = event { watchFirstProcess(of: key, for: observer) }
             guard case .ended(let outcome) = event else { return observer(event) }
             Task {
                 var pauses = BackOff(first: .milliseconds(20), longest: .seconds(2))
@@ -230,6 +250,21 @@ package final class ContainerRuntime: Runtime {
                 leftovers.searchSoon()
                 observer(.ended(containerOutcome(key, attendant: outcome)))
             }
+        }
+    }
+
+    /// Tells of the death of a container's first process at once. A busy engine needs seconds to tell the end, and the run
+    /// would become ready meanwhile.
+    private func watchFirstProcess(of key: RunKey, for observer: @escaping Observer) {
+        guard let run = try? process.directory(key) else { return }
+        let descriptor = run.openAttended()
+        if run.isAttendedDead { observer(.dying) }
+        guard let descriptor else { return }
+        Thread.detachNewThread { [tidying] in
+            var death = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+            while Glibc.poll(&death, 1, -1) < 0, errno == EINTR {}
+            Glibc.close(descriptor)
+            if death.revents & Int16(POLLIN) != 0, !tidying.isCancelled { observer(.dying) }
         }
     }
 

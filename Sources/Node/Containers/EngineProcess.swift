@@ -52,7 +52,17 @@ final class EngineProcess: Sendable {
 
     /// Whether it is in this process's namespace of a kind, such as `net`.
     func sharesNamespace(_ kind: String) -> Bool {
-        Self.link("/proc/\(pid)/ns/\(kind)") == Self.link("/proc/self/ns/\(kind)")
+        Self.hasThread(of: "/proc/\(pid)", in: Self.link("/proc/self/ns/\(kind)"), kind: kind)
+    }
+
+    /// Namespaces belong to threads. podman leaves a thread in each network that it makes, and that may be its first one,
+    /// so any thread counts.
+    ///
+    /// - Parameter process: its folder in /proc.
+    static func hasThread(of process: String, in namespace: String?, kind: String) -> Bool {
+        if Self.link("\(process)/ns/\(kind)") == namespace { return true }
+        let threads = (try? FileManager.default.contentsOfDirectory(atPath: "\(process)/task")) ?? []
+        return namespace != nil && threads.contains { Self.link("\(process)/task/\($0)/ns/\(kind)") == namespace }
     }
 
     private func words(in file: String) throws(AgentError) -> [String] {

@@ -34,11 +34,25 @@ enum FileMounts {
             try makeDirectory(folder, mode: 0o700)
             let path = "\(folder)/\(index)"
             try replaceFile(path, Array(run.variables[variable, default: ""].utf8))
-            guard chmod(path, 0o444) == 0 else { throw AgentError(cannot: "set the rights of", path) }
+            try setRights(of: path, as: mount, confinedTo: run.limits?.isConfined == true ? run.owner : nil)
             sources.append((path, mount))
         }
         for case let variable? in mounts.map(\.variable) { run.variables[variable] = nil }
         return sources
+    }
+
+    /// A confined container has only one user, so that one owns the file whatever the mount says.
+    private static func setRights(of path: String, as mount: MountSpecification, confinedTo owner: ComponentUser?)
+        throws(AgentError)
+    {
+        var mode = mode_t(truncatingIfNeeded: mount.mode ?? 0o444) & 0o777
+        if (mount.mode ?? mount.uid ?? mount.gid) != nil {
+            let uid = owner?.uid ?? uid_t(truncatingIfNeeded: mount.uid ?? 0)
+            let gid = owner?.gid ?? gid_t(truncatingIfNeeded: mount.gid ?? 0)
+            // A gulpd that cannot give the file away must not lock the container out of it.
+            if lchown(path, uid, gid) != 0 { mode |= 0o444 }
+        }
+        guard chmod(path, mode) == 0 else { throw AgentError(cannot: "set the rights of", path) }
     }
 
     /// Returns nil for a time zone that the node lacks. Any other missing path becomes a folder, as it does with Docker.

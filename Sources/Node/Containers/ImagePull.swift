@@ -21,7 +21,12 @@ package struct ImagePull: Sendable {
         self.walled = walled
     }
 
-    func perform(_ container: ContainerSpecification, progress: PreparedRun.Progress) async throws {
+    /// After this time a pull is slow enough to ask the registry for the reason.
+    private static let quietTime = Duration.seconds(2)
+
+    func perform(
+        _ container: ContainerSpecification, asking resolver: ImageResolver, progress: @escaping PreparedRun.Progress
+    ) async throws {
         let build = container.build
         // The organisation has built this image itself.
         if container.imageBuild != nil, try await engine.inspect(build) != nil { return }
@@ -40,7 +45,20 @@ package struct ImagePull: Sendable {
         guard container.pull != .never else {
             throw AgentError("image \(build) is not on this node, and `pull` is never; load it, or change `pull`")
         }
+        async let _ = tellRefusal(of: build, asking: resolver, progress: progress)
         try await pull(build, progress: progress)
+    }
+
+    /// podman tries a refused pull again for minutes, and says nothing. The pull goes on, because the
+    /// engine may have a mirror.
+    private func tellRefusal(of image: ImageName, asking resolver: ImageResolver, progress: PreparedRun.Progress) async
+    {
+        guard (try? await Task.sleep(for: Self.quietTime)) != nil,
+            let refusal = await resolver.refusal(
+                of: image, login: login?.covers(image) == true ? login : nil, for: images.puller),
+            !Task.isCancelled
+        else { return }
+        progress("pulling \(image), but \(refusal)")
     }
 
     private func has(_ image: ImageName) async throws -> Bool {

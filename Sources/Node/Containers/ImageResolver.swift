@@ -31,10 +31,7 @@ struct ImageResolver: Sendable {
         guard asksRegistry else {
             return .init(reason: "it is not loaded" + (lookup.mayPull ? "" : ", and `pull` is never"), isMissing: true)
         }
-        let login = try lookup.registryLogin.map { RegistryLogin($0) } ?? LoginFiles().login(for: image)?.login
-        var registry = Registry(of: image, login: login, isInsecure: try await isInsecure(image))
-        registry.isClosed = { [context] in context.configuration.isClosed($0) }
-        registry.packetMark = try await context.walledCaller(for: lookup.organisation)?.packetMark
+        var registry = try await registry(of: image, login: lookup.registryLogin, for: lookup.organisation)
         guard let digest = try await registry.digest(of: image.tag) else {
             return local.map { .init(imageId: $0.id) }
                 ?? .init(reason: "\(image.registry) has no such image", isMissing: true)
@@ -45,6 +42,28 @@ struct ImageResolver: Sendable {
             return .init(digest: digest)
         }
         return .init(imageId: local.id)
+    }
+
+    /// Returns the registry's refusal of an image; nil if it gives the image, lacks it, or cannot be asked.
+    func refusal(of image: ImageName, login: RegistryCredentials?, for organisation: String?) async -> Registry.Failure?
+    {
+        guard !image.isLocal, var registry = try? await registry(of: image, login: login, for: organisation) else {
+            return nil
+        }
+        do { _ = try await registry.digest(of: image.digest ?? image.tag) } catch {
+            if let failure = error as? Registry.Failure, failure.status != nil { return failure }
+        }
+        return nil
+    }
+
+    private func registry(of image: ImageName, login: RegistryCredentials?, for organisation: String?) async throws
+        -> Registry
+    {
+        let login = try login.map { RegistryLogin($0) } ?? LoginFiles().login(for: image)?.login
+        var registry = Registry(of: image, login: login, isInsecure: try await isInsecure(image))
+        registry.isClosed = { [context] in context.configuration.isClosed($0) }
+        registry.packetMark = try await context.walledCaller(for: organisation)?.packetMark
+        return registry
     }
 
     /// Docker allows plain HTTP on loopback without being told to.

@@ -10,6 +10,13 @@ enum Kernel {
         return pid
     }
 
+    /// Whether a process of this namespace of pids is gone, or is a zombie without a thread that runs.
+    static func hasEnded(_ pid: pid_t) -> Bool {
+        if kill(pid, 0) != 0, errno == ESRCH { return true }
+        let status = read("/proc/\(pid)/status")
+        return status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n")
+    }
+
     /// How many processes of the machine were killed for lack of memory since its boot.
     static var memoryKills: Int {
         let name = "oom_kill "

@@ -26,7 +26,7 @@ package struct NodeImages: AgentPart {
         let reach = Reach.transfer(Confinement(of: .image, granted: order.permissions ?? []))
         let walled = reach.allows(.metadata) ? nil : walled
         let pull = ImagePull(on: resolver.engine, images, login: order.registryLogin, walled: walled)
-        do { try await pull.perform(container, progress: progress) } catch {
+        do { try await pull.perform(container, asking: resolver, progress: progress) } catch {
             throw Preflight.Failure(.image, container.image, detail: "\(error)")
         }
     }

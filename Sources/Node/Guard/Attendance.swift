@@ -12,10 +12,13 @@ extension RunDirectory {
     package static let attendantKillSignal = SIGALRM
 
     /// Records that the work has begun. If its process is not visible from here, pass nil: the status then shows the
-    /// caller's pid.
+    /// caller's pid. A process that is gone already counts as dead.
     package func recordAttended(_ pid: pid_t?) throws(GuardError) {
         var record = RunRecord(kind: "attended")
-        if let identity = pid.flatMap(ProcessIdentity.init(of:)) {
+        if let pid {
+            // No process has this start time, so a later one with the pid is not taken for it.
+            let gone = ProcessIdentity(pid: pid, startTicks: 0, boot: ProcessIdentity.currentBoot)
+            let identity = ProcessIdentity(of: pid) ?? gone
             identity.add(to: &record)
         } else {
             record.add("pid", String(getpid()))
@@ -37,6 +40,9 @@ extension RunDirectory {
         var dead = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         return poll(&dead, 1, 0) > 0
     }
+
+    /// Returns a pidfd of the attended process, which the caller closes; nil if that process is unknown or gone.
+    package func openAttended() -> CInt? { attended?.open() }
 
     private var attended: ProcessIdentity? {
         guard specification.isAttendant, let record = try? record("attended") else { return nil }

@@ -53,6 +53,8 @@ package struct PreparedRun: Sendable {
     package var imageData: [String: String] = [:]
     /// The names of the image's variables. Its own way to find its authorities stays.
     package var imageVariables: Set<String> = []
+    /// Lines for the beginning of a container's log.
+    package var notices: [String] = []
     /// The instance's copy of the component's files.
     package var files: String?
     /// The instance's own working directory.
@@ -101,7 +103,9 @@ package struct PreparedRun: Sendable {
             all["MEGAM_PORT_\(Names.variable(name))"] = String(number)
         }
         let hasOwnPort = all["PORT"] != nil || (image != nil && imageVariables.contains("PORT"))
-        if !hasOwnPort, let first = component.ports?.first { all["PORT"] = ports[first.name].map(String.init) }
+        // An image that publishes SSH first, as Git servers do, would move its web server to that port.
+        let first = component.ports?.first { image == nil || ($0.inside ?? $0.number) != 22 }
+        if !hasOwnPort, let first { all["PORT"] = ports[first.name].map(String.init) }
         return all
     }
 }

@@ -82,6 +82,8 @@ extension Runtime {
 package enum RunEvent: Sendable {
     /// The command was executed at this time, in Unix milliseconds.
     case started(pid: Int32, at: Int64)
+    /// The main process is dead, and `ended` may take a while. Only a runtime with such a delay sends it.
+    case dying
     case ended(RunOutcome)
 }
 

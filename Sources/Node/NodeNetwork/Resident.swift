@@ -46,7 +46,11 @@ extension Resident {
             let declared = component.ports?.first { $0.name == name }
             let port = NetworkPort(number, isUDP: declared?.isUDP ?? NetworkPort(name)?.isUDP ?? false)
             if !port.isUDP { self.numbers[name] = number }
-            if declared?.number == nil { unpublished.insert(port) } else { published.insert(port) }
+            if (declared?.number ?? declared?.lowest) == nil {
+                unpublished.insert(port)
+            } else {
+                published.insert(port)
+            }
         }
     }
 

@@ -15,7 +15,7 @@ struct ComposeExcerpt: Record {
     var variables: [String: String] = [:]
     /// The files that are merged over it, in order; nil for none.
     var overlays: [String]?
-    /// 2 since release 0.4, which reads some keys in another way.
+    /// See `ComposeFile.Surroundings.reading`; nil for 1.
     var reading: Int?
 }
 
@@ -161,7 +161,7 @@ extension SourceFile {
         if let received {
             let known = received.compose ?? ComposeExcerpt()
             found.overlays = known.overlays ?? []
-            found.isFirstReading = known.reading == nil
+            found.reading = known.reading ?? 1
             found.read = { known.files[$0].map { Array($0) } }
             found.isFolder = { known.folders[$0] }
             found.variable = { known.variables[$0] }
@@ -183,7 +183,7 @@ extension SourceFile {
 extension ComposeFile.Surroundings {
     fileprivate func recorded(by recorder: ExcerptRecorder) -> Self {
         recorder.noteCompose {
-            ($0.overlays, $0.reading) = (overlays.isEmpty ? nil : overlays, isFirstReading ? nil : 2)
+            ($0.overlays, $0.reading) = (overlays.isEmpty ? nil : overlays, reading < 2 ? nil : reading)
         }
         var recording = self
         recording.read = { path in

@@ -111,7 +111,7 @@ def options_of_compose(service: dict[str, Any]) -> dict[str, Any]:
 
     memory = [each["target"] for each in service.get("volumes", []) if each["type"] == "tmpfs"]
     options = {key: service.get(key) for key in ("hostname", "cap_add", "cap_drop", "dns", "dns_search", "dns_opt", "sysctls")}
-    options |= {key: service.get(key) and str(service[key]).lower() for key in ("init", "read_only", "privileged", "pids_limit")}
+    options |= {key: service.get(key) and str(service[key]).lower() for key in ("init", "read_only", "privileged", "pids_limit", "tty", "stdin_open")}
     options |= {
         "group_add": [str(each) for each in service.get("group_add", [])],
         "tmpfs": dict(each.partition(":")[::2] for each in service.get("tmpfs", []) + memory),

@@ -28,6 +28,8 @@ class App:
     site: Site
     engine: ContainerEngine
     registry: Registry
+    #: An address at which a test may serve a registry of its own.
+    spare: str
     name: str = ""
 
     def file(self, image: str, **fields: Any) -> Path:
@@ -65,7 +67,8 @@ class App:
 def shared(server: Server, programs: Programs, module_processes: Processes) -> Iterator[App]:
     require_containers()
     registry = Registry(module_processes)
-    engine = ContainerEngine(module_processes, [registry.public, registry.private]).start()
+    spare = f"127.0.0.1:{free_ports(1)[0]}"
+    engine = ContainerEngine(module_processes, [registry.public, registry.private, spare]).start()
 
     def prepare(site: Site) -> None:
         site.agents[0].flags = ("--agent-container-engine", engine.address)
@@ -76,7 +79,7 @@ def shared(server: Server, programs: Programs, module_processes: Processes) -> I
             patch.setenv(variable, str(module_processes.directory))
         site = stack.enter_context(running_site(server, programs, module_processes, prepare, agents=1, engines=1, lease=30))
         stack.callback(engine.end)
-        yield App(site, engine, registry)
+        yield App(site, engine, registry, spare)
 
 
 @pytest.fixture
@@ -209,5 +212,33 @@ def test_a_registry_with_tokens_is_asked_and_its_outage_keeps_the_pin(app: App) 
         app.site.megam("launch", app.file(f"{address}/a/b:1"))
         registry.shutdown()
     assert app.pinned()["digest"] == digest
-    answer = app.site.megam("update", app.file(f"{address}/a/b:1"), "-o", "json").json
-    assert not answer["changed"] and f"stays pinned to {digest}" in answer["warnings"][0]
+    plan = app.site.megam("plan", app.file(f"{address}/a/b:1"), "-o", "json").json
+    assert not plan["changed"] and plan["unknownImages"] == [f"{address}/a/b:1"] and f"stays pinned to {digest}" in plan["warnings"][0]
+    assert "cannot tell whether" in app.site.megam("update", app.file(f"{address}/a/b:1"), expect=1).err
+    assert f"stays pinned to {digest}" in app.site.megam("update", app.file(f"{address}/a/b:1", env={"A": "b"})).err
+    assert app.pinned()["digest"] == digest
+
+
+def test_a_refusal_is_shown_while_the_engine_still_tries(app: App) -> None:
+    is_over = threading.Event()
+
+    class Limited(http.server.BaseHTTPRequestHandler):
+        def do_HEAD(self) -> None:
+            self.send_response(200 if self.path == "/v2/" else 429)
+            self.send_header("Content-Length", "0")
+            self.end_headers()
+
+        def do_GET(self) -> None:
+            # This stands for the minutes in which podman tries again.
+            if self.path != "/v2/":
+                is_over.wait(120)
+            self.do_HEAD()
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", int(app.spare.split(":")[1])), Limited) as registry:
+        threading.Thread(target=registry.serve_forever, daemon=True).start()
+        try:
+            assert "HTTP 429" in app.site.megam("launch", app.file(f"{app.spare}/a:1")).err
+            wait_until(lambda: "HTTP 429 (too many requests)" in app.site.megam("why", app.name, expect=None).out, "the refusal")
+        finally:
+            is_over.set()
+            registry.shutdown()

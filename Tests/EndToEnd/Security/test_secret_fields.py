@@ -51,6 +51,10 @@ KEPT = {
     "volumes.path": {**CONTAINER, "command": SAY, "volumes": {"data": f"/{S}"}},
     "routes.password.hash": {"command": SAY, "ports": ["http"], "routes": [{"host": "fields.example", "password": S}]},
     "container.image": {"image": f"localhost/{S}", "pull": "always"},
+    "container.options.postStart.command": {**CONTAINER, "command": SAY, "options": {"post-start": [{"command": SAY}]}},
+    "container.options.postStart.environment": {**CONTAINER, "command": SAY, "options": {"post-start": [{"command": ["env"], "env": {"A": S}}]}},
+    "container.options.preStop.command": {**CONTAINER, "command": SAY, "options": {"pre-stop": [{"command": SAY}]}},
+    "container.options.preStop.environment": {**CONTAINER, "command": SAY, "options": {"pre-stop": [{"command": ["env"], "env": {"A": S}}]}},
 }
 #: A launch with the secret in one of these is refused, for that or because the field takes no such text. Some take no input at all.
 REFUSED = {
@@ -105,6 +109,11 @@ REFUSED = {
             "devices": {"devices": [f"/{S}"]}, "nodeNamespaces": {"node-namespaces": [S]},
         }.items()
     },  # fmt: skip
+    **{
+        f"container.options.{name}.{field}": {**CONTAINER, "options": {option: [{"command": ["true"], **settings}]}}
+        for name, option in [("postStart", "post-start"), ("preStop", "pre-stop")]
+        for field, settings in [("user", {"user": S}), ("workingDirectory", {"working-directory": f"/{S}"})]
+    },
     "container.imageBuild.dockerfile": {"build": {"context": "context", "dockerfile": S}},
     "container.imageBuild.target": {"build": {"context": "context", "target": S}},
     **{

@@ -37,6 +37,17 @@ import Testing
         #expect(try pin(.init(digest: "sha256:../x")) == "none*")
     }
 
+    @Test func aLookUpHasFailedOnlyIfNoNodeKnowsAnything() throws {
+        let use = try #require(ImageUse(file().components[0]))
+        func hasFailed(_ answers: [String: ImageLookup.Answer], digest: String? = nil) -> Bool {
+            PinChoice(answers).failure(of: use, replacing: file(digest: digest)) != nil
+        }
+        #expect(hasFailed(["a": .init(reason: "HTTP 429")]) && hasFailed([:], digest: Self.a))
+        #expect(!hasFailed(["a": .init(reason: "HTTP 429"), "b": .init(digest: Self.a)]))
+        #expect(!hasFailed(["a": .init(reason: "not loaded", isMissing: true)]) && !hasFailed([:]))
+        #expect(PinChoice.earlier.failure(of: use, replacing: file(digest: Self.a)) == nil)
+    }
+
     @Test func anUnpinnedComponentIsPinnedOnlyForAnotherBuild() throws {
         var answer = ImageLookup.Answer(digest: Self.a)
         #expect(try pin(answer, replacing: file()) == "none")

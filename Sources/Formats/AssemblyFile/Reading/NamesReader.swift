@@ -48,7 +48,12 @@ extension FileReader {
     /// have its bindings and secrets, so that a `DATABASE_URL` does not make the database wait for itself.
     func share(_ fields: [String: Field], among components: inout [ComponentSpecification]) throws(AssemblyFileError) {
         let hasNames = try flag(fields["names"])
-        for index in components.indices { components[index].hasNames = hasNames }
+        for index in components.indices {
+            components[index].hasNames = hasNames
+            guard hasNames == nil, let exposed = components[index].container?.exposedPorts else { continue }
+            components[index].container?.exposedPorts = nil
+            components[index].container?.portsForRoutes = exposed
+        }
         var bytes = 0
         for (variable, value) in try variables(fields["env"]) {
             var probe = ComponentSpecification(name: "shared", command: "true")

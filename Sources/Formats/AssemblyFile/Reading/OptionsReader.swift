@@ -5,13 +5,20 @@ import YAMLInput
 extension FileReader {
     /// Returns nil if the field sets nothing.
     func options(_ field: Field) throws(AssemblyFileError) -> ContainerOptions? {
-        let known = ["hostname", "init", "read-only", "privileged", "tmpfs", "sysctls", "ulimits", "pids-limit"]
+        let known = [
+            "hostname", "init", "read-only", "privileged", "tmpfs", "sysctls", "ulimits", "pids-limit", "tty",
+            "stdin-open", "post-start", "pre-stop",
+        ]
         let fields = try fields(of: field.node, path: field.path, known: known + ContainerOptions.lists.map(\.name))
         var options = ContainerOptions()
         options.hostname = try optionalText(fields["hostname"])
         options.hasInit = try flag(fields["init"])
         options.isReadOnly = try flag(fields["read-only"])
         options.isPrivileged = try flag(fields["privileged"])
+        options.hasTerminal = try flag(fields["tty"])
+        options.keepsInputOpen = try flag(fields["stdin-open"])
+        options.postStart = try hooks(fields["post-start"])
+        options.preStop = try hooks(fields["pre-stop"])
         options.pidsLimit = try quantity(fields["pids-limit"], Quantity.wholeNumber)
         options.ulimits = try named(fields["ulimits"], limit)
         let (tmpfs, sysctls) = try (texts(fields["tmpfs"]), texts(fields["sysctls"]))
@@ -36,6 +43,31 @@ extension FileReader {
         var texts: [String] = []
         for element in try elements(of: field) { texts.append(try text(element)) }
         return texts.isEmpty ? nil : texts
+    }
+
+    /// Returns nil for a list that is missing or empty.
+    private func hooks(_ field: Field?) throws(AssemblyFileError) -> [ContainerHook]? {
+        guard let field else { return nil }
+        var hooks: [ContainerHook] = []
+        for element in try elements(of: field) {
+            guard case .mapping = element.node else {
+                throw complaint(about: element, "write `- command: [PROGRAM, …]`")
+            }
+            let fields = try fields(
+                of: element.node, path: element.path,
+                known: ["command", "user", "working-directory", "env", "privileged"])
+            guard let command = fields["command"], !command.isNull else {
+                throw complaint(about: element, "needs a `command`")
+            }
+            var hook = ContainerHook(command: try words(of: command))
+            hook.user = try optionalText(fields["user"])
+            hook.workingDirectory = try optionalText(fields["working-directory"])
+            let variables = try texts(fields["env"])
+            hook.environment = variables.isEmpty ? nil : variables
+            hook.isPrivileged = try flag(fields["privileged"])
+            hooks.append(hook)
+        }
+        return hooks.isEmpty ? nil : hooks
     }
 
     /// Reads `BOTH` or `SOFT:HARD`.

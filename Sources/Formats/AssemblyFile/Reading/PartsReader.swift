@@ -158,11 +158,18 @@ extension FileReader {
     private func mount(_ path: String, _ field: Field) throws(AssemblyFileError) -> MountSpecification {
         guard case .mapping = field.node else { return MountSpecification(path: path, file: try optionalText(field)) }
         let fields = try fields(
-            of: field.node, path: field.path, known: ["file", "variable", "volume", "node", "writable"])
+            of: field.node, path: field.path,
+            known: ["file", "variable", "volume", "node", "writable", "mode", "uid", "gid"])
         var mount = MountSpecification(
             path: path, file: try optionalText(fields["file"]), variable: try optionalText(fields["variable"]),
             isWritable: try flag(fields["writable"]))
         (mount.volume, mount.nodePath) = try (optionalText(fields["volume"]), optionalText(fields["node"]))
+        mount.uid = try quantity(fields["uid"], Quantity.wholeNumber)
+        mount.gid = try quantity(fields["gid"], Quantity.wholeNumber)
+        if let written = fields["mode"], let text = try optionalText(written) {
+            mount.mode = Int(text, radix: 8)
+            guard mount.mode != nil else { throw complaint(about: written, "must be an octal number, such as 0440") }
+        }
         return mount
     }
 
@@ -199,6 +206,11 @@ extension FileReader {
         let number = text.hasSuffix("/udp") || text.hasSuffix("/tcp") ? String(text.dropLast(4)) : text
         if text.hasSuffix("/udp") { port.isUDP = true }
         guard number != "auto" else { return port }
+        let ends = number.split(separator: "-", omittingEmptySubsequences: false)
+        if ends.count == 2, let lowest = UInt16(ends[0]), let highest = UInt16(ends[1]) {
+            (port.lowest, port.highest) = (Int(lowest), Int(highest))
+            return port
+        }
         port.number = try? Quantity.wholeNumber(number)
         guard port.number != nil else {
             throw complaint(

@@ -79,11 +79,16 @@ package struct FileWriter {
                 ("file", value(mount.file)), ("variable", value(mount.variable)), ("volume", value(mount.volume)),
                 ("node", value(mount.nodePath)),
             ]
-            return (mount.path, .mapping(source + [("writable", isWritable)]))
+            let rights: Entries = [
+                ("writable", isWritable), ("mode", mount.mode.map { .text("0" + String($0, radix: 8)) }),
+                ("uid", number(mount.uid)), ("gid", number(mount.gid)),
+            ]
+            return (mount.path, .mapping(source + rights))
         }
+        let exposed = own.container?.exposedPorts ?? own.container?.portsForRoutes ?? []
         let more: Entries = [
             ("aliases", list(own.aliases ?? [])),
-            ("expose", names(own.container?.exposedPorts?.map(\.description) ?? [])),
+            ("expose", names(exposed.map(\.description))),
             ("shm-size", own.container?.sharedMemoryBytes.map { .text("\($0)") }), ("mounts", mounts),
             ("options", own.container?.options.map(options)),
             ("inherit", names(own.container?.inherits?.map(\.rawValue) ?? [])),
@@ -145,7 +150,8 @@ package struct FileWriter {
         let secrets = named(own.secrets) { ($0.variable, .mapping([($0.source.rawValue, value($0.location))])) }
         let binds = named(own.binds) { ($0.component, .text($0.signal ?? $0.onChange.rawValue)) }
         let ports = named(own.ports) { port in
-            let outside = YAMLText.text((port.number.map(String.init) ?? "auto") + (port.isUDP == true ? "/udp" : ""))
+            let free = port.choices.map { "\($0.lowerBound)-\($0.upperBound)" } ?? "auto"
+            let outside = YAMLText.text((port.number.map(String.init) ?? free) + (port.isUDP == true ? "/udp" : ""))
             return (
                 port.name,
                 port.inside == nil ? outside : .mapping([("port", outside), ("inside", number(port.inside))])
@@ -170,7 +176,21 @@ package struct FileWriter {
             ("tmpfs", values(own.tmpfs ?? [:])), ("sysctls", values(own.sysctls ?? [:])),
             ("ulimits", named(own.ulimits) { ($0.name, .text("\($0.soft):\($0.hard)")) }),
         ]
-        return .mapping(single + ContainerOptions.lists.map { ($0.name, list(own[keyPath: $0.path] ?? [])) })
+        let process: Entries = [
+            ("tty", flag(own.hasTerminal)), ("stdin-open", flag(own.keepsInputOpen)),
+            ("post-start", own.postStart.map { .list($0.map(hook)) }),
+            ("pre-stop", own.preStop.map { .list($0.map(hook)) }),
+        ]
+        let lists: Entries = ContainerOptions.lists.map { ($0.name, list(own[keyPath: $0.path] ?? [])) }
+        return .mapping(single + lists + process)
+    }
+
+    private func hook(_ own: ContainerHook) -> YAMLText {
+        .mapping([
+            ("command", list(own.command)), ("user", value(own.user)),
+            ("working-directory", value(own.workingDirectory)), ("env", values(own.environment ?? [:])),
+            ("privileged", flag(own.isPrivileged)),
+        ])
     }
 
     private func build(_ own: ImageBuild) -> YAMLText {

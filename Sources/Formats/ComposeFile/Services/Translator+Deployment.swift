@@ -29,6 +29,11 @@ extension Translator {
         attempt { try deploy["update_config"].map { try readUpdate($0, of: service) } }
     }
 
+    /// Returns 1 if the number cannot be read.
+    func replicas(of service: Service) -> Int {
+        (try? (service.keys["deploy"]?["replicas"] ?? service.keys["scale"]).map(number)) ?? 1
+    }
+
     private func readUpdate(_ element: Element, of service: Service) throws {
         let reason = "an update waits until each run is healthy, and goes back if one fails"
         let keys = try keys(
@@ -149,7 +154,13 @@ extension Translator {
                 if parts.count == 2 { aliases[parts[0], default: []].append((parts[1], link.place)) }
             }
         }
-        guard !awaited.isEmpty, let origin = service.keys["depends_on"] ?? service.keys["links"] else { return }
+        // The lender's image fills a volume without a name, so the lender starts first.
+        for name in lenderNames(of: service) where name != service.name && ownersOfUnnamed.contains(name) {
+            guard let list = service.keys["volumes_from"] else { continue }
+            attempt { try depend(on: name, list, [:]) }
+        }
+        let origin = service.keys["depends_on"] ?? service.keys["links"] ?? service.keys["volumes_from"]
+        guard !awaited.isEmpty, let origin else { return }
         set("depends-on", to: .list(awaited.map(OwnForm.Value.text)), of: service, from: origin)
         guard !onlyStarted.isEmpty, !around.isFirstReading else { return }
         set("only-started", to: .list(onlyStarted.map(OwnForm.Value.text)), of: service, from: origin)

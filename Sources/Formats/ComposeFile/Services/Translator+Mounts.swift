@@ -5,6 +5,8 @@ extension Translator {
     struct Mount {
         enum Source: Hashable {
             case anonymous
+            /// A volume without a name, which other services take from this one by `volumes_from`.
+            case lent(by: String)
             case volume(String)
             /// A path that is relative to the project's folder, or begins with `~`.
             case project(String)
@@ -32,11 +34,26 @@ extension Translator {
                 var mount = try item.isMap ? longMount(item) : shortMount(item)
                 mount.target = try path(inContainer: mount.target, at: item)
                 if case .volume(let name) = mount.source { mount.source = try source(ofVolume: name, usedAt: item) }
+                if mount.source == .anonymous, lenders.contains(service.name) { mount.source = .lent(by: service.name) }
                 all.append(mount)
             }
         }
         var targets: Set<String> = []
         return all.reversed().filter { targets.insert($0.target).inserted }.reversed()
+    }
+
+    /// Returns the services that `volumes_from` names. ``mounts(of:depth:)`` reports the faults of that list.
+    func lenderNames(of service: Service) -> [String] {
+        let items = (try? service.keys["volumes_from"]?.items()) ?? []
+        return items.compactMap { try? string($0).split(separator: ":").first.map(String.init) }
+    }
+
+    /// Whether the service's own `volumes` have one without a name.
+    func hasUnnamedVolume(_ service: Service) -> Bool {
+        ((try? service.keys["volumes"]?.items()) ?? []).contains { item in
+            guard item.isMap else { return (try? string(item).contains(":")) == false }
+            return (try? item["type"].map(string)) == "volume" && item["source"] == nil
+        }
     }
 
     private func borrowed(by item: Element, depth: Int) throws -> [Mount] {
@@ -45,11 +62,14 @@ extension Translator {
             throw item.error("must name another active service, which takes no volumes from this one")
         }
         try variables.spend(256, at: item.place)
-        return try mounts(of: other, depth: depth + 1).map { mount in
-            guard mount.source != .anonymous else {
-                throw item.error("\(other.name) has a volume without a name at \(mount.target); give it one")
-            }
+        let lent = mounts(of: other, depth: depth + 1)
+        if lent.isEmpty {
+            warn(
+                item, "takes nothing; to share a VOLUME of its image, list that path in the `volumes` of \(other.name)")
+        }
+        return lent.map { mount in
             var mount = mount
+            if case .lent = mount.source { mount.copiesImage = false }
             mount.isReadOnly = mount.isReadOnly || parts.last == "ro"
             return mount
         }

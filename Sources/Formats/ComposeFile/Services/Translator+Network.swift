@@ -26,12 +26,20 @@ extension Translator {
 
     private func readPorts(of service: Service) {
         let hasRoutes = (try? service.keys["x-megam"]?.entries().contains { $0.key == "routes" }) == true
+        let count = replicas(of: service)
         var names: Set<String> = []
         func publish(_ mapping: PortMapping, from item: Element) {
             var name = mapping.name ?? "\(mapping.port.protocolName)-\(mapping.port.number)"
             if !names.insert(name).inserted { name += "-\(mapping.published ?? 0)" }
             var details = OwnForm()
-            details.set("port", .text(mapping.published.map(String.init) ?? "auto"), from: item.place)
+            var outside = mapping.published.map(String.init) ?? "auto"
+            // One instance does with the first port of a range. Replicas need one each to share a node.
+            if let range = mapping.choices, mapping.published != nil, around.isThirdReading,
+                (2...range.count).contains(count)
+            {
+                outside = "\(range.lowerBound)-\(range.upperBound)"
+            }
+            details.set("port", .text(outside), from: item.place)
             details.set("inside", .text("\(mapping.port.number)"), from: item.place)
             if mapping.port.isUDP { details.set("protocol", .text("udp"), from: item.place) }
             set("ports", name, to: .map(details), of: service, from: item)
@@ -119,7 +127,7 @@ extension Translator {
 
     /// Writes the aliases and the exposed ports, when all services are read.
     func writeNames(of active: [Service]) {
-        guard needsNames else { return }
+        guard needsNames else { return writePortsForRoutes(of: active) }
         var owners: [String: String] = [:]
         for service in active {
             var seen: Set = [service.component]
@@ -137,6 +145,20 @@ extension Translator {
             guard let ports = exposed[service.name], !ports.isEmpty else { continue }
             let origin = service.keys["expose"] ?? Element(content: .null, place: service.place)
             set("expose", to: .list(ports.sorted().map { .text($0.description) }), of: service, from: origin)
+        }
+    }
+
+    /// Without names no service calls an exposed port, but a route that is added later may lead to it.
+    private func writePortsForRoutes(of active: [Service]) {
+        for service in active where around.isThirdReading {
+            // With routes it has a published port already, and another network may have no exposed ones.
+            let own = service.keys["x-megam"]
+            guard own?["routes"] == nil, own?["network"] == nil, let origin = service.keys["expose"],
+                let ports = exposed[service.name]
+            else { continue }
+            let routable = ports.filter { !$0.isUDP }.sorted().prefix(ComponentSpecification.maximumParts)
+            guard !routable.isEmpty else { continue }
+            set("expose", to: .list(routable.map { .text($0.description) }), of: service, from: origin)
         }
     }
 

@@ -14,6 +14,11 @@ extension Translator {
         }
         if !around.isFirstReading { read("hostname") { try string($0).isEmpty ? nil : .init(try string($0)) } }
         for key in ["init", "read_only", "privileged"] { read(key) { try truth($0) == true ? .text("true") : nil } }
+        for key in ["tty", "stdin_open"] where around.isThirdReading {
+            // These were once passed over with any value, and such a file must still launch.
+            read(key) { (try? truth($0)) == true ? .text("true") : nil }
+        }
+        for key in ["post_start", "pre_stop"] { read(key) { .list(try $0.items().map(hook)) } }
         for key in ["group_add", "cap_add", "cap_drop", "dns", "dns_search", "dns_opt"] {
             read(key) { list(try $0.oneOrMore().map(string)) }
         }
@@ -54,6 +59,27 @@ extension Translator {
 
     func addTmpfs(at target: String, options: String, to service: Service, from item: Element) throws {
         set("options", "tmpfs", try path(inContainer: target, at: item), to: .init(options), of: service, from: item)
+    }
+
+    private func hook(_ item: Element) throws -> OwnForm.Value {
+        let keys = try keys(of: item, known: ["command", "user", "privileged", "working_dir", "environment"])
+        guard let command = try keys["command"].map(words), !command.isEmpty else {
+            throw item.error("needs a `command`")
+        }
+        for word in command { noteAddresses(in: word) }
+        var hook = OwnForm()
+        hook.set("command", .list(command.map { .init($0) }), from: item.place)
+        for (key, field) in [("user", "user"), ("working_dir", "working-directory")] {
+            guard let element = keys[key], try !string(element).isEmpty else { continue }
+            hook.set(field, .init(try text(element)), from: element.place)
+        }
+        for variable in try keys["environment"].map(assignments) ?? [] {
+            guard let value = variable.value else { continue }
+            markSecret(in: value, of: variable.name)
+            hook.set(["env", variable.name], .init(value), from: variable.origin.place)
+        }
+        if try truth(keys["privileged"]) == true { hook.set("privileged", .text("true"), from: item.place) }
+        return .map(hook)
     }
 
     /// Docker reads 0 and -1 as no limit.

@@ -54,6 +54,7 @@ extension Translator {
 
     func readEnvironment(of service: Service) {
         var values: [String: (value: Text, origin: Element)] = [:]
+        defer { if values["PGDATA"] != nil { placesOwnData.insert(service.name) } }
         let own = attempt { try service.keys["environment"].map(assignments) ?? [] } ?? []
         var written: [String: Text] = [:]
         for (name, value, _) in own { written[name] = value }
@@ -74,18 +75,21 @@ extension Translator {
             guard attempt({ try variables.spend(entry.value.string.utf8.count, at: entry.origin.place) }) != nil else {
                 return
             }
-            // In `POSTGRES_PASSWORD: ${PG}` only the variable's use shows that it is a secret.
-            if entry.value.pieces.count == 1, let input = entry.value.inputs.first, holdsSecret(name, entry.value),
-                !holdsSecret(input, entry.value)
-            {
-                variables.inputs[input]?.isSecret = true
-            }
+            markSecret(in: entry.value, of: name)
             noteAddresses(in: entry.value)
             if name.hasSuffix("HOST"), let port = values[name.dropLast(4) + "PORT"] {
                 noteAddress(host: entry.value.string, port: port.value.string)
             }
             set("env", name, to: .init(entry.value), of: service, from: entry.origin)
         }
+    }
+
+    /// In `POSTGRES_PASSWORD: ${PG}` only the variable's use shows that it is a secret.
+    func markSecret(in value: Text, of name: String) {
+        guard value.pieces.count == 1, let input = value.inputs.first, holdsSecret(name, value),
+            !holdsSecret(input, value)
+        else { return }
+        variables.inputs[input]?.isSecret = true
     }
 
     private func holdsSecret(_ name: String, _ text: Text) -> Bool {

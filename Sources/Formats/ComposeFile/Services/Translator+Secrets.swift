@@ -8,9 +8,6 @@ extension Translator {
     func grant(_ item: Element, in section: String, to service: Service) throws -> [String] {
         let use = item.isMap ? try keys(of: item, known: ["source", "target", "uid", "gid", "mode"]) : ["source": item]
         guard let name = try use["source"].map(string) else { throw item.error("needs a `source`") }
-        for element in ["uid", "gid", "mode"].compactMap({ use[$0] }) {
-            warn(element, "has no effect; the container's user can read the file")
-        }
         let isSecret = section == "secrets"
         let written = try use["target"].map(string) ?? name
         let target = try path(
@@ -19,6 +16,16 @@ extension Translator {
         let keys = try keys(
             of: declared, known: ["file", "environment", "name", "labels", isSecret ? "external" : "content"])
         let variable = "FILE_OF" + Names.variable(target)
+        for field in ["mode", "uid", "gid"] where around.isThirdReading {
+            guard let element = use[field] else { continue }
+            if keys["file"] != nil {
+                warn(element, "has no effect on a `file`, as in Compose; the container's user can read it")
+            } else if let value = Self.ownRight(field, written: try? string(element)) {
+                set("mounts", target, field, to: .text(value), of: service, from: element)
+            } else {
+                warn(element, "has no effect; write \(field == "mode" ? "a mode such as 0440" : "a number")")
+            }
+        }
         if try truth(keys["external"]) == true {
             set("secrets", variable, "secret", to: .init(try keys["name"].map(string) ?? name), of: service, from: item)
         } else if let file = keys["file"], !isSecret {
@@ -36,6 +43,17 @@ extension Translator {
         }
         set("mounts", target, "variable", to: .text(variable), of: service, from: item)
         return []
+    }
+
+    /// Returns our own form of a `mode`, `uid` or `gid`; nil if it is none.
+    private static func ownRight(_ field: String, written: String?) -> String? {
+        guard let written else { return nil }
+        guard field == "mode" else { return Int32(written).flatMap { $0 >= 0 ? "\($0)" : nil } }
+        // YAML reads a number without a leading 0 as decimal. One that is too large for a mode, such as 755, means octal.
+        let digits = written.replacing("0o", with: "0")
+        let isOctal = digits.hasPrefix("0") || (Int(digits) ?? 0) > 0o777
+        guard let mode = (isOctal ? UInt16(digits, radix: 8) : nil) ?? UInt16(digits) else { return nil }
+        return "0" + String(mode & 0o777, radix: 8)
     }
 
     func content(_ keys: Keys, of declared: Element, named name: String) throws -> Text {

@@ -20,6 +20,7 @@ extension Translator {
 
     func readStorage(of active: [Service]) {
         let all = active.map { (service: $0, mounts: mounts(of: $0)) }
+        for (service, mounts) in all { warnOfMovedData(of: service, mounts) }
         let dataFolders = dataFolders(among: all.flatMap(\.mounts))
         let uses = all.map { service, mounts in (service: service, uses: place(mounts, of: service, dataFolders)) }
         var users: [String: Set<String>] = [:]
@@ -36,8 +37,7 @@ extension Translator {
             let startsFirst =
                 (try? service.keys["deploy"]?["update_config"]?["order"].map(string)) == "start-first"
                 || (try? service.keys["x-megam"]?["update"]?["order"].map(string)) == "start-first"
-            let hasReplicas =
-                ((try? (service.keys["deploy"]?["replicas"] ?? service.keys["scale"]).map(number)) ?? 1) > 1
+            let hasReplicas = replicas(of: service) > 1
             let onlyReads = own.allSatisfy(\.mount.isReadOnly)
             var written: Set<String> = []
             // A volume has one path of its own. That is the writable one, if there is one.
@@ -86,9 +86,9 @@ extension Translator {
         var (uses, files, isTied): ([Use], [String], Bool) = ([], [], false)
         for var mount in mounts {
             switch mount.source {
-            case .anonymous:
+            case .anonymous, .lent:
                 uses.append(
-                    Use(volume: Self.ownName(String(mount.target.suffix(63))), origin: .anonymous, mount: mount))
+                    Use(volume: Self.ownName(String(mount.target.suffix(63))), origin: mount.source, mount: mount))
             case .volume(let name): uses.append(Use(volume: Self.ownName(name), origin: mount.source, mount: mount))
             case .memory(let options):
                 attempt { try addTmpfs(at: mount.target, options: options, to: service, from: mount.item) }

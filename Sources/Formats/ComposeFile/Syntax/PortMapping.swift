@@ -5,6 +5,8 @@ struct PortMapping: Hashable {
     var port: NetworkPort
     /// nil for any free port.
     var published: Int?
+    /// The published ports, if the text has a range of them for a single target.
+    var choices: ClosedRange<Int>?
     var isLoopback = false
     var name: String?
 
@@ -22,7 +24,7 @@ struct PortMapping: Hashable {
         let outside = parts.popLast() ?? ""
         let published = range(outside)
         guard published != nil || outside.isEmpty || outside == "0" else { throw malformed }
-        // Docker chooses among the published ports for a single target, and the first one will do.
+        // Docker chooses among the published ports for a single target.
         guard published?.count ?? targets.count == targets.count || targets.count == 1 else {
             throw place.error("its two ranges differ in length; publish one port, or leave the published port out")
         }
@@ -40,6 +42,7 @@ struct PortMapping: Hashable {
             PortMapping(
                 port: NetworkPort(target, isUDP: protocolName == "udp"),
                 published: published.map { $0.lowerBound + index },
+                choices: published.flatMap { $0.count > targets.count ? $0 : nil },
                 isLoopback: isLoopback)
         }
     }

@@ -8,6 +8,10 @@ extension ComponentSpecification {
         if container?.options?.capAdd != nil, container?.network == .host {
             needed.append(("options.cap-add", .metadata))
         }
+        for (field, hook) in container?.options?.hooks ?? [] where hook.user != nil {
+            needed.append(("options.\(field).user", .containerEngine))
+            if container?.network == .host { needed.append(("options.\(field).user", .metadata)) }
+        }
         // Docker finds any image by the start of its id, also one that another organisation has built.
         if let container, ImageName(container.image).isID { needed.append(("image", .containerEngine)) }
         if pendingBuild != nil { needed.append(("build", .containerEngine)) }
@@ -23,7 +27,7 @@ extension ComponentSpecification {
             }
         }
         // The engine publishes a bridge's ports as root, so the kernel's own rule for low ports does not apply.
-        for port in ports ?? [] where container?.network == .bridge && (port.number ?? .max) < 1_024 {
+        for port in ports ?? [] where container?.network == .bridge && (port.number ?? port.lowest ?? .max) < 1_024 {
             needed.append(("ports.\(port.name)", .containerEngine))
         }
         return needed

@@ -62,6 +62,15 @@ public struct PortSpecification: Record {
     public var inside: Int?
     /// nil for TCP.
     public var isUDP: Bool?
+    /// The ends of the range from which the agent chooses the number; nil for the agent's own range. See ``choices``.
+    public var lowest: Int?
+    public var highest: Int?
+
+    /// The numbers among which each instance gets a free one; nil if the file names no range.
+    public var choices: ClosedRange<Int>? {
+        guard let lowest, let highest, 1 <= lowest, lowest <= highest, highest <= 65_535 else { return nil }
+        return lowest...highest
+    }
 
     public init(name: String, number: Int? = nil, inside: Int? = nil) {
         self.name = name
@@ -156,6 +165,8 @@ public struct ContainerSpecification: Record {
     public var sharedMemoryBytes: Int64?
     /// The ports that only other components reach, by name. Those that the image exposes count too.
     public var exposedPorts: [NetworkPort]?
+    /// The ports of `expose` in an assembly without names. Each stays closed until a route leads to it.
+    public var portsForRoutes: [NetworkPort]?
     public var mounts: [MountSpecification]?
     /// nil if it has none.
     public var options: ContainerOptions?

@@ -40,6 +40,14 @@ public struct ContainerOptions: Record {
     public var isPrivileged: Bool?
     /// The namespaces that it shares with its node: `pid` and `ipc`.
     public var nodeNamespaces: [String]?
+    /// Its standard streams are a terminal.
+    public var hasTerminal: Bool?
+    /// Its standard input stays open, so a program that reads it waits.
+    public var keepsInputOpen: Bool?
+    /// The commands that run in it, in order, before it counts as started.
+    public var postStart: [ContainerHook]?
+    /// The commands that run in it, in order, before it gets its stop signal.
+    public var preStop: [ContainerHook]?
 
     public static let nodeAddress = "host-gateway"
 
@@ -57,14 +65,15 @@ extension ContainerOptions {
 
     /// The fields that give the container power, each with the permission that it needs.
     var powers: [(field: String, permission: Permission)] {
-        let fields = [
-            ("privileged", isPrivileged == true), ("devices", devices != nil), ("sysctls", sysctls != nil),
-            ("node-namespaces", nodeNamespaces != nil),
-            ("cap-add", !Self.usualCapabilities.isSuperset(of: capAdd ?? [])),
-            ("security-opt", !Self.restrictions.isSuperset(of: securityOpt ?? [])),
-            // With these it could take the node's CPUs from all others.
-            ("ulimits", ulimits?.contains { ["rtprio", "nice"].contains($0.name) && $0.hard != 0 } == true),
-        ]
+        let fields =
+            [
+                ("privileged", isPrivileged == true), ("devices", devices != nil), ("sysctls", sysctls != nil),
+                ("node-namespaces", nodeNamespaces != nil),
+                ("cap-add", !Self.usualCapabilities.isSuperset(of: capAdd ?? [])),
+                ("security-opt", !Self.restrictions.isSuperset(of: securityOpt ?? [])),
+                // With these it could take the node's CPUs from all others.
+                ("ulimits", ulimits?.contains { ["rtprio", "nice"].contains($0.name) && $0.hard != 0 } == true),
+            ] + hooks.map { ("\($0.field).privileged", $0.hook.isPrivileged == true) }
         return fields.filter(\.1).map { ($0.0, .privileged) } + (capAdd == nil ? [] : [("cap-add", .containerEngine)])
     }
 }

@@ -38,6 +38,11 @@ public struct MountSpecification: Record {
     public var nodePath: String?
     /// The container may change the source; nil for false. Of `files` it changes its instance's copy.
     public var isWritable: Bool?
+    /// The permission bits of a ``variable``'s file; nil for 0444.
+    public var mode: Int?
+    /// The owner of that file; nil for root, or for the container's user if the ``mode`` would keep that one out.
+    public var uid: Int?
+    public var gid: Int?
 
     public init(path: String, file: String? = nil, variable: String? = nil, isWritable: Bool? = nil) {
         self.path = path
@@ -66,6 +71,7 @@ extension ComponentSpecification {
                 "needs a container, and the `path` at which its image has the files")
         }
         try checkOptions()
+        try checkHooks()
         let mounts = container?.mounts ?? []
         try requireDistinct(mounts.map(\.path), "mounts")
         for mount in mounts { try check(mount) }
@@ -90,6 +96,13 @@ extension ComponentSpecification {
         try require(
             [mount.volume ?? mount.file, mount.variable, mount.nodePath].count { $0 != nil } == 1, field,
             "needs exactly one of `file`, `variable`, `volume` and `node`")
+        try require(
+            mount.variable != nil || (mount.mode ?? mount.uid ?? mount.gid) == nil, field,
+            "only the file of a `variable` takes `mode`, `uid` and `gid`")
+        try require((0...0o777).contains(mount.mode ?? 0), field, "its `mode` must be between 0000 and 0777")
+        try require(
+            [mount.uid, mount.gid].allSatisfy { (0...Int(Int32.max)).contains($0 ?? 0) }, field,
+            "its `uid` and `gid` must be between 0 and \(Int32.max)")
         if let volume = mount.volume {
             try require(volumes?.contains { $0.name == volume } == true, field, "\(volume) is none of the `volumes`")
             try require(

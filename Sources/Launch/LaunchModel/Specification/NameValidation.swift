@@ -9,8 +9,8 @@ extension ComponentSpecification {
                 Names.isHostName(alias), "aliases",
                 "\"\(alias)\" must be a host name of letters, digits, hyphens, underscores and dots, and not localhost")
         }
-        guard let exposed = container?.exposedPorts else { return }
-        try require(hasNames == true, "expose", remedy)
+        guard let exposed = container?.exposedPorts ?? container?.portsForRoutes else { return }
+        try require(hasNames == true || container?.exposedPorts == nil, "expose", remedy)
         try require(container?.network == .bridge, "expose", "needs `network: bridge`; otherwise write `ports`")
         try requireDistinct(exposed.map(\.description), "expose")
         for port in exposed {

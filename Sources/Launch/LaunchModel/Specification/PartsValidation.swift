@@ -95,6 +95,9 @@ extension ComponentSpecification {
             try require(
                 Names.complaint(about: port.name) == nil && port.name.contains(where: \.isLetter), field,
                 "a port needs a name of lower-case letters, digits and hyphens: write `http: 8080` or `http: auto`")
+            try require(
+                (port.lowest ?? port.highest) == nil || (port.choices != nil && port.number == nil), field,
+                "a range must lie between 1 and 65535, with its lower end first")
             for case let number? in [port.number, port.inside] {
                 try require((1...65_535).contains(number), field, "\(number) is not between 1 and 65535")
             }

@@ -95,7 +95,9 @@ extension AssemblySpecification {
 extension ComponentSpecification {
     /// Whether a run of `other` is as good as a run of this component, so that an update leaves it alone.
     public func runsLike(_ other: ComponentSpecification) -> Bool {
+        guard portsOpenedByRoutes == other.portsOpenedByRoutes else { return false }
         var other = other
+        other.container?.portsForRoutes = container?.portsForRoutes
         other.count = count
         other.update = update
         other.isJob = isJob

@@ -35,14 +35,21 @@ extension AssemblySpecification {
 
 extension ComponentSpecification {
     /// The ports that a route can lead to. Those of `expose` follow the component's own, under the names by which its runs
-    /// report them, so a route to one of them needs no new run.
+    /// report them, so with names a route to one of them needs no new run.
     public var routablePorts: [PortSpecification] {
         let own = ports ?? []
-        let exposed = (container?.exposedPorts ?? []).filter { port in
+        let exposed = (container?.exposedPorts ?? container?.portsForRoutes ?? []).filter { port in
             !port.isUDP && !own.contains { $0.isUDP != true && $0.inside ?? $0.number == port.number }
         }
         guard container?.network == .bridge else { return own }
         return own + exposed.map { PortSpecification(name: $0.description, inside: $0.number) }
+    }
+
+    /// The ports of ``ContainerSpecification/portsForRoutes`` that a route leads to. A run opens them at its start.
+    public var portsOpenedByRoutes: [NetworkPort] {
+        guard let closed = container?.portsForRoutes, let routes else { return [] }
+        let routed = Set(routes.compactMap { port(of: $0)?.name })
+        return closed.filter { routed.contains($0.description) }
     }
 
     /// The routes that the file has, without those that a command has added; nil if there are none.

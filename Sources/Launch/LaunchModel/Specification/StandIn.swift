@@ -15,6 +15,7 @@ extension ComponentSpecification {
         var standIn = self
         standIn.ports = ports?.map { port in
             var free = port
+            (free.lowest, free.highest) = (nil, nil)
             if let number = port.number { (free.number, free.inside) = (nil, port.inside ?? number) }
             return free
         }

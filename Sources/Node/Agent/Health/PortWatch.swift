@@ -96,7 +96,9 @@ final class PortWatch: Sendable {
         _ key: RunKey, _ component: ComponentSpecification, numbers: [String: Int], _ runtime: any Runtime, isNew: Bool
     ) {
         let isOnBridge = component.container?.network == .bridge
-        let declared = (component.ports ?? []).filter { $0.isUDP != true && (!isOnBridge || $0.number != nil) }
+        let declared = (component.ports ?? []).filter {
+            $0.isUDP != true && (!isOnBridge || ($0.number ?? $0.lowest) != nil)
+        }
         let ports = Set(declared.compactMap { numbers[$0.name] })
         guard !ports.isEmpty, let owner = ownership(of: key, runtime) else {
             return

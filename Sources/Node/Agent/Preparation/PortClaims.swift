@@ -35,13 +35,19 @@ final class PortClaims: Sendable {
                 numbers[port.name] = number
             }
             func claim(_ number: Int, for port: PortSpecification) -> Bool {
-                guard range.contains(number), !numbers.values.contains(number),
+                guard (port.choices ?? range).contains(number), !numbers.values.contains(number),
                     let claim = held[number] ?? Claim(number), Self.isFree(number, isUDP: port.isUDP == true)
                 else { return false }
                 (kept[number], numbers[port.name]) = (claim, number)
                 return true
             }
             for port in ports where port.number == nil { _ = last[port.name].map { claim($0, for: port) } }
+            for port in ports where numbers[port.name] == nil {
+                guard let choices = port.choices, !choices.contains(where: { claim($0, for: port) }) else { continue }
+                throw AgentError(
+                    "port \(port.name): none from \(choices.lowerBound) to \(choices.upperBound) is free on this node; "
+                        + "widen that range")
+            }
             for port in ports where numbers[port.name] == nil {
                 // A random start makes it unlikely that clients of a former instance reach a new one.
                 let start = Int.random(in: 0..<range.count)

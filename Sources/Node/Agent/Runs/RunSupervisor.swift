@@ -316,6 +316,7 @@ final class RunSupervisor: Sendable {
         case .started(let pid, let startedAt):
             logger.info("a component runs", metadata: key.metadata.with("pid", pid))
             emit(.started(key, pid: pid, at: startedAt))
+        case .dying: emit(.dying(key))
         case .ended(let outcome):
             // The last outputs go first, because the plan ignores outputs of a run that has ended.
             if let (outputs, _) = Outputs.read(data.outputs(of: key), unless: nil) { emit(.outputs(key, outputs)) }

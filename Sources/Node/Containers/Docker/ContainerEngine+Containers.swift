@@ -1,4 +1,5 @@
 import Foundation
+import LaunchModel
 import NIOCore
 
 /// The state of a container, or of a command in one.
@@ -98,11 +99,23 @@ extension ContainerEngine {
     }
 
     /// Passes on the container's output from the call of `attached` until the container or the connection ends.
-    package func attach(to id: String, attached: () -> Void, output: Output) async throws {
-        let request = Request(
+    ///
+    /// - Parameters:
+    ///   - hasTerminal: the container has one, so its output is a single stream without frames.
+    ///   - holdsInput: connects to its input too, and sends nothing.
+    package func attach(
+        to id: String, hasTerminal: Bool = false, holdsInput: Bool = false, attached: () -> Void, output: Output
+    ) async throws {
+        var request = Request(
             method: .POST, path: "/containers/\(id)/attach", query: ["stream": "1", "stdout": "1", "stderr": "1"],
             patience: .minutes(5), bodyMayIdle: true)
-        try await readFrames(request, attached: attached, output: output)
+        if holdsInput { request.moreQuery = ["stdin": "1"] }
+        guard hasTerminal else { return try await readFrames(request, attached: attached, output: output) }
+        try await stream(request) { piece in
+            guard case .body(let bytes) = piece else { return attached() }
+            // A terminal ends each line with a carriage return too.
+            output(ByteBuffer(bytes: Array(buffer: bytes).replacing([13, 10], with: [10])), false)
+        }
     }
 
     /// Prepares a command in a running container, and returns the command's id.
@@ -113,6 +126,23 @@ extension ContainerEngine {
             var attachStderr = true
         }
         let request = Request(method: .POST, path: "/containers/\(id)/exec", body: Command(cmd: words))
+        return try await decode(Created.self, from: request).id
+    }
+
+    /// Prepares a hook in a running container, and returns the command's id.
+    func createCommand(_ hook: ContainerHook, in id: String) async throws -> String {
+        struct Command: Encodable {
+            var cmd: [String]
+            var env: [String]?
+            var user, workingDir: String?
+            var privileged: Bool?
+            var attachStdout = true
+            var attachStderr = true
+        }
+        let command = Command(
+            cmd: hook.command, env: hook.environment?.map { "\($0)=\($1)" }.sorted(), user: hook.user,
+            workingDir: hook.workingDirectory, privileged: hook.isPrivileged)
+        let request = Request(method: .POST, path: "/containers/\(id)/exec", body: command, patience: .minutes(1))
         return try await decode(Created.self, from: request).id
     }
 

@@ -25,11 +25,23 @@ struct ImageHealth: Decodable, Sendable {
 }
 
 extension ContainerEngine {
-    /// Returns the check of an image that the engine has. podman 4 tells it only through its own API.
-    func healthCheck(of image: ImageName, _ settings: ImageSettings) async throws -> HealthCheck? {
-        struct Details: Decodable { var healthcheck: ImageHealth? }
-        if let health = settings.healthcheck { return health.check }
+    /// An image as podman's own API describes it.
+    struct ImageDetails: Decodable {
+        var id, manifestType: String?
+        var healthcheck: ImageHealth?
+    }
+
+    /// Returns nil for another engine.
+    func podmansDetails(of image: ImageName) async throws -> ImageDetails? {
         let request = Request(path: "/libpod/images/\(image)/json", patience: .minutes(1))
-        return try await unlessMissing { try await decode(Details.self, from: request) }?.healthcheck?.check
+        return try await unlessMissing { try await describeImages(ImageDetails.self, from: request) }
+    }
+
+    /// Returns the folder in which podman keeps a folder for each image.
+    func podmansImageFolder() async throws -> String? {
+        struct Info: Decodable { var dockerRootDir, driver: String? }
+        let info = try await decode(Info.self, from: Request(path: "/info", patience: .minutes(1)))
+        guard let root = info.dockerRootDir, let driver = info.driver else { return nil }
+        return "\(root)/\(driver)-images"
     }
 }

@@ -11,6 +11,8 @@ package struct Registry {
     /// The registry has not answered the question.
     package struct Failure: Error, CustomStringConvertible {
         package var description: String
+        /// The HTTP status, if the registry has refused.
+        var status: Int?
     }
 
     /// One way to connect.
@@ -73,8 +75,13 @@ package struct Registry {
     }
 
     private func refusal(_ status: Int) -> Failure {
-        let advice = [401, 403].contains(status) ? "; check the image's name and the login (megam registries add)" : ""
-        return Failure(description: "\(image.registry) answers HTTP \(status)\(advice)")
+        let advice =
+            switch status {
+            case 401, 403: "; check the image's name and the login (megam registries add)"
+            case 429: " (too many requests); wait, or raise its limit by a login (megam registries add)"
+            default: ""
+            }
+        return Failure(description: "\(image.registry) answers HTTP \(status)\(advice)", status: status)
     }
 
     /// The server, with its port if the image names one.

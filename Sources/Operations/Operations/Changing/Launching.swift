@@ -47,7 +47,7 @@ extension LaunchStore {
             secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
         }
         var pinWarnings = try await buildImages(of: &specification, for: organisation)
-        pinWarnings += try await pinImages(of: &specification, replacing: nil, organisation: organisation)
+        pinWarnings += try await pinImages(of: &specification, replacing: nil, organisation: organisation).warnings
 
         var request = newRequest(.launch, name)
         (request.revision, request.generation, request.organisation) = (1, 1, organisation)

@@ -8,6 +8,9 @@ struct PinChoice {
     private var keepsEarlier = false
     private var problem: String?
     private var runsOtherBuild = false
+    /// No node has said which build the tag names, nor that there is none.
+    private var isUnanswered = false
+    private var wasAsked = false
 
     /// Keeps the earlier pin, without a warning.
     static var earlier: PinChoice { PinChoice(unasked: nil) }
@@ -26,6 +29,8 @@ struct PinChoice {
             let telling = all.first { $0.value.isMissing } ?? all.first
             let reason = telling.map { "on \($0.key), \(($0.value.reason ?? "its id is no SHA-256").prefix(300))" }
             keepsEarlier = true
+            isUnanswered = !all.contains(where: \.value.isMissing)
+            wasAsked = !all.isEmpty
             problem = reason ?? "no node that can run it is up"
             return
         }
@@ -37,6 +42,14 @@ struct PinChoice {
         }
         build = first.value
         runsOtherBuild = found.contains(where: \.value.runsOtherBuild)
+    }
+
+    /// Returns why it is unknown whether the image's tag has moved; nil if the look-up has not failed.
+    func failure(of use: ImageUse, replacing current: AssemblySpecification?) -> FailedLookup? {
+        // Without a node and without a pin nothing has run yet that could be out of date.
+        let isPinned = current?.components.contains { ImageUse($0) == use && $0.container?.pin != nil } == true
+        guard isUnanswered, wasAsked || isPinned, let problem else { return nil }
+        return FailedLookup(image: use.image, reason: problem)
     }
 
     /// Pins the components of one image.
@@ -60,6 +73,21 @@ struct PinChoice {
             return "image \(use.image) is not pinned to a build: \(problem)"
         }
         return "image \(use.image) stays pinned to \(pin), although its tag may have moved: \(problem)"
+    }
+}
+
+/// An image whose tag may have moved unseen.
+struct FailedLookup: Hashable, Sendable {
+    var image: String
+    var reason: String
+
+    /// The error of an update that has found no change, and so cannot say that there is none.
+    func error(about assembly: String) -> OperationError {
+        OperationError(
+            .refused,
+            "cannot tell whether \(assembly) is up to date, because the look-up of image \(image) has failed: \(reason); "
+                + "nothing else has changed, so try again later, or name the image by its digest",
+            cause: .init(.unavailable, .assembly, assembly))
     }
 }
 

@@ -18,7 +18,7 @@ extension LaunchStore {
         of specification: inout AssemblySpecification, replacing current: AssemblySpecification?,
         organisation: String?, keepingBuilds: Bool = false
     )
-        async throws -> [String]
+        async throws -> (warnings: [String], failures: [FailedLookup])
     {
         let built = specification
         specification = specification.withoutPins
@@ -26,7 +26,7 @@ extension LaunchStore {
         specification.reuseBuilds(of: current)
         var seen: Set<ImageUse> = []
         let uses = specification.components.compactMap { ImageUse($0) }.filter { seen.insert($0).inserted }
-        guard !uses.isEmpty else { return specification.buildWarnings }
+        guard !uses.isEmpty else { return (specification.buildWarnings, []) }
         let cluster = try await inventory([.prefix(Keys.nodes), .prefix(Keys.agents), .key(Keys.engineStatus)])
         let logins = try await registryLogins(of: organisation)
         let survey = ImageSurvey(
@@ -46,7 +46,8 @@ extension LaunchStore {
         }
         try Task.checkCancellation()
         let warnings = uses.compactMap { choices[$0]?.apply(to: &specification, $0, replacing: current) }
-        return warnings + specification.buildWarnings
+        let failures = uses.compactMap { choices[$0]?.failure(of: $0, replacing: current) }
+        return (warnings + specification.buildWarnings, failures)
     }
 }
 

@@ -32,6 +32,7 @@ struct RevisionDraft {
     var warnings: [String] = []
     /// Warnings about images. They count also if nothing changes, because a moved tag may have gone unseen.
     var pinWarnings: [String] = []
+    var failedLookups: [FailedLookup] = []
 }
 
 extension LaunchStore {
@@ -86,6 +87,7 @@ extension LaunchStore {
                     result.warnings += await keep(newFile, of: name, revision: result.revision, if: unchanged)
                 }
                 result.request = try await openRequest(of: assembly)
+                if let failure = draft.failedLookups.first { throw failure.error(about: name) }
                 return result
             }
             let claiming = unchanged.and(claim.compares).then(claim.operations)

@@ -61,7 +61,7 @@ extension LaunchStore {
         if !current.isFromFile {
             draft.warnings = file.overrides(current, lastFromFile: try await history(of: assembly).lastFromFile)
         }
-        draft.pinWarnings = try await pinImages(
+        (draft.pinWarnings, draft.failedLookups) = try await pinImages(
             of: &draft.specification, replacing: current, organisation: assembly.organisation,
             keepingBuilds: keepingBuilds)
         draft.pinWarnings += try await keepVolumes(of: &draft.specification, after: current)

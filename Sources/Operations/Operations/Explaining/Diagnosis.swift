@@ -240,7 +240,8 @@ struct Diagnosis {
         let udp = holding.component.ports?.filter { $0.isUDP == true }.map(\.name) ?? []
         // In a private network, only nodes reach a port whose number the agent has chosen.
         let closed =
-            isPrivate(holding.node) ? holding.component.ports?.filter { $0.number == nil }.map(\.name) ?? [] : []
+            isPrivate(holding.node)
+            ? holding.component.ports?.filter { ($0.number ?? $0.lowest) == nil }.map(\.name) ?? [] : []
         let probed = (report.ports ?? [:]).filter { NetworkPort($0.key) == nil && !(udp + closed).contains($0.key) }
         for (name, number) in probed.sorted(by: { $0.key < $1.key }) where (1...65_535).contains(number) {
             if report.foreignPorts?.contains(number) == true { continue }

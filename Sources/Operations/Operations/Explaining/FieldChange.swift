@@ -25,11 +25,13 @@ public struct FieldChange: Codable, Hashable, Sendable {
     /// Returns the names of the fields for which a run must be replaced.
     static func reasons(toReplace old: ComponentSpecification, by new: ComponentSpecification) -> [String] {
         var old = old
+        let opensOtherPorts = old.portsOpenedByRoutes != new.portsOpenedByRoutes
+        old.container?.portsForRoutes = new.container?.portsForRoutes
         (old.count, old.update, old.dependsOn) = (new.count, new.update, new.dependsOn)
         (old.aliases, old.routes) = (new.aliases, new.routes)
         (old.backup, old.declinesBackup) = (new.backup, new.declinesBackup)
         if old.offer != nil, new.offer != nil { old.offer = new.offer }
-        return between(old.fields, new.fields, in: "").map(\.field)
+        return between(old.fields, new.fields, in: "").map(\.field) + (opensOtherPorts ? ["routes"] : [])
     }
 
     private static func between(_ old: [String: String], _ new: [String: String], in parent: String) -> [FieldChange] {
@@ -78,6 +80,7 @@ extension ComponentSpecification {
         whole.templatedVariables = nil
         whole.container?.mounts = nil
         whole.container?.exposedPorts = nil
+        whole.container?.portsForRoutes = nil
         whole.declinesBackup = nil
         whole.archive?.isAutomatic = nil
         if backup?.isAutomatic == true { whole.backup = nil }
@@ -86,11 +89,14 @@ extension ComponentSpecification {
         if backup?.isAutomatic == true {
             fields["backup"] = "auto, of \(backedUpVolumes.map(\.name).joined(separator: ", "))"
         }
-        fields["expose"] = container?.exposedPorts.map { "\($0)" }
+        fields["expose"] = (container?.exposedPorts ?? container?.portsForRoutes).map { "\($0)" }
         for mount in container?.mounts ?? [] {
             let inVolume = mount.volume.map { "the volume \($0)" + (mount.file.map { ", at \($0)" } ?? "") }
             let source = inVolume ?? mount.nodePath ?? mount.file ?? "the variable \(mount.variable ?? "")"
             fields["mounts.\(mount.path)"] = source + (mount.isWritable == true ? " (writable)" : "")
+            fields["mounts.\(mount.path).mode"] = mount.mode.map { "0" + String($0, radix: 8) }
+            fields["mounts.\(mount.path).uid"] = mount.uid.map(String.init)
+            fields["mounts.\(mount.path).gid"] = mount.gid.map(String.init)
         }
         fields["build.context"] = container?.imageBuild.map {
             "\($0.context.digest.prefix(12)) (\($0.context.bytes) bytes)"
@@ -127,17 +133,18 @@ extension JSONTree {
         "number": "", "imageBuild": "build", "hasNames": "names", "sharedMemoryBytes": "shm-size", "isUDP": "udp",
         "isFilledFromImage": "from-image", "isAutomatic": "auto", "isReadOnly": "read-only", "isNamed": "named",
         "holder": "shared", "content": "from-folder", "hasInit": "init", "isPrivileged": "privileged",
-        "inherits": "inherit", "pulls": "pull",
+        "inherits": "inherit", "hasTerminal": "tty", "keepsInputOpen": "stdin-open", "pulls": "pull",
         "awaitsStartOf": "only-started", "check": "", "isCopy": "copy",
     ]
 
     fileprivate func flatten(at parent: String, into fields: inout [String: String]) {
         switch self {
         case .object(let children):
-            let hasUsersKeys = [
-                "env", "offer.env", "requirements.labels", "build.args", "options.tmpfs", "options.sysctls",
-            ]
-            .contains(parent)
+            let hasUsersKeys =
+                [
+                    "env", "offer.env", "requirements.labels", "build.args", "options.tmpfs", "options.sysctls",
+                ]
+                .contains(parent) || (parent.hasPrefix("options.") && parent.hasSuffix(".env"))
             for (key, child) in children {
                 let place = path(parent, hasUsersKeys ? key : Self.spelling(of: key))
                 if case .whole(let number) = child {

@@ -46,6 +46,8 @@ public struct Plan: Codable, Sendable {
     public var refusals: [Cause]?
     /// The machines that the pools would make for it; nil for none. An update may need more in its later rounds.
     public var machines: [PlannedMachine]?
+    /// The images whose look-up has failed, so that their tags may have moved unseen; nil for none.
+    public var unknownImages: [String]?
 }
 
 extension LaunchStore {
@@ -73,12 +75,13 @@ extension LaunchStore {
             plan.changed = !draft.specification.hasContent(of: assembly.specification)
             plan.changes = FieldChange.between(assembly.specification, draft.specification)
             if plan.changed { plan.warnings = draft.warnings + assembly.warnings(about: draft.specification) }
+            plan.unknownImages = draft.failedLookups.isEmpty ? nil : draft.failedLookups.map(\.image)
             plan.warnings += draft.pinWarnings + newSecrets.warnings
             if let rollout = assembly.record?.rollout { plan.warnings.append("an update is under way: \(rollout)") }
             novelty = plan.changed ? "a new revision of \(file.name)" : nil
         } else {
             goal = try await namingRoutes(of: file, after: nil)
-            plan.warnings = try await pinImages(of: &goal, replacing: nil, organisation: owner)
+            plan.warnings = try await pinImages(of: &goal, replacing: nil, organisation: owner).warnings
             plan.warnings += try await keepVolumes(of: &goal, after: nil)
             plan.warnings += try await addBackups(to: &goal, after: nil)
             plan.warnings += try await imageUserWarnings(about: goal, organisation: owner, replacing: nil)

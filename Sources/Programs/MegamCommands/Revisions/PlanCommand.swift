@@ -55,6 +55,9 @@ struct PlanCommand: StoreCommand {
 
     private static func headline(_ plan: Plan) -> String {
         guard let revision = plan.revision else { return "\(plan.name) is not launched; megam launch would do this" }
+        if !plan.changed, let image = plan.unknownImages?.first {
+            return "cannot tell whether \(plan.name) is up to date: the look-up of image \(printable(image)) has failed"
+        }
         return plan.changed
             ? "megam update would change revision \(revision) of \(plan.name)"
             : "nothing to change: \(plan.name) is at revision \(revision)"

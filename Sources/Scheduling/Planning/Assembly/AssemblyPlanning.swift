@@ -107,6 +107,7 @@ struct AssemblyPlanning {
         passOnPermissions()
         passOnLogins()
         passOnGuests()
+        passOnDoubtedChecks()
         announcePrimaries()
         var outcome = runOutcome()
         describeRollout(&outcome, wayBack)

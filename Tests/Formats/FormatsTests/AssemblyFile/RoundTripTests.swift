@@ -18,14 +18,14 @@ private let everyField = """
         network: bridge
         pull: never #?
         limits: {cores: 2, memory: 500MB} #?
-        ports: {sql: {port: 5432, inside: 5}, dns: 53/udp}
+        ports: {sql: {port: 5432, inside: 5}, dns: 53/udp, spare: {port: 8000-8002, inside: 80}}
         expose: [5432, 53/udp] #?
         aliases: [My_DB] #?
         shm-size: 256MiB #?
         env: {PW: x}
         files: db
         mounts:
-          /run/pw: {variable: PW}
+          /run/pw: {variable: PW, mode: 0440, uid: 70, gid: 71}
           /etc/db: {file: db.conf, writable: true} #?
           /logs: {volume: data, file: logs} #?
           /etc/localtime: {node: /etc/localtime} #?
@@ -53,6 +53,10 @@ private let everyField = """
           sysctls: {net.core.somaxconn: 1024} #?
           devices: [/dev/fuse] #?
           node-namespaces: [pid] #?
+          tty: true #?
+          stdin-open: true #?
+          post-start: [{command: [seed, -q], user: root, working-directory: /srv, env: {A: b}, privileged: true}] #?
+          pre-stop: [{command: drain}] #?
         health: {command: [pg_isready, -q]} #?
         stop-signal: INT #?
         routes: [{tcp: 15432, port: sql}] #?
@@ -159,6 +163,8 @@ private let notFromTheFile: Set = [
     "ComponentSpecification.runsLifecycle", "ComponentSpecification.runsPlaybooks",
     "ComponentSpecification.runsWorkflows",
     "ComponentSpecification.scriptInputs", "ContainerSpecification.digest", "ContainerSpecification.imageId",
+    // An assembly with names has none. ComposeDefaultsTests reads and writes one without.
+    "ContainerSpecification.portsForRoutes",
     "ImageBuild.architecture", "ImageBuild.archive",
 ]
 

@@ -219,7 +219,7 @@ private let shopFiles = [
         let text =
             "volumes: {data: }\nservices: {a: {image: a, hostname: h, volumes: [data:/d], depends_on: [b]}, b: {image: b}}"
         var around = ComposeFile.Surroundings()
-        around.isFirstReading = true
+        around.reading = 1
         let old = try ComposeFile(Array(text.utf8), file: "", name: "n", inputs: [:], in: around).specification()
             .components[0]
         #expect(
