@@ -75,7 +75,7 @@ NO_PLACE = {
     "FileBundle": "bytes digest",
     "HealRule": "brakePercent replacements restarts",
     "HealthCheck": "command headers path threshold",
-    "ImageBuild": "architecture secrets target",
+    "ImageBuild": "architecture secretTexts target",
     "ImageBuildNamedContext": "component name",
     "ImportPiece": "data offset",
     "JobSchedule": "cron timeZone",

@@ -122,7 +122,8 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
     reader.type("secrets set", "for the backups\n")
     reader.type("registries add", LOGIN.partition(":")[2] + "\n")
     warnings = [line for line in reader.type("megam launch").splitlines() if "warning" in line]
-    assert warnings and all("becomes the volume dir-data" in line for line in warnings)
+    # The test's registry has no Debian to make the builder of.
+    assert {"becomes the volume dir-data" in line for line in warnings if "the builder's image cannot be made" not in line} == {True}
     reader.type("migrate")
     assert f"https://{SITE}" in reader.type("megam routes add")
     visitor.expect(SITE, "200 Guestbook\n", PATIENCE)

@@ -8,6 +8,7 @@ import TextForms
 package final class BuildContext {
     /// Every revision keeps its context on three nodes, so a long history travels only if the Dockerfile speaks of it.
     private static let mostGitBytes = 64 << 20
+    private static let outsideDockerfile = "\(PackedContext.ownFolder)/Dockerfile"
 
     private var patterns: [IgnorePattern] = []
     /// The files that the builder reads, by their paths in the bundle. They travel even if they are ignored.
@@ -24,7 +25,7 @@ package final class BuildContext {
     ///   - read: returns a file by its path from the context, or nil if there is none.
     package init(dockerfile: String, isUpload: Bool, read: (String) throws -> [UInt8]?) throws {
         stepsLeft = isUpload ? 20_000_000 : .max
-        let place = dockerfile.hasPrefix("../") ? "\(PackedContext.ownFolder)/Dockerfile" : dockerfile
+        let place = dockerfile.hasPrefix("../") ? Self.outsideDockerfile : dockerfile
         if !dockerfile.isEmpty {
             guard let text = try read(dockerfile) else {
                 throw BundleError("the context has no \(dockerfile); add one, or name it as `dockerfile`")
@@ -76,11 +77,14 @@ package final class BuildContext {
             try refuseOwnFolder(BundlePath(entry.path))
             chosen[entry.path] = entry.content
         }
-        for (path, bytes) in kept {
-            if case .file = chosen[path] { continue }
-            if case .link = chosen[try BundlePath(path).parent.description] { continue }
-            chosen[path] = .file(bytes, isExecutable: false)
+        let missing = try missingFiles { path in
+            switch chosen[path.description] {
+            case .file: .file
+            case .link where kept[path.description] == nil: .link
+            default: nil
+            }
         }
+        for (path, bytes) in missing { chosen[path] = .file(bytes, isExecutable: false) }
         return chosen.map { BundleEntry(path: $0.key, content: $0.value) }
     }
 
@@ -122,7 +126,13 @@ package final class BuildContext {
                 }
             }
         }
-        var own = try kept.filter { draft.lacksFile(at: try BundlePath($0.key)) }
+        var own = try missingFiles { path in
+            switch draft.items[path] {
+            case .file: .file
+            case .link: .link
+            default: details.links[path.description] == nil ? nil : .link
+            }
+        }
         if details != PackedContext.Details() { own[PackedContext.detailsPath] = details.json }
         for (path, bytes) in own {
             let file = try OpenFile.scratch()
@@ -153,6 +163,21 @@ package final class BuildContext {
         try draft.addEntry(name, of: folder, status, at: path)
     }
 
+    /// Returns the builder's files that a tree lacks, by the paths at which it should get them.
+    private func missingFiles(in tree: (BundlePath) -> Tar.Kind?) throws -> [String: [UInt8]] {
+        var missing: [String: [UInt8]] = [:]
+        for (text, bytes) in kept {
+            let path = try BundlePath(text)
+            guard tree(path) != .file else { continue }
+            let isBelowLink = sequence(first: path.parent) { $0 == .root ? nil : $0.parent }.contains {
+                tree($0) == .link
+            }
+            let suffix = text.hasSuffix(".dockerignore") ? ".dockerignore" : ""
+            missing[isBelowLink ? Self.outsideDockerfile + suffix : text] = bytes
+        }
+        return missing
+    }
+
     private func refuseOwnFolder(_ path: BundlePath) throws(BundleError) {
         guard path.names.first == PackedContext.ownFolder else { return }
         throw BundleError("megam needs the name \(PackedContext.ownFolder); rename that, or list it in .dockerignore")
@@ -162,15 +187,5 @@ package final class BuildContext {
         let names = folder.split(separator: "/")
         return kept.keys.contains { $0.hasPrefix(folder + "/") }
             || exceptions.contains { $0.starts(with: names) || names.starts(with: $0) }
-    }
-}
-
-extension BundleDraft {
-    /// Whether a path is free, and no link lies on the way to it.
-    fileprivate func lacksFile(at path: BundlePath) -> Bool {
-        items[path] == nil
-            && sequence(first: path.parent) { $0 == .root ? nil : $0.parent }.allSatisfy {
-                items[$0]?.isFolder != false
-            }
     }
 }

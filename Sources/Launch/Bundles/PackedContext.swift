@@ -33,18 +33,22 @@ package struct PackedContext: Sendable {
     /// The path of a link that may lead outside; nil if there is none.
     package var outwardLink: String? { details.links.keys.min() }
 
-    /// Returns the first mebibyte of a regular file; nil if there is none at this path.
-    package func head(of path: String) throws -> [UInt8]? {
-        try packed.files().first { $0.path == path }?.read(atMost: 1 << 20)
+    /// Returns a Dockerfile or an ignore file; nil if there is no regular file at this path.
+    package func text(at path: String) throws -> [UInt8]? {
+        let text = try packed.files().first { $0.path == path }?.read(atMost: 1 << 20 + 1)
+        guard text?.count ?? 0 <= 1 << 20 else {
+            throw BundleError("\(path) is larger than 1 MiB; move its data into files")
+        }
+        return text
     }
 
     /// Writes the context into a scratch file as a tar archive.
     ///
     /// - Parameters:
-    ///   - extra: a file that is added at the root, or in place of the one there.
+    ///   - extra: files that are added at the root, or in place of those there.
     ///   - time: returns an entry's time in seconds since 1970. Only a file has a digest.
     package func tar(
-        adding extra: (name: String, content: [UInt8])? = nil, time: (_ path: [UInt8], _ digest: [UInt8]?) -> Int
+        adding extra: [String: [UInt8]] = [:], time: (_ path: [UInt8], _ digest: [UInt8]?) -> Int
     ) throws -> OpenFile {
         let output = try OpenFile.scratch()
         var offset = Bundles.signature.count
@@ -62,7 +66,7 @@ package struct PackedContext: Sendable {
         }
         for (path, item) in try packed.readIndex().entries {
             defer { offset += item.size }
-            guard path.names.first != Self.ownFolder else { continue }
+            guard path.names.first != Self.ownFolder, extra[path.description] == nil else { continue }
             switch item {
             case .folder: try add(.folder, at: path, mode: 0o755)
             case .link(let target): try add(.link, at: path, mode: 0o777, link: target)
@@ -72,7 +76,7 @@ package struct PackedContext: Sendable {
                 try output.append(Tar.padding(after: size))
             }
         }
-        if let extra { try output.append(Tar.file(extra.name, extra.content)) }
+        for (name, content) in extra.sorted(by: { $0.key < $1.key }) { try output.append(Tar.file(name, content)) }
         // They come last and lie in real folders, so nothing is unpacked through one of them.
         for (text, target) in details.links.sorted(by: { $0.key < $1.key }) {
             let path = try BundlePath(text)

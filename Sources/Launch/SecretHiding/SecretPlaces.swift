@@ -26,7 +26,7 @@ package enum SecretPlaces {
     private static let sealedValues: Set = [
         "components.environment", "components.health.headers", "components.primary.check.headers",
         "components.offer.environment", "components.container.options.postStart.environment",
-        "components.container.options.preStop.environment", "components.container.imageBuild.secrets",
+        "components.container.options.preStop.environment", "components.container.imageBuild.secretTexts",
     ]
     /// A shorter value would be found by chance, as `main` or `http` would.
     private static let shortest = 8

@@ -192,8 +192,8 @@ actor Attendant {
         guard let state = try await engine.state(of: id) else {
             return End(detail: "ended when somebody removed its container")
         }
-        if state.hasEnded, state.exitCode == 128 + SIGKILL, let failedHook {
-            return End(code: failedHook.code, detail: "was killed, because its \(failedHook.text)")
+        if state.hasEnded, [0, 128 + SIGKILL].contains(state.exitCode), let failedHook {
+            return End(code: failedHook.code, detail: "has failed, because its \(failedHook.text)")
         }
         if state.hasEnded { return End(code: state.exitCode, detail: describeMemoryKill(state)) }
         if state.isNew {

@@ -38,15 +38,3 @@ extension EngineTraits {
         return rows.first { $0.count == 3 && $0[0] == 0 && $0[2] > 0 }.map { min($0[2] - 1, Int(Int32.max)) }
     }
 }
-
-extension ContainerEngine {
-    fileprivate func isPodman() async throws -> Bool {
-        var isPodman = false
-        _ = try await unlessMissing {
-            try await stream(Request(path: "/_ping", patience: .minutes(1))) { piece in
-                if case .head(_, let headers) = piece { isPodman = headers.contains(name: "Libpod-API-Version") }
-            }
-        }
-        return isPodman
-    }
-}

@@ -28,7 +28,7 @@ final class ImageChecks: Sendable {
             return .found(details.healthcheck?.check)
         }
         var folder = imageFolder.withLock { $0 }
-        if folder == nil { folder = try await engine.podmansImageFolder() }
+        if folder == nil { folder = try? await engine.podmansImageFolder() }
         for root in [traits.root, ""] {
             guard let folder, case .found(let check) = Self.read(id: id, in: root + folder) else { continue }
             imageFolder.withLock { $0 = folder }

@@ -35,6 +35,7 @@ package struct ImagePull: Sendable {
             // An id cannot be pulled, but the tag may lead to it. A pull must not replace the node's own build.
             let tag = ImageName(container.image)
             if container.pull != .never, !tag.isLocal, try await !has(tag) {
+                async let _ = tellRefusal(of: tag, asking: resolver, progress: progress)
                 try await pull(tag, progress: progress)
                 if try await has(build) { return }
             }

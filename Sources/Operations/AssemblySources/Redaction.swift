@@ -17,7 +17,9 @@ public struct Redaction: Sendable {
         severity source state status stream subject to tone topic when
         """.split(separator: " "))
     /// Users choose the keys within these fields.
-    private static let freeFields: Set = ["inputs", "environment", "outputs", "labels", "bound", "hindrances"]
+    private static let freeFields: Set = [
+        "inputs", "environment", "outputs", "labels", "bound", "hindrances", "args", "secretTexts",
+    ]
     /// The key of ``Cause/holder``.
     private static let holderField = "holder"
     /// Hidden whole, because a template can make other values from a secret.

@@ -72,6 +72,7 @@ FROM unreachable.invalid/unused AS unused
 ARG NOTE
 COPY --link --from=earlier /made tool
 COPY --from=assets logo .
+COPY --from=box /etc/passwd .
 RUN --mount=type=bind,source=lock,target=lock --mount=type=secret,id=token <<END
 cat lock >mounted; echo "$NOTE" >note; wc -c </run/secrets/token >length; cat /run/secrets/token; chown 1000670000 note
 cat /proc/self/uid_map >ids; grep CapBnd /proc/self/status | cut -f2 >capabilities
@@ -81,7 +82,7 @@ HEALTHCHECK --start-period=9s --start-interval=1s CMD ls
 """
     recipe = {
         "context": "web", "dockerfile": "../Dockerfile", "args": {"NOTE": "$$5 for a caf\u00e9"}, "secrets": [{"source": "key", "target": "token"}],
-        "additional_contexts": {"assets": "assets", "tools": "service:tools"},
+        "additional_contexts": {"assets": "assets", "tools": "service:tools", "box:latest": "docker-image://localhost/busybox"},
     }  # fmt: skip
     tools = {"build": {"context": "assets", "dockerfile_inline": f"{BASE}RUN echo first >/made"}, "scale": 0}
     files = {"Dockerfile": dockerfile, "web/lock": "locked\n", "assets/logo": "logo\n", "key": SECRET}
@@ -89,6 +90,7 @@ HEALTHCHECK --start-period=9s --start-interval=1s CMD ls
     project.deploy("launch")
     assert project.inside("cat tool logo mounted note length added").split("\n") == ["first", "logo", "locked", "$5 for a caf\u00e9", "14", "public"]
     assert project.inside(f"grep -rl {SECRET} /app /run || true") == "" and SECRET not in project.scene.megam("history", "app")
+    assert SECRET not in project.scene.control("get", "--prefix", "/megam/agents/voter/assignments/", "--unseal")
     net_raw, mknod, sys_admin = 1 << 13, 1 << 27, 1 << 21
     assert not int(project.inside("cat capabilities"), 16) & (net_raw | mknod | sys_admin)
     assert DOCKERD or int(project.inside("cat ids").split()[1]) >= 1 << 30

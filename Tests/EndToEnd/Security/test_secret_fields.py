@@ -51,8 +51,8 @@ KEPT = {
     "volumes.path": {**CONTAINER, "command": SAY, "volumes": {"data": f"/{S}"}},
     "routes.password.hash": {"command": SAY, "ports": ["http"], "routes": [{"host": "fields.example", "password": S}]},
     "container.image": {"image": f"localhost/{S}", "pull": "always"},
-    "container.options.postStart.command": {**CONTAINER, "command": SAY, "options": {"post-start": [{"command": SAY}]}},
-    "container.options.postStart.environment": {**CONTAINER, "command": SAY, "options": {"post-start": [{"command": ["env"], "env": {"A": S}}]}},
+    "container.options.postStart.command": {**CONTAINER, "options": {"post-start": [{"command": SAY}]}},
+    "container.options.postStart.environment": {**CONTAINER, "options": {"post-start": [{"command": ["env"], "env": {"A": S}}]}},
     "container.options.preStop.command": {**CONTAINER, "command": SAY, "options": {"pre-stop": [{"command": SAY}]}},
     "container.options.preStop.environment": {**CONTAINER, "command": SAY, "options": {"pre-stop": [{"command": ["env"], "env": {"A": S}}]}},
 }
@@ -134,7 +134,7 @@ DERIVED = """files.digest container.digest container.imageId container.imageBuil
     container.imageBuild.contexts.folder.digest
     container.imageBuild.archive.digest volumes.content.digest volumes.holder binds.replicasOf templatedVariables top.givenInputs top.revision"""
 #: These have tests of their own: the inputs below, builds in test_compose.py and test_buildkit.py, and templates in test_sealing.py.
-ELSEWHERE = "top.inputs container.imageBuild.args container.imageBuild.inline container.imageBuild.secrets scriptInputs top.outputs top.workflows"
+ELSEWHERE = "top.inputs container.imageBuild.args container.imageBuild.inline container.imageBuild.secretTexts scriptInputs top.outputs top.workflows"
 
 
 def text_fields(schema: dict[str, Any], known: dict[str, Any], path: str = "") -> Iterator[str]:

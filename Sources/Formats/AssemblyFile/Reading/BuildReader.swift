@@ -45,7 +45,7 @@ extension FileReader {
         build.target = try optionalText(fields["target"]).flatMap { $0.isEmpty ? nil : $0 }
         let (arguments, secrets) = (try texts(fields["args"]), try texts(fields["secrets"]))
         build.args = arguments.isEmpty ? nil : arguments
-        build.secrets = secrets.isEmpty ? nil : secrets
+        build.secretTexts = secrets.isEmpty ? nil : secrets
         if let contexts = fields["contexts"] { build.contexts = try namedContexts(contexts) }
         build.pulls = try flag(fields["pull"])
         return build

@@ -204,7 +204,7 @@ package struct FileWriter {
             ("context", .text(own.context.reference)),
             ("dockerfile", own.dockerfile == "Dockerfile" ? nil : value(own.dockerfile)),
             ("target", value(own.target)), ("args", values(own.args ?? [:])), ("inline", value(own.inline)),
-            ("contexts", contexts), ("secrets", values(own.secrets ?? [:])), ("pull", flag(own.pulls)),
+            ("contexts", contexts), ("secrets", values(own.secretTexts ?? [:])), ("pull", flag(own.pulls)),
         ])
     }
 

@@ -63,6 +63,9 @@ public struct BuildOrder: Record {
         return order
     }
 
+    /// Whether the build asks for newer base images.
+    public var pullsBases: Bool { ([recipe] + (bases ?? [:]).values).contains { $0.pulls == true } }
+
     /// Whether an agent can work on it.
     public var isSound: Bool {
         let recipes = [recipe] + (bases ?? [:]).values

@@ -28,7 +28,7 @@ public struct ImageBuild: Record {
     /// Sorted by name; nil for none.
     public var contexts: [NamedContext]?
     /// The values for `RUN --mount=type=secret`, by id; nil for none.
-    public var secrets: [String: String]?
+    public var secretTexts: [String: String]?
     /// Whether each launch and update asks the registries for newer base images; nil for false.
     public var pulls: Bool?
     /// The image as an engine saves it, in pieces that travel as bundles do; nil until it is built.
@@ -64,7 +64,7 @@ public struct ImageBuild: Record {
 
     /// The first field that release 0.4 would drop, by its name in the file.
     public var newerField: String? {
-        let fields = [("inline", inline != nil), ("contexts", contexts != nil), ("secrets", secrets != nil)]
+        let fields = [("inline", inline != nil), ("contexts", contexts != nil), ("secrets", secretTexts != nil)]
         return (fields + [("pull", pulls == true)]).first { $0.1 }.map { "build.\($0.0)" }
     }
 
@@ -84,10 +84,11 @@ public struct ImageBuild: Record {
         guard Self.isInContext(dockerfile) else { return "its dockerfile must be a path within the context" }
         if let text = (contexts ?? []).lazy.compactMap(\.complaint).first { return text }
         guard inline?.utf8.count ?? 0 <= 64 << 10 else { return "its inline Dockerfile passes 64 KiB; use a file" }
-        if let id = secrets?.keys.sorted().first(where: { !Self.isPlain($0, allowing: "._-") }) {
+        if let id = secretTexts?.keys.sorted().first(where: { !Self.isPlain($0, allowing: "._-") }) {
             return "the id \(id.prefix(60).debugDescription) of a secret may have only letters, digits and . _ -"
         }
-        guard (secrets ?? [:]).count <= 64, (secrets ?? [:]).values.allSatisfy({ $0.utf8.count <= 64 << 10 }) else {
+        guard (secretTexts ?? [:]).count <= 64, (secretTexts ?? [:]).values.allSatisfy({ $0.utf8.count <= 64 << 10 })
+        else {
             return "it has at most 64 secrets of 64 KiB each"
         }
         // They are sent to the engine in a URL.
@@ -125,6 +126,13 @@ extension ImageBuild.NamedContext {
 extension ComponentSpecification {
     /// The recipe of its image, if that is not built yet.
     public var pendingBuild: ImageBuild? { container?.imageId == nil ? container?.imageBuild?.recipe : nil }
+
+    /// The component as a node gets it, which only runs the image.
+    public var withoutBuildSecrets: ComponentSpecification {
+        var component = self
+        component.container?.imageBuild?.secretTexts = nil
+        return component
+    }
 
     /// The bundles that a node needs to run it.
     public var neededBundles: [FileBundle] {

@@ -30,8 +30,8 @@ final class PortClaims: Sendable {
             var numbers: [String: Int] = [:]
             for port in ports {
                 guard let number = port.number else { continue }
-                // A fixed port needs no claim, since agents with other addresses share it. The claim keeps `auto` away.
-                if range.contains(number) { kept[number] = held[number] ?? Claim(number) }
+                // A fixed port needs no claim, since agents with other addresses share it. The claim keeps `auto` and ranges away.
+                kept[number] = held[number] ?? Claim(number)
                 numbers[port.name] = number
             }
             func claim(_ number: Int, for port: PortSpecification) -> Bool {

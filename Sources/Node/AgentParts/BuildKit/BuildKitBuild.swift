@@ -9,6 +9,7 @@ final class BuildKitBuild {
     private let engine: ContainerEngine
     private let walled: WalledEngine?
     private let images: BaseImages
+    private let frontends: Frontends
     private let log: BuildLog
 
     private var bake = BakeFile()
@@ -18,11 +19,15 @@ final class BuildKitBuild {
     /// The first base image that the node could not get. It counts only if the build fails.
     private var missingBase: (any Error)?
 
-    init(session: BuilderSession, engine: ContainerEngine, walled: WalledEngine?, images: BaseImages, log: BuildLog) {
+    init(
+        session: BuilderSession, engine: ContainerEngine, walled: WalledEngine?, images: BaseImages,
+        frontends: Frontends, log: BuildLog
+    ) {
         self.session = session
         self.engine = engine
         self.walled = walled
         self.images = images
+        self.frontends = frontends
         self.log = log
     }
 
@@ -44,8 +49,6 @@ final class BuildKitBuild {
                     + "--agent-builder-memory")
         } catch is BuilderSession.Failure {
             throw missingBase ?? AgentError(log.lines.last ?? "BuildKit gives no reason")
-        } catch is PipedCommand.Ended {
-            throw AgentError("the builder has ended meanwhile, which a lack of memory can cause; try again")
         }
     }
 
@@ -60,21 +63,28 @@ final class BuildKitBuild {
         var build = BakeFile.Build(
             context: try await send(source.tar()), dockerfile: dockerfile, target: recipe.target,
             args: recipe.args ?? [:])
-        build.extras.secret = (recipe.secrets ?? [:]).map { "id=\($0),src=\(add(Array($1.utf8)))" }
+        build.extras.secret = (recipe.secretTexts ?? [:]).map { "id=\($0),src=\(add(Array($1.utf8)))" }
         for named in recipe.contexts ?? [] {
+            let key = Self.key(of: named.name)
             if let folder = source.folders[named.name] {
-                build.extras.contexts[named.name] = try await send(source.tar(of: folder))
-            } else if let image = named.image {
-                build.extras.contexts[named.name] = "docker-image://\(try await copy(ImageName(image), for: recipe))"
+                build.extras.contexts[key] = try await send(source.tar(of: folder))
+            } else if let image = named.image.map(ImageName.init) {
+                // Under its own name, BuildKit would ask the image's registry before it takes the copy.
+                build.extras.contexts[key] =
+                    "docker-image://\(try await copy(image, for: recipe, isRenamed: true) ?? image)"
             } else if let component = named.component {
-                build.extras.contexts[named.name] = "target:base-\(component)"
+                build.extras.contexts[key] = "target:base-\(component)"
             }
         }
-        let replaced = (recipe.contexts ?? []).map { Self.identity(of: ImageName($0.name)) }
         let outline = DockerfileOutline(source.dockerfileText, arguments: recipe.args ?? [:], knowsHeredocs: true)
-        for name in outline.images(for: recipe.target) where !replaced.contains(Self.identity(of: ImageName(name))) {
-            let copy = try await copy(ImageName(name), for: recipe)
-            if copy.digest == nil, name.contains("@") { build.extras.contexts[name] = "docker-image://\(copy)" }
+        for name in outline.images(for: recipe.target) where build.extras.contexts[Self.key(of: name)] == nil {
+            // A saved image loses the digest that it had in its registry.
+            let image = ImageName(name)
+            guard let copy = try await copy(image, for: recipe, isRenamed: image.digest != nil), image.digest != nil
+            else {
+                continue
+            }
+            build.extras.contexts[Self.key(of: name)] = "docker-image://\(copy)"
         }
         return build
     }
@@ -83,24 +93,23 @@ final class BuildKitBuild {
     private func dockerfile(of source: BuildSource) async throws -> [UInt8] {
         var text = source.dockerfileText
         guard let (line, name) = DockerfileOutline.frontend(of: text) else { return source.dockerfile ?? [] }
-        let (frontend, earlier) = (ImageName(name), missingBase)
-        var recipe = source.recipe
-        recipe.pulls = nil
-        missingBase = nil
-        let copy = try await copy(frontend, for: recipe)
-        if missingBase == nil {
-            text.replaceSubrange(line.startIndex..<line.endIndex, with: "# syntax=\(copy)")
-        } else if frontend.registry == "docker.io", frontend.repository.hasPrefix("docker/dockerfile") {
-            log.add("BuildKit's own reader of Dockerfiles takes the place of \(name)\n")
-            text.replaceSubrange(line.startIndex..<line.endIndex, with: "#")
-            missingBase = nil
+        let frontend = ImageName(name)
+        var copy: ImageName?
+        if frontend.registry == "docker.io", frontend.repository.hasPrefix("docker/dockerfile") {
+            let id = try await frontends.attempt(frontend) { [images, engine, walled, log] in
+                try await images.obtain(frontend, on: engine, walled: walled, pulling: false, log: log)
+            }
+            if let id { copy = try await self.copy(id, of: frontend, isRenamed: true) }
+            if id == nil { log.add("\(name) cannot be pulled, so BuildKit reads the Dockerfile itself\n") }
+        } else {
+            copy = try await self.copy(frontend, for: source.recipe, isRenamed: true) ?? frontend
         }
-        missingBase = earlier ?? missingBase
+        text.replaceSubrange(line.startIndex..<line.endIndex, with: copy.map { "# syntax=\($0)" } ?? "#")
         return Array(text.utf8)
     }
 
-    /// Copies an image from the node's engine unless the builder has it, and returns its name there.
-    private func copy(_ image: ImageName, for recipe: ImageBuild) async throws -> ImageName {
+    /// Gets an image to the node and to the builder, and returns its name there; nil if the node cannot get it.
+    private func copy(_ image: ImageName, for recipe: ImageBuild, isRenamed: Bool) async throws -> ImageName? {
         let id: String
         do {
             id = try await images.obtain(image, on: engine, walled: walled, pulling: recipe.pulls == true, log: log)
@@ -109,10 +118,14 @@ final class BuildKitBuild {
             if recipe.pulls == true || Task.isCancelled { throw error }
             log.add("\(error)\n")
             missingBase = missingBase ?? error
-            return image
+            return nil
         }
-        // A saved image loses the digest that it had in its registry.
-        let name = image.digest == nil ? image : ImageName("pinned.invalid/\(OwnImages.key(id).prefix(32))")
+        return try await copy(id, of: image, isRenamed: isRenamed)
+    }
+
+    /// - Parameter isRenamed: whether the copy gets a name that no registry has.
+    private func copy(_ id: String, of image: ImageName, isRenamed: Bool) async throws -> ImageName {
+        let name = isRenamed ? ImageName("pinned.invalid/\(OwnImages.key(id).prefix(32))") : image
         if try await !session.has(id, as: name) {
             log.add("copying \(image) to the builder\n")
             try await session.load(ImageSender.save(id, from: engine), id: id, as: name)
@@ -135,7 +148,13 @@ final class BuildKitBuild {
         return session.path("\(fileCount)\(suffix)", on: .memory)
     }
 
-    private static func identity(of image: ImageName) -> [String] {
-        [image.registry, image.repository, image.digest ?? image.tag]
+    /// Returns the spelling by which BuildKit looks a named context up. bake does not shorten a name itself.
+    static func key(of name: String) -> String {
+        var key = name[...]
+        if let host = ["docker.io/", "index.docker.io/"].first(where: key.hasPrefix) {
+            key = key.dropFirst(host.count)
+        }
+        if key.hasPrefix("library/"), key.count(where: { $0 == "/" }) == 1 { key = key.dropFirst("library/".count) }
+        return String(key.hasSuffix(":latest") ? key.dropLast(":latest".count) : key)
     }
 }

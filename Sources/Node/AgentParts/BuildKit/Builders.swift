@@ -61,6 +61,7 @@ final class Builders: Sendable {
             if try await !engine.containers(labelled: labels).isEmpty, let session = try? await open(name, log: log) {
                 return session
             }
+            if !isUnused(name) { log.add("waiting for the builds in the former builder\n") }
             try await poll(every: .milliseconds(200)) { isUnused(name) }
             log.add("starting BuildKit\n")
             var settings = try await settings(of: name, image: image, hash: hash)

@@ -54,6 +54,8 @@ final class BuildLog: Sendable {
         state.withLock { state in
             for byte in bytes {
                 if byte != 0x0a, byte != 0x0d {
+                    // By this sign, the caller's filter knows that a secret may have been cut.
+                    if state.unfinished.count == Self.mostLineBytes { state.unfinished += "…".utf8 }
                     if state.unfinished.count < Self.mostLineBytes { state.unfinished.append(byte) }
                 } else if !state.unfinished.isEmpty {
                     Self.finishLine(&state)

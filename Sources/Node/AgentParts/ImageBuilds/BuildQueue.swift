@@ -33,9 +33,10 @@ actor BuildQueue {
 
     /// Starts the build unless it is known, and waits a few seconds for its end or for new lines of its log.
     func answer(_ order: BuildOrder) async -> BuildOrder.Answer {
-        // A failure that nobody fetched must not answer a later attempt.
-        jobs = jobs.filter { _, job in
-            job.result == nil || ContinuousClock.now - job.lastUse < .seconds(job.result?.failure == nil ? 600 : 30)
+        // A failure that nobody fetched must not answer a later attempt, nor may an image whose base can be newer by now.
+        jobs = jobs.filter { order, job in
+            let seconds = job.result?.failure != nil ? 30 : order.pullsBases ? 90 : 600
+            return job.result == nil || ContinuousClock.now - job.lastUse < .seconds(seconds)
         }
         var answer = BuildOrder.Answer()
         if order.isCollected == true {

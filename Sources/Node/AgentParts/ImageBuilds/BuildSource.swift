@@ -32,14 +32,16 @@ struct BuildSource: Sendable {
         self.folders = folders
         (dockerfile, ownIgnoreFile) = try await DispatchQueue.global().result { [context] in
             if let inline = recipe.inline { return (Array(inline.utf8), nil) }
-            return (try context.head(of: recipe.dockerfile), try context.head(of: "\(recipe.dockerfile).dockerignore"))
+            // A Dockerfile below a link has a copy where one from outside the context would be.
+            let path = try context.text(at: recipe.dockerfile) == nil ? ImageBuild.outsideDockerfile : recipe.dockerfile
+            return (try context.text(at: path), try context.text(at: "\(path).dockerignore"))
         }
     }
 
     var dockerfileText: String { String(decoding: dockerfile ?? [], as: UTF8.self) }
 
     /// Writes the context, or one of the ``folders``, as a tar archive.
-    func tar(of folder: PackedContext? = nil, adding extra: (name: String, content: [UInt8])? = nil) async throws
+    func tar(of folder: PackedContext? = nil, adding extra: [String: [UInt8]] = [:]) async throws
         -> OpenFile
     {
         let now = Int(Timestamp.now.milliseconds / 1_000)

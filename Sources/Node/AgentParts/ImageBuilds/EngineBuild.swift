@@ -21,7 +21,15 @@ struct EngineBuild: Sendable {
         let (recipe, dockerfile) = (order.recipe, source.dockerfileText)
         try refuse(source)
         let isApart = recipe.inline != nil || recipe.dockerfile == ImageBuild.outsideDockerfile
-        let tar = try await source.tar(adding: isApart ? (Self.dockerfileName, Array(dockerfile.utf8)) : nil)
+        var extra: [String: [UInt8]] = [:]
+        if isApart {
+            // The context is filtered already, and an inline Dockerfile may hold a secret that `COPY .` must not take.
+            extra = [
+                Self.dockerfileName: Array(dockerfile.utf8),
+                ".dockerignore": Array("\(Self.dockerfileName)\n.dockerignore".utf8),
+            ]
+        }
+        let tar = try await source.tar(adding: extra)
         let bases = try await BaseImages(of: order, context)
         let file = DockerfileOutline(dockerfile, arguments: recipe.args ?? [:], knowsHeredocs: false)
         let names = file.allImages.map(ImageName.init)
@@ -65,7 +73,7 @@ struct EngineBuild: Sendable {
                 "a dockerfile whose name ends in .in or has a quote could read the node's files; rename it")
         }
         let link = source.context.outwardLink.map { "the link \($0.prefix(200)), which may lead out of the context," }
-        let part = recipe.secrets != nil ? "a build's secret" : recipe.contexts != nil ? "a further context" : link
+        let part = recipe.secretTexts != nil ? "a build's secret" : recipe.contexts != nil ? "a further context" : link
         if let part { throw AgentError("\(part) needs BuildKit, which this node lacks: \(whyNoBuildKit)") }
     }
 

@@ -14,6 +14,7 @@ struct ImageBuilder: Sendable {
     private let sender: ImageSender
     private let builderImages: BuilderImages
     private let builders: Builders
+    private let frontends = Frontends()
     private let times = FileTimes()
 
     init(
@@ -56,11 +57,16 @@ struct ImageBuilder: Sendable {
             bases[name] = try await BuildSource(recipe, of: order, files: files, times: times)
         }
         let images = try await BaseImages(of: order, context)
-        let build = BuildKitBuild(session: session, engine: engine, walled: walled, images: images, log: log)
-        let manifest = try await build.make(from: source, bases: bases)
-        let archive = try await sender.send(manifest, from: session, of: order.shareholder, log: log)
-        // Docker with containerd's store names an image by a manifest that it writes itself.
-        return (try await engine.isPodman() ? manifest.config.digest : try await loader.load(archive).id, archive)
+        let build = BuildKitBuild(
+            session: session, engine: engine, walled: walled, images: images, frontends: frontends, log: log)
+        do {
+            let manifest = try await build.make(from: source, bases: bases)
+            let archive = try await sender.send(manifest, from: session, of: order.shareholder, log: log)
+            // Docker with containerd's store names an image by a manifest that it writes itself.
+            return (try await engine.isPodman() ? manifest.config.digest : try await loader.load(archive).id, archive)
+        } catch is PipedCommand.Ended {
+            throw AgentError("the builder has ended meanwhile, which a lack of memory can cause; try again")
+        }
     }
 
     /// Returns nil if the engine must build. The log then has a warning, unless the node's owner wants it so.

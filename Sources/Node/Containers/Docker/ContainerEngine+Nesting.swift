@@ -35,6 +35,7 @@ package struct NestingSettings: Sendable {
         (self.image, self.command, self.volume) = (image, command, volume)
     }
 
+    fileprivate static let mostTasks: Int64 = 8_192
     fileprivate static let storage = "/var/lib/docker"
     fileprivate static let capabilities = ["SYS_ADMIN", "NET_ADMIN", "SYS_CHROOT", "MKNOD", "AUDIT_WRITE"]
     fileprivate var swapBytes: Int64 { maySwap ? -1 : memoryBytes }
@@ -87,6 +88,7 @@ private struct ForDocker: Encodable {
         var cgroupnsMode = "private"
         var networkMode = "bridge"
         var tmpfs = ["/run": "exec"]
+        var pidsLimit = NestingSettings.mostTasks
         var autoRemove = true
         var logConfig = ["Type": "none"]
     }
@@ -141,7 +143,8 @@ private struct ForPodman: Encodable {
     var labels: [String: String]
     var volumes: [Volume]
     var mounts = [Run()]
-    var unmask = ["ALL"]
+    /// With `ALL`, podman would also let the container write to its control group.
+    var unmask = ["/proc/*"]
     var remove = true
     var cgroupns = ["nsmode": "private"]
     var netns = ["nsmode": "bridge"]
@@ -160,7 +163,10 @@ private struct ForPodman: Encodable {
         self.name = name
         (image, entrypoint, labels) = (settings.image, settings.command, settings.labels)
         volumes = [Volume(name: settings.volume)]
-        limits = ["memory": ["limit": settings.memoryBytes, "swap": settings.swapBytes], "pids": ["limit": 8_192]]
+        limits = [
+            "memory": ["limit": settings.memoryBytes, "swap": settings.swapBytes],
+            "pids": ["limit": NestingSettings.mostTasks],
+        ]
         networks = settings.macAddress.map { ["default": ["static_mac": $0]] }
         guard !settings.ids.isEmpty else { return }
         userns = ["nsmode": "private"]

@@ -53,7 +53,7 @@ extension LaunchStore {
         guard components.count <= 32 else { throw OperationError(.invalid, "an assembly builds at most 32 images") }
         let (name, nodes) = (specification.name, try await builders(for: specification.name))
         let granted = try await enforcedPermissions(of: organisation)
-        let ofBuilds = specification.components.compactMap(\.container?.imageBuild?.secrets).flatMap(\.values)
+        let ofBuilds = specification.components.compactMap(\.container?.imageBuild?.secretTexts).flatMap(\.values)
         let secrets = SecretFilter(SecretInputs.values(of: [specification]).union(ofBuilds))
         let replies = try await withThrowingTaskGroup(of: BuildReply.self) { [client] group in
             for component in components {
@@ -70,16 +70,19 @@ extension LaunchStore {
             for try await reply in group { replies.append(reply.hiding(secrets)) }
             return replies.sorted { $0.component < $1.component }
         }
+        if replies.contains(where: { $0.answer.failure != nil }) || replies.allSatisfy({ $0.answer.imageId != nil }) {
+            // A node would answer the next update with its result, although a base image may be newer by then.
+            for reply in replies where reply.order.pullsBases {
+                var receipt = reply.order
+                receipt.isCollected = true
+                _ = try? await BuildReply.send(receipt, to: reply.node, as: client)
+            }
+        }
         try BuildReply.requireImages(replies)
         for reply in replies {
             specification.pin(
                 reply.order.recipe, toImage: reply.answer.imageId ?? "", archive: reply.answer.archive,
                 architecture: reply.node.architecture)
-            guard specification.pullsBases(for: reply.order.recipe) else { continue }
-            // The node would answer the next update with this result, although a base image may be newer by then.
-            var receipt = reply.order
-            receipt.isCollected = true
-            _ = try await BuildReply.send(receipt, to: reply.node, as: client)
         }
         try specification.requireSound()
         return Set(replies.compactMap(\.warning)).sorted()

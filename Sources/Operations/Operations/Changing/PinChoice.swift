@@ -19,6 +19,7 @@ struct PinChoice {
     init(unasked reason: String?) {
         keepsEarlier = true
         problem = reason
+        isUnanswered = reason != nil
     }
 
     /// - Parameter answers: by node.
@@ -86,7 +87,7 @@ struct FailedLookup: Hashable, Sendable {
         OperationError(
             .refused,
             "cannot tell whether \(assembly) is up to date, because the look-up of image \(image) has failed: \(reason); "
-                + "nothing else has changed, so try again later, or name the image by its digest",
+                + "nothing else has changed, so try again later, or on nodes without that registry write `pull_policy: never`",
             cause: .init(.unavailable, .assembly, assembly))
     }
 }

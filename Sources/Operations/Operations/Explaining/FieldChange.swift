@@ -134,6 +134,7 @@ extension JSONTree {
         "isFilledFromImage": "from-image", "isAutomatic": "auto", "isReadOnly": "read-only", "isNamed": "named",
         "holder": "shared", "content": "from-folder", "hasInit": "init", "isPrivileged": "privileged",
         "inherits": "inherit", "hasTerminal": "tty", "keepsInputOpen": "stdin-open", "pulls": "pull",
+        "secretTexts": "secrets",
         "awaitsStartOf": "only-started", "check": "", "isCopy": "copy",
     ]
 
@@ -142,7 +143,8 @@ extension JSONTree {
         case .object(let children):
             let hasUsersKeys =
                 [
-                    "env", "offer.env", "requirements.labels", "build.args", "options.tmpfs", "options.sysctls",
+                    "env", "offer.env", "requirements.labels", "build.args", "build.secrets", "options.tmpfs",
+                    "options.sysctls",
                 ]
                 .contains(parent) || (parent.hasPrefix("options.") && parent.hasSuffix(".env"))
             for (key, child) in children {

@@ -70,12 +70,12 @@ extension ComponentSpecification {
     /// A warning for each fixed port that reaches the listener of a guarded route.
     var unguardedPortWarnings: [String] {
         (ports ?? []).compactMap { fixed -> String? in
-            guard let number = fixed.number, fixed.isUDP != true else { return nil }
+            guard let number = fixed.number ?? fixed.lowest, fixed.isUDP != true else { return nil }
             // A container may publish one listener under several ports.
             let listener = fixed.inside ?? number
             let guarded = routes?.first { route in
                 guard route.isGuarded, let target = port(of: route) else { return false }
-                return (target.inside ?? target.number) == listener
+                return (target.inside ?? target.number ?? target.lowest) == listener
             }
             guard let guarded else { return nil }
             let field = guarded.password == nil ? "allow-from" : "password"

@@ -26,7 +26,7 @@
  * @typedef {{field: string, old?: string, new?: string}} Change
  * @typedef {{instance: string, action: string, from?: string, to?: string, reason?: string}} Step
  * @typedef {{name: string, revision?: number, changed: boolean, changes: Change[], instances: Step[], warnings: string[],
- *   machines?: {pool: string, size: string, zone?: string, name?: string}[]}} Plan
+ *   unknownImages?: string[], machines?: {pool: string, size: string, zone?: string, name?: string}[]}} Plan
  * @typedef {{revision: number, etag: string, text?: string, fileName?: string, plan?: string, reason?: string, notes: string[]}} CurrentFile
  *
  * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean, cause?: {kind: string}}} Progress
@@ -43,7 +43,7 @@
  * @typedef {{name: string, components: string[], place?: {kind: string, by: string}, scale?: Scaling,
  *   heal?: {afterMilliseconds: number, restarts: number, replacements: number, brakePercent: number}}} Policy
  * @typedef {{name: string, count: number, environment: Values, secrets?: {variable: string, source: string, location: string}[],
- *   container?: {exposedPorts?: object[]},
+ *   container?: {exposedPorts?: object[], portsForRoutes?: object[]},
  *   volumes?: object[], ports?: object[], health?: {kind: string, path?: string}, isJob?: boolean, schedule?: object,
  *   runsLifecycle?: boolean}} Component
  * @typedef {{components: Component[], policies?: Policy[], revision?: Note, inputs: Values,

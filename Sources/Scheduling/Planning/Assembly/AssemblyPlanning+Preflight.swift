@@ -49,7 +49,9 @@ extension AssemblyPlanning {
         }
         var order =
             orders[node]
-            ?? Preflight(replaces: old.token, component: component, ports: portsToCheck(of: component, on: node))
+            ?? Preflight(
+                replaces: old.token, component: component.withoutBuildSecrets,
+                ports: portsToCheck(of: component, on: node))
         order.permissions = allowance.permissions
         order.organisation = allowance.permissions == nil ? nil : allowance.organisation
         order.registryLogin = registryLogin(for: component, on: node)

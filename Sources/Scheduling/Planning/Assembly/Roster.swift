@@ -87,7 +87,8 @@ struct Roster {
             let key = Keys.assignment(new.node, instance)
             var assignment = new.assignment
             if old?.component != new.component {
-                assignment.secretValues = SecretInputs.values(secrets, in: new.component)
+                assignment.component = new.component.withoutBuildSecrets
+                assignment.secretValues = SecretInputs.values(secrets, in: assignment.component)
             }
             let value = view.assignments[instance]?[new.node]?.rewritten(assignment) ?? assignment.json
             edit.compares.append(.init(key: key, modRevision: new.modRevision))

@@ -47,7 +47,7 @@ extension ComposeFile {
 
     @Test func aBuildIsRepeatedWhenTheOneThatItUsesChanges() throws {
         var built = try specification(base: "one")
-        #expect(built.component("web")?.container?.imageBuild?.secrets == ["key": "open sesame"])
+        #expect(built.component("web")?.container?.imageBuild?.secretTexts == ["key": "open sesame"])
         for recipe in built.components.compactMap(\.pendingBuild) {
             built.pin(recipe, toImage: "sha256:1", archive: [])
         }

@@ -54,7 +54,7 @@ import Testing
         symlink("/srv/store", "\(root)/app/store")
         let context = try PackedContext(pack(dockerfile: "../Dockerfile").bundle)
         #expect(
-            try context.head(of: ".megam-build/Dockerfile") == Array("FROM a".utf8) && context.outwardLink == "store")
+            try context.text(at: ".megam-build/Dockerfile") == Array("FROM a".utf8) && context.outwardLink == "store")
         let archive = try context.tar { _, _ in 1_000_000_000 }
         try Data(archive.read(0..<archive.status().st_size)).write(to: URL(fileURLWithPath: "\(root)/a.tar"))
         try Process.run(URL(fileURLWithPath: "/bin/tar"), arguments: ["-xpf", "\(root)/a.tar", "-C", "\(root)/out"])
@@ -62,6 +62,14 @@ import Testing
         #expect(Set(try FileManager.default.contentsOfDirectory(atPath: "\(root)/out")) == [".keep", "key", "store"])
         let key = try #require(try OpenFile("\(root)/out").status(of: "key"))
         #expect(key.st_mode & 0o777 == 0o600 && key.st_mtim.tv_sec == 1_000_000_000)
+    }
+
+    @Test(arguments: ["real", "../outside"]) func aDockerfileBelowALinkTravelsAsACopy(target: String) throws {
+        try write(["app/\(target)/Dockerfile": "FROM a"])
+        symlink(target, "\(root)/app/docker")
+        let bundle = try pack(dockerfile: "docker/Dockerfile").bundle
+        #expect(try PackedContext(bundle).text(at: ImageBuild.outsideDockerfile) == Array("FROM a".utf8))
+        _ = try bundle.tar()
     }
 
     @Test func aLargeHistoryTravelsOnlyIfTheDockerfileNamesIt() throws {

@@ -91,6 +91,6 @@ extension BuildQueue {
         let log = BuildLog()
         for number in 1...100 { log.add("step \(number)\r\n") }
         log.add(String(repeating: "x", count: 5_000))
-        #expect(log.lines == (61...100).map { "step \($0)" } + [String(repeating: "x", count: 400)])
+        #expect(log.lines == (61...100).map { "step \($0)" } + [String(repeating: "x", count: 400) + "…"])
     }
 }

@@ -51,6 +51,13 @@ private func outline(_ text: String, _ arguments: [String: String] = [:], knowsH
         #expect(DockerfileOutline.frontend(of: "# a note\n# syntax=a/b:1\nFROM c") == nil)
     }
 
+    @Test func aNamedContextGetsTheShortSpellingOfItsName() {
+        let names = [
+            "docker.io/library/node:22@sha256:1", "alpine:latest", "docker.io/me/own", "a.io/library/b", "assets",
+        ]
+        #expect(names.map(BuildKitBuild.key) == ["node:22@sha256:1", "alpine", "me/own", "a.io/library/b", "assets"])
+    }
+
     @Test func anyTextYieldsNamesThatAreSafeInAPath() {
         let pieces = [
             "\nFROM ", "\nARG A=", "\nCOPY --from=", "$", "$A", "{", "}", ":-", "a", "/", "..", "?", "é", "\\", " ",
