@@ -24,8 +24,9 @@ extension Translator {
             guard let value = argument.value else { continue }
             set("build", "args", argument.name, to: .init(value), of: service, from: argument.origin)
         }
-        for (name, value, origin) in try keys["additional_contexts"].map(assignments) ?? [] {
-            set("build", "contexts", name, to: .init(try source(value, at: origin)), of: service, from: origin)
+        for entry in try keys["additional_contexts"].map(assignments) ?? [] {
+            let source = try source(entry.value, at: entry.origin)
+            set("build", "contexts", entry.name, to: .init(source), of: service, from: entry.origin)
         }
         for item in try keys["secrets"]?.items() ?? [] { attempt { try readBuildSecret(item, of: service) } }
         if let pull = keys["pull"], try truth(pull) == true {
