@@ -12,6 +12,7 @@
 #   system      as `test` and `containers`, and what the other end-to-end tests start: Chromium, Ganglia, a registry, an ACME service
 #   deb         as `build`, and what makes Debian packages
 #   packages    as `system` and `deb`, and systemd-nspawn with Debian images in .build-packages: all that `make test-system` needs
+#   oracle      as `packages`, and Debian 13's Docker, Buildx and Compose, unpacked into .build-oracle
 #   long        as `system`, and Django, Celery, lintian, libvirt, QEMU, MariaDB, MinIO, moto, MySQL, OpenStack, Patroni and
 #               VictoriaMetrics for `make test-long`
 #   bench       as `system`, and .build-etcd (the etcd of Debian's testing suite)
@@ -34,8 +35,9 @@ containers) levels="run containers" ;;
 system | long | bench | platform) levels="run containers test system $level" ;;
 plots) levels="run containers test system bench plots" ;;
 packages) levels="run containers test system deb packages" ;;
+oracle) levels="run containers test system deb packages oracle" ;;
 *)
-    echo "usage: cluster/install-deps.sh [--list] build|run|containers|test|system|deb|packages|long|bench|plots|platform" >&2
+    echo "usage: cluster/install-deps.sh [--list] build|run|containers|test|system|deb|packages|oracle|long|bench|plots|platform" >&2
     exit 2
     ;;
 esac
@@ -258,11 +260,6 @@ if includes long; then
     install_venv .build-clouds/moto Tests/EndToEnd/moto-requirements.txt
     install_venv .venv/patroni Tests/EndToEnd/patroni-requirements.txt
     unpack_openstack
-    # The tests compare megam's reading of compose files with this one. Debian 12 has only the old Python program.
-    if [ ! -x .build-compose/bin/docker-compose ] && command -v micromamba >/dev/null && begins "Docker Compose, into .build-compose"; then
-        micromamba create --quiet --yes --prefix "$PWD/.build-compose" --channel conda-forge docker-compose=5.5.1 </dev/null >/dev/null ||
-            die "micromamba could not install docker-compose"
-    fi
     # A real S3 store. Debian has no MinIO.
     if [ ! -x .build-minio/bin/minio ] && command -v micromamba >/dev/null && begins "MinIO, into .build-minio"; then
         micromamba create --quiet --yes --prefix "$PWD/.build-minio" --channel conda-forge minio-server=2025.01.20.14.49.07 </dev/null >/dev/null ||
@@ -279,6 +276,13 @@ if includes long; then
     # A real receiver for the OTLP export.
     unpack_from_debian trixie .build-victoria victoria-metrics victoria-metrics
 fi
+if includes long || includes oracle; then
+    # The tests compare megam's reading of compose files with this one. Debian 12 has only the old Python program.
+    if [ ! -x .build-compose/bin/docker-compose ] && command -v micromamba >/dev/null && begins "Docker Compose, into .build-compose"; then
+        micromamba create --quiet --yes --prefix "$PWD/.build-compose" --channel conda-forge docker-compose=5.5.1 </dev/null >/dev/null ||
+            die "micromamba could not install docker-compose"
+    fi
+fi
 if includes bench; then install_newest_etcd; fi
 # Debian has no Nomad.
 if includes platform && [ ! -x .build-nomad/bin/nomad ] && begins "Nomad, into .build-nomad"; then
@@ -291,3 +295,4 @@ if includes packages; then
     unpack_debian_packages
     $lists || as_root /usr/bin/python3 -B Tests/Packages/debian_mirror.py
 fi
+if includes oracle; then $lists || as_root /usr/bin/python3 -B Tests/Oracle/debian_13.py; fi

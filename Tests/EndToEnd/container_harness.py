@@ -172,25 +172,27 @@ class ContainerEngine:
         self.holder = processes.start(["unshare", "--mount", "sh", "-ec", script], "engine", cwd=self.folder)
         wait_until((self.folder / "mounted").exists, "the engine's mounts")
 
+    def commands(self, addresses: list[str]) -> list[list[Any]]:
+        """The services that together listen at these addresses."""
+        if DOCKERD:
+            network = [] if self.host_pid else ["--bridge=none", "--iptables=false", "--ip-forward=false"]
+            common = [DOCKERD, "--config-file", self.folder / "daemon.json", "--storage-driver=vfs", "--live-restore", "--tls=false"]
+            return [[*common, *network, *(f"--host={address}" for address in addresses)]]
+        return [["podman", "--storage-driver=vfs", "system", "service", "--time=0", address] for address in addresses]
+
     def start(self) -> "ContainerEngine":
         enter = ["nsenter", f"--target={self.holder.pid}", "--mount", "--wd"]
         addresses = [self.address]
         if self.host_pid:
             enter.append(f"--net=/proc/{self.host_pid}/ns/net")
             addresses.append(self.TCP)
-        if DOCKERD:
-            network = [] if self.host_pid else ["--bridge=none", "--iptables=false", "--ip-forward=false"]
-            common = [DOCKERD, "--config-file", self.folder / "daemon.json", "--storage-driver=vfs", "--live-restore", "--tls=false"]
-            commands = [[*common, *network, *(f"--host={address}" for address in addresses)]]
-        else:
-            commands = [["podman", "--storage-driver=vfs", "system", "service", "--time=0", address] for address in addresses]
         environment = {
             "PATH": os.environ["PATH"] + ":/usr/sbin",
             "HOME": str(self.folder),
             "CONTAINERS_CONF": str(self.folder / "containers.conf"),
             "CONTAINERS_REGISTRIES_CONF": str(self.folder / "registries.conf"),
         }
-        for command in commands:
+        for command in self.commands(addresses):
             self.services.append(self.processes.start([*enter, *command], "engine", env=environment))
             wait_until(self.answers, "the container engine to answer")
         return self

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 TESTS = Path(__file__).resolve().parents[1]
-SUITES = ["Conformance", "Counts", "EndToEnd", "Packages", "Soak"]
+SUITES = ["Conformance", "Counts", "EndToEnd", "Oracle", "Packages", "Soak"]
 # The two modules themselves, and programs that tests start.
 EXEMPT = re.compile(r"EndToEnd/(waiting\.py|live_folder\.py|stamper\.py|clients/|compose_shop/|django_shop/)")
 

@@ -94,6 +94,8 @@ CHAOS = Part("chaos", """
         --faults kill,freeze,isolate,split,full-disk,power-loss,bystander,replace,restore
     .venv/bin/python chaos/run.py --may-skip --seed 2 --rounds 3 --faults clone,move,remove""")
 SECURE_CHAOS = Part("chaos", ".venv/bin/python chaos/run.py --may-skip --secure --rounds 6")
+COMPARER = Part("comparer", f"{PYTEST} Tests/Oracle --tier gate")
+ORACLE = Part("oracle", f"{AS_ROOT}env PYTHONDONTWRITEBYTECODE=1 {PYTEST} Tests/Oracle --tier oracle")
 CRASH_POINTS = "python3 Tests/CrashPoints/crash_points.py"
 COUNTS = ".venv/bin/python Tests/Counts/counts.py"
 READY = (tools("test"), BUILD)
@@ -103,7 +105,7 @@ CHECK = Tier(before=[*READY, BUILD_UNIT], parts=[UNIT_WAITING, LINT, LAYOUT, sim
 
 BASIC = Tier(
     before=READY,
-    parts=[LAYOUT, conformance("gate"), LOOPBACK_CHAOS, end_to_end("basic", workers=3), UNIT_WAITING],
+    parts=[LAYOUT, COMPARER, conformance("gate"), LOOPBACK_CHAOS, end_to_end("basic", workers=3), UNIT_WAITING],
     beside=[BUILD_UNIT, UNIT_COMPUTING, LINT, simulate(20, 5)],
 )
 
@@ -157,4 +159,5 @@ SHARDS = {
     "archive": Shard(READY_FOR_LONG, [packages("archive", workers=3)], minutes=20),
     "restore": Shard(READY_FOR_LONG, [packages("restore")], minutes=25),
     "builder": Shard([tools("packages"), BUILD], [end_to_end("builder", workers=2)], minutes=12),
+    "oracle": Shard([tools("oracle"), BUILD], [ORACLE], minutes=20),
 }

@@ -46,6 +46,7 @@ SUBJECTS = {
     "archive": "/cluster/catalogue/postgres",
     "restore": f"{DATABASE} Launch/Offsite Clouds/CloudOperations/ClusterOperations Operations/Operations/VolumeOperations",
     "builder": "Node/AgentParts/BuildKit Node/AgentParts/ImageBuilds Node/Containers/Docker Launch/Bundles /cluster/builder-image",
+    "oracle": "Formats Launch/Bundles Node/AgentParts Node/Containers Operations/AssemblySources /Tests/Oracle",
 }
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
 
@@ -57,7 +58,8 @@ def subject_paths(shard: str) -> list[str]:
 
 def paths_by_shard() -> dict[str, list[str]]:
     """All paths of each shard, in the form that git takes."""
-    texts = {path: path.read_text() for folder in ("EndToEnd", "Conformance", "Packages") for path in (ROOT / "Tests" / folder).rglob("*.py")}
+    suites = ("EndToEnd", "Conformance", "Oracle", "Packages")
+    texts = {path: path.read_text() for folder in suites for path in (ROOT / "Tests" / folder).rglob("*.py")}
     modules: dict[str, list[Path]] = {}
     for path in texts:
         modules.setdefault(path.stem, []).append(path)

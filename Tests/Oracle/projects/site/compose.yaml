@@ -1,0 +1,2 @@
+services:
+  web: {build: ., ports: ["8107:8000"]}
