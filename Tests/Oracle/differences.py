@@ -135,10 +135,6 @@ ACCEPTED = [
 # These should behave as on Docker, and do not yet.
 FAULTS = [
     Listed(
-        "the size of `/dev/shm`", "is 65,536 KiB", "is 64,000 KiB",
-        {"plain": [r"mount /dev/shm: writable tmpfs size=65536k noexec -> writable tmpfs size=64000k noexec"]}, is_general=True,
-    ),
-    Listed(
         "supplementary groups", "include the user's own group", "lack it",
         {"plain": [r"process Groups: \d+ -> "]}, is_general=True,
     ),
@@ -191,9 +187,5 @@ FAULTS = [
     Listed(
         "modes in a mounted folder", "stay", "become 0644 or 0755",
         {"mount-modes": ["file /files/private: -rw------- 0:0 -> -rw-r--r-- 0:0"]},
-    ),
-    Listed(
-        "the output of a container that ends at once", "is the container's", "may have the line `gulp: DNS is not answered`",
-        {"entrypoint": ["output gulp: DNS is not answered at .*: none -> 1"]}, is_general=True, is_sporadic=True,
     ),
 ]  # fmt: skip

@@ -6,6 +6,7 @@ extension ContainerSettings {
         guard engine.isPodman else { return }
         // podman's limit protects the node from an organisation without permissions.
         if isConfined != true { hostConfig.pidsLimit = hostConfig.pidsLimit ?? -1 }
+        if hostConfig.ipcMode != "host" { hostConfig.shmSize = hostConfig.shmSize ?? 64 << 20 }
         // On the node's network the rest would change the node itself.
         guard hostConfig.networkMode != "host" else { return }
         var sysctls = ["net.ipv4.ip_unprivileged_port_start": "0"]

@@ -33,7 +33,11 @@ struct NameServer: Sendable {
         Thread.detachNewThread {
             guard cguard_enter_network(pid) == 0, let own = Self.port53(Self.address),
                 let listener = Self.open(own, by: bind)
-            else { return RunLog.say("DNS is not answered at \(Self.address): \(String(cString: strerror(errno)))") }
+            else {
+                // A container that has ended at once has no network any more, and asks for nothing.
+                guard errno != ENOENT, errno != ESRCH else { return }
+                return RunLog.say("DNS is not answered at \(Self.address): \(String(cString: strerror(errno)))")
+            }
             serve(listener)
         }
     }

@@ -21,5 +21,5 @@ extension Launches {
 }
 
 extension BuilderRenewal: Exemplified {
-    package static let examples = [#"{"attempt": "5f3a9c"}"#]
+    public static let examples = [#"{"attempt": "5f3a9c"}"#]
 }
