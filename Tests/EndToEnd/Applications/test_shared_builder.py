@@ -71,7 +71,7 @@ def test_one_node_makes_the_builder_for_all_and_pull_finds_a_newer_base(nodes: N
     nodes.registry.push("library/other")
     pinned = f"docker.io/library/other:latest@{nodes.registry.digests['library/other']}"
     place = f"x-megam: {{requirements: {{zone: {('second', 'first')[maker]}}}}}"
-    service = f"{{build: {{context: ., pull: true}}, network_mode: host, deploy: {{replicas: 0}}, {place}}}"
+    service = f"{{build: {{context: ., pull: true}}, network_mode: host, command: /bin/sleep 900, stop_signal: SIGKILL, {place}}}"
     megam.write({"compose.yaml": f"services: {{web: {service}}}", "Dockerfile": f"FROM {nodes.registry.private}/base\nCOPY --from={pinned} /etc/passwd /\nRUN <<END\necho $EDITION >/made\nEND\n"})
     assert "container engine" not in megam("launch . --wait").err
     assert all(made["id"] in image_ids(engine) for engine in nodes.engines)

@@ -34,9 +34,13 @@ final class BuildKitBuild {
     /// - Parameter bases: the components whose images it uses, by name.
     func make(from source: BuildSource, bases: [String: BuildSource]) async throws -> ImageManifest {
         do {
-            for (name, base) in bases { bake.add(try await describe(base), named: "base-\(name)") }
+            for (name, base) in bases {
+                var build = try await describe(base)
+                build.extras.output = ["type=cacheonly"]
+                bake.add(build, named: "base-\(name)")
+            }
             var result = try await describe(source)
-            result.extras.output = ["type=image,name=\(session.result),compression=uncompressed,unpack=false"]
+            result.extras.output = ["type=image,name=\(session.result),compression=uncompressed"]
             bake.add(result, named: "result")
             let file = add(try bake.bytes(), suffix: ".yaml")
             let archive = try OpenFile.scratch()

@@ -29,7 +29,7 @@ struct BuilderSession: Sendable {
     private let command: PipedCommand
     private let use: Builders.Use
 
-    /// The name under which the builder keeps the image until the session ends.
+    /// The name under which the builder keeps the image.
     var result: String { "result.invalid/\(name)" }
 
     /// Returns once the builder is ready.

@@ -131,7 +131,7 @@ final class Builders: Sendable {
         var settings = NestingSettings(
             image: image, command: ["/bin/bash", "-c", BuildKit.daemonScript, "builder"] + arguments, volume: name)
         settings.memoryBytes = limits.memoryBytes ?? Self.spareMemoryBytes
-        settings.maySwap = limits.memoryBytes == nil
+        if limits.memoryBytes == nil { settings.swapBytes = Self.bytes(ofMemory: "SwapFree:") }
         if Self.hasAllIDs, try await engine.isPodman(), try await !engine.isRootless() {
             settings.ids = Self.ids(by: hash)
         }
@@ -153,9 +153,10 @@ final class Builders: Sendable {
     private static var hasAllIDs: Bool { numbers(in: "/proc/self/uid_map", after: "0") == [0, Int64(UInt32.max)] }
 
     /// The limit keeps a build from pushing the components out of memory, even before the kernel kills anything.
-    private static var spareMemoryBytes: Int64 {
-        let available = numbers(in: "/proc/meminfo", after: "MemAvailable:").first ?? 0
-        return max(available * 1_024 - 128 << 20, 256 << 20)
+    private static var spareMemoryBytes: Int64 { max(bytes(ofMemory: "MemAvailable:") - 128 << 20, 256 << 20) }
+
+    private static func bytes(ofMemory row: String) -> Int64 {
+        (numbers(in: "/proc/meminfo", after: row).first ?? 0) * 1_024
     }
 
     private static func usualCacheBytes(in directory: String?) -> Int64 {

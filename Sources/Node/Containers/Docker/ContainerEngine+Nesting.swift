@@ -23,7 +23,8 @@ package struct NestingSettings: Sendable {
     /// The engine's volume for /var/lib/docker.
     package var volume: String
     package var memoryBytes: Int64 = 0
-    package var maySwap = true
+    /// The swap space that it may use beside its memory.
+    package var swapBytes: Int64 = 0
     /// The ids of its user namespace; empty for none. Only podman has one for a single container.
     package var ids: [IDRange] = []
     /// It counts only with ``ids``, without which the inner engine could change the machine's network.
@@ -38,7 +39,7 @@ package struct NestingSettings: Sendable {
     fileprivate static let mostTasks: Int64 = 8_192
     fileprivate static let storage = "/var/lib/docker"
     fileprivate static let capabilities = ["SYS_ADMIN", "NET_ADMIN", "SYS_CHROOT", "MKNOD", "AUDIT_WRITE"]
-    fileprivate var swapBytes: Int64 { maySwap ? -1 : memoryBytes }
+    fileprivate var totalBytes: Int64 { memoryBytes + swapBytes }
 }
 
 extension ContainerEngine {
@@ -106,7 +107,7 @@ private struct ForDocker: Encodable {
         (image, entrypoint, labels) = (settings.image, settings.command, settings.labels)
         hostConfig = Host(
             binds: ["\(settings.volume):\(NestingSettings.storage)"], memory: settings.memoryBytes,
-            memorySwap: settings.swapBytes)
+            memorySwap: settings.totalBytes)
     }
 }
 
@@ -164,7 +165,7 @@ private struct ForPodman: Encodable {
         (image, entrypoint, labels) = (settings.image, settings.command, settings.labels)
         volumes = [Volume(name: settings.volume)]
         limits = [
-            "memory": ["limit": settings.memoryBytes, "swap": settings.swapBytes],
+            "memory": ["limit": settings.memoryBytes, "swap": settings.totalBytes],
             "pids": ["limit": NestingSettings.mostTasks],
         ]
         networks = settings.macAddress.map { ["default": ["static_mac": $0]] }

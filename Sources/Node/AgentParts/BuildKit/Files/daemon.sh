@@ -32,8 +32,12 @@ trap exit TERM
 
 is_too_large() { [ "$(du -sxB1 $cache 2>/dev/null | cut -f 1)" -gt "$cache_bytes" ]; }
 
-# BuildKit bounds its steps by itself, but not the base images, or the results of sessions that were killed.
+# BuildKit bounds its steps by itself, but not the images. The newest results stay, because the daemon unpacks each result,
+# and would otherwise unpack all its layers again for the next release.
 trim() {
+    docker image ls --format '{{.Repository}}' 'result.invalid/*' | tail -n +33 | xargs -r docker image rm
+    docker image prune --force
+    is_too_large || return 0
     docker image ls --format '{{.Repository}}' 'result.invalid/*' | xargs -r docker image rm
     is_too_large || return 0
     docker builder prune --all --force --keep-storage $((cache_bytes / 4))
@@ -42,7 +46,6 @@ trim() {
     docker builder prune --all --force
 }
 
-# The daemon's end may be the last thing that a waiting session needs to hear of, so this outlasts it for a moment.
 trimmed_after=
 while kill -0 $daemon 2>/dev/null; do
     sleep 2 9>&- &
@@ -57,5 +60,6 @@ while kill -0 $daemon 2>/dev/null; do
     [ $((EPOCHSECONDS - used)) -lt "$idle_seconds" ] || exit 0
     flock --unlock 9
 done
+# A session that waits for the daemon gets a moment to tell why it has ended.
 touch /run/builder/failed
 sleep 5

@@ -81,7 +81,6 @@ blob() {
 
 finish() {
     jobs -p | xargs -r kill 2>/dev/null
-    docker image rm "result.invalid/$session" >/dev/null 2>&1
     rm -rf "$cache/sessions/$session" "/run/builder/sessions/$session"
     touch /run/builder/busy
 }
