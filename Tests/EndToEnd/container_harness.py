@@ -162,9 +162,7 @@ class ContainerEngine:
         entries = [f'location="{at}"\ninsecure=true' for at in registries]
         entries.append(f'prefix="docker.io"\nlocation="{hub}"\ninsecure=true' if hub else 'location="docker.io"\nblocked=true')
         (self.folder / "registries.conf").write_text("".join(f"[[registry]]\n{entry}\n" for entry in entries))
-        # Docker cannot block a registry, so it gets a proxy that nothing listens at, for all but the test's own addresses.
-        proxies = {"https-proxy": "http://127.0.0.1:1", "no-proxy": "127.0.0.0/8,10.0.0.0/8"}
-        (self.folder / "daemon.json").write_text(json.dumps({"proxies": proxies, "registry-mirrors": [f"http://{hub}"] if hub else []}))
+        (self.folder / "daemon.json").write_text(json.dumps({"registry-mirrors": [f"http://{hub}"] if hub else []}))
         # The overlay takes the files that engines write to /etc.
         script = """for folder in /run /var/lib /dev/shm; do mount -n -t tmpfs -o mode=755 none $folder; done
             mkdir /run/etc /run/etc.work; mount -n -t overlay -o lowerdir=/etc,upperdir=/run/etc,workdir=/run/etc.work none /etc
@@ -192,6 +190,9 @@ class ContainerEngine:
             "CONTAINERS_CONF": str(self.folder / "containers.conf"),
             "CONTAINERS_REGISTRIES_CONF": str(self.folder / "registries.conf"),
         }
+        if DOCKERD:
+            # Docker cannot block a registry, so all but the tests' own lie behind a proxy at which nothing listens.
+            environment |= {"HTTPS_PROXY": "http://127.0.0.1:1", "NO_PROXY": "127.0.0.0/8,10.0.0.0/8"}
         for command in self.commands(addresses):
             self.services.append(self.processes.start([*enter, *command], "engine", env=environment))
             wait_until(self.answers, "the container engine to answer")

@@ -38,6 +38,10 @@ WAYS = {
 }
 
 
+def wait_for_page(scene: Scene, address: str, text: str) -> None:
+    wait_until(lambda: scene.run("curl", "-s", f"http://{address}/page", check=False) == text, text)
+
+
 @contextlib.contextmanager
 def running_scene(programs: Programs, processes: Processes, *flags: str) -> Iterator[Scene]:
     """Its voter has the engine, and these further flags."""
@@ -53,7 +57,7 @@ def running_scene(programs: Programs, processes: Processes, *flags: str) -> Iter
         for where, address, text in (metadata, CLOSED, "stand-in"), (internet, OPEN, "public"), (host, STUB, "stub"):
             server = [sys.executable, Path(__file__).with_name("stand_in_server.py"), address, text, CLOSED]
             processes.start(["nsenter", f"--target={where.holder.pid}", "--net", *server], text)
-            wait_until(lambda at=address, text=text: scene.run("curl", "-s", f"http://{at}/page", check=False) == text, text)
+            wait_for_page(scene, address, text)
         subprocess.run(["nsenter", f"--target={engine.holder.pid}", "--mount", "sh", "-ec", RESOLVED], check=True)
         engine.start().call("POST", "/images/create?fromSrc=-&repo=localhost/busybox", busybox_layer())
         scene.start()

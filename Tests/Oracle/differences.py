@@ -127,6 +127,10 @@ ACCEPTED = [
         {"replicas": [r"name \S+ \(not running\): none -> known"]}, is_general=True,
     ),
     Listed(
+        "`pre_stop` at an update", "skips it, in Compose 5.5", "runs it before every stop, as the specification says",
+        {"hook-pre-stop": ["file /state/stopped: none -> .*"]},
+    ),
+    Listed(
         "an alias in `links`", "is known to the service that links", "is known to all services, like every other name",
         {"names": [r"main-db\.0 name linked: none -> known", r"main-db\.0 reaches linked:8000/tcp: none -> open"]},
     ),
@@ -163,6 +167,10 @@ FAULTS = [
         {"name-of-container": ["output known: 1 -> none", "output unknown: none -> 1"]},
     ),
     Listed("`network_mode: service:NAME`", "shares that network", "is refused", {"network-of-service": REFUSED}),
+    Listed(
+        "going from two replicas with a volume to one", "leaves that one running", "restarts it",
+        {"hook-pre-stop": [r"update app\.0 starts: 0 -> 1"]},
+    ),
     Listed("`network_mode: none`", "gives no network", "is refused", {"network-none": REFUSED}),
     Listed(
         "a service with `volumes_from`", "starts after the other", "may start first; add `depends_on`",

@@ -49,7 +49,7 @@ import Testing
         (expected.user, expected.workingDirectory, expected.environment) = ("root", "/srv", ["A": "b"])
         #expect(web.container?.options?.postStart == [expected])
         #expect(web.container?.options?.preStop?.map(\.command) == [["drain"]])
-        #expect(web.neededPermissions(assembly: "shop").map(\.permission) == [.privileged, .containerEngine])
+        #expect(web.neededPermissions(assembly: "shop").map(\.permission) == [.containerEngine, .privileged])
         #expect(needsNewRelease(web))
         #expect(throws: AssemblyFileError.self) { try lone("post_start: [{user: root}]") }
     }
