@@ -19,6 +19,7 @@ AGENTS_OWN = {
     "Agent/Preparation/Secrets.swift": "open",  # any file, by the permission node-files
     "Agent/Runs/InstanceStore.swift": "unlink",  # state
     "Agent/Store/LeaseNote.swift": "unlink",
+    "AgentParts/BuildKit/Builders.swift": "unlink",
     "AgentParts/Door/DoorFiles.swift": "rename symlink unlink unlink unlink",
     "AgentParts/Door/HAProxy.swift": "open",
     "AgentParts/Maintenance/MaintenanceJob.swift": "rename",

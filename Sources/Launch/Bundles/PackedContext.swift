@@ -7,7 +7,7 @@ import LaunchRecords
 package struct PackedContext: Sendable {
     /// The properties of a context that a bundle cannot hold, by path.
     struct Details: Record {
-        /// Those that differ from 0644 and 0755.
+        /// The modes that differ from 0644 and 0755.
         var modes: [String: Int] = [:]
         /// The targets of links that may lead outside.
         var links: [String: String] = [:]

@@ -12,6 +12,7 @@ from builder_image import builder_archive
 from container_harness import DOCKERD
 from harness import Processes
 from launch_harness import Programs
+from live_folder import stats_in
 from metadata_scene import BASE, CLOSED, OPEN, WAYS, build, running_scene, watch_stand_in
 from secure_scene import Scene
 from waiting import wait_until
@@ -89,7 +90,7 @@ HEALTHCHECK --start-period=9s --start-interval=1s CMD ls
     project.write(files, recipe, {"tools": tools}, secrets={"key": {"file": "key"}})
     project.deploy("launch")
     assert project.inside("cat tool logo mounted note length added").split("\n") == ["first", "logo", "locked", "$5 for a caf\u00e9", "14", "public"]
-    assert project.inside(f"grep -rl {SECRET} /app /run || true") == "" and SECRET not in project.scene.megam("history", "app")
+    assert project.inside(f"grep -rls {SECRET} /app /run || true") == "" and SECRET not in project.scene.megam("history", "app")
     assert SECRET not in project.scene.control("get", "--prefix", "/megam/agents/voter/assignments/", "--unseal")
     net_raw, mknod, sys_admin = 1 << 13, 1 << 27, 1 << 21
     assert not int(project.inside("cat capabilities"), 16) & (net_raw | mknod | sys_admin)
@@ -120,7 +121,7 @@ def test_a_context_arrives_as_docker_sends_it_and_a_release_moves_only_its_chang
     (builder,) = builders(project.scene)
     pid = json.loads(project.scene.engine.call("GET", f"/containers/{builder}/json"))["State"]["Pid"]
     blobs = Path(f"/proc/{pid}/root/var/lib/docker/containerd/daemon/io.containerd.content.v1.content/blobs/sha256")
-    (large,) = [blobs / name for name in os.listdir(blobs) if 5_000_000 < (blobs / name).stat().st_size < 5_100_000]
+    (large,) = [path for path, status in stats_in(blobs).items() if 5_000_000 < status.st_size < 5_100_000]
     with large.open("r+b") as layer:
         layer.write(b"damaged")
     project.write(files | {"page": "two"})

@@ -214,6 +214,8 @@ def test_a_registry_with_tokens_is_asked_and_its_outage_keeps_the_pin(app: App) 
     assert app.pinned()["digest"] == digest
     plan = app.site.megam("plan", app.file(f"{address}/a/b:1"), "-o", "json").json
     assert not plan["changed"] and plan["unknownImages"] == [f"{address}/a/b:1"] and f"stays pinned to {digest}" in plan["warnings"][0]
+    # While the launch is under way, an update follows that.
+    app.site.megam("stop", app.name, "--wait")
     assert "cannot tell whether" in app.site.megam("update", app.file(f"{address}/a/b:1"), expect=1).err
     assert f"stays pinned to {digest}" in app.site.megam("update", app.file(f"{address}/a/b:1", env={"A": "b"})).err
     assert app.pinned()["digest"] == digest

@@ -22,7 +22,7 @@ final class Builders: Sendable {
     }
 
     enum Network {
-        /// The node's own, if the builder has a user namespace. Otherwise it is on the bridge all the same.
+        /// The node's own, if the builder has a user namespace. Otherwise the bridge, with all addresses open.
         case node
         /// The engine's bridge, where the packet filter holds. The walls know the organisation by the prefix.
         case bridge(MACPrefix?)
@@ -58,7 +58,9 @@ final class Builders: Sendable {
         let labels = [Self.nameLabel: name, Self.settingsLabel: Digest.sha256(Array(wish.joined().utf8)).hexadecimal]
         return try await turns.withLock([name]) {
             // A builder may be ending just now, so a failure here only leads to a new one.
-            if try await !engine.containers(labelled: labels).isEmpty, let session = try? await open(name, log: log) {
+            if try await !engine.containers(labelled: labels).isEmpty,
+                let session = try? await beginSession(in: name, log: log)
+            {
                 return session
             }
             if !isUnused(name) { log.add("waiting for the builds in the former builder\n") }
@@ -67,12 +69,13 @@ final class Builders: Sendable {
             var settings = try await settings(of: name, image: image, hash: hash)
             settings.labels = labels
             switch network {
-            case .node: settings.sharesNetwork = true
+            case .node where !settings.ids.isEmpty: settings.sharesNetwork = true
+            case .node: settings.macAddress = MACPrefix.metadata.randomAddress()
             case .bridge(let prefix): settings.macAddress = prefix?.randomAddress()
             }
             do {
                 try await start(settings, named: name)
-                return try await open(name, log: log)
+                return try await beginSession(in: name, log: log)
             } catch {
                 try? await engine.remove(name)
                 let cause = error is PipedCommand.Ended ? log.lines.last ?? "" : "\(error)"
@@ -98,7 +101,7 @@ final class Builders: Sendable {
 
     private func isUnused(_ name: String) -> Bool { sessions.withLock { $0[name] == nil } }
 
-    private func open(_ name: String, log: BuildLog) async throws -> BuilderSession {
+    private func beginSession(in name: String, log: BuildLog) async throws -> BuilderSession {
         utimes("\(notes)/\(name)", nil)
         sessions.withLock { $0[name, default: 0] += 1 }
         let use = Use { [self] in sessions.withLock { $0[name] = $0[name].flatMap { $0 > 1 ? $0 - 1 : nil } } }

@@ -17,17 +17,17 @@ struct BuildSource: Sendable {
     private let owner: String
 
     init(_ recipe: ImageBuild, of order: BuildOrder, files: NodeFiles, times: FileTimes) async throws {
-        func open(_ bundle: FileBundle) async throws -> PackedContext {
+        func fetch(_ bundle: FileBundle) async throws -> PackedContext {
             let packed = try await files.obtain(bundle)
             return try await DispatchQueue.global().result { try PackedContext(packed) }
         }
         self.recipe = recipe
         self.times = times
         owner = "\(order.shareholder)/\(order.assembly)"
-        context = try await open(recipe.context)
+        context = try await fetch(recipe.context)
         var folders: [String: PackedContext] = [:]
         for named in recipe.contexts ?? [] {
-            if let folder = named.folder { folders[named.name] = try await open(folder) }
+            if let folder = named.folder { folders[named.name] = try await fetch(folder) }
         }
         self.folders = folders
         (dockerfile, ownIgnoreFile) = try await DispatchQueue.global().result { [context] in

@@ -46,9 +46,9 @@ actor ImageLoader {
         var image: StoredImage?
         if archive.contains(where: { layers[$0] != nil }), try await engine.isPodman() {
             // podman does not read a layer that it has, and refuses an empty file in place of one that it has deleted since.
-            do { image = try await send(try await open(archive, sparing: true)) } catch DockerError.refused {}
+            do { image = try await send(try await fetch(archive, sparing: true)) } catch DockerError.refused {}
         }
-        let loaded = if let image { image } else { try await send(try await open(archive, sparing: false)) }
+        let loaded = if let image { image } else { try await send(try await fetch(archive, sparing: false)) }
         own.add(loaded, before: [])
         return loaded
     }
@@ -60,7 +60,7 @@ actor ImageLoader {
     /// Fetches the pieces, and notes the layers among them.
     ///
     /// - Parameter sparing: whether an empty file stands for each layer that was noted before.
-    private func open(_ archive: [FileBundle], sparing: Bool) async throws -> [OpenFile] {
+    private func fetch(_ archive: [FileBundle], sparing: Bool) async throws -> [OpenFile] {
         var opened: [OpenFile] = []
         var rest = archive[...]
         var isAtEntry = true

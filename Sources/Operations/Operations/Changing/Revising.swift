@@ -87,7 +87,7 @@ extension LaunchStore {
                     result.warnings += await keep(newFile, of: name, revision: result.revision, if: unchanged)
                 }
                 result.request = try await openRequest(of: assembly)
-                if let failure = draft.failedLookups.first, newFile == nil, result.request == nil {
+                if let failure = draft.failedLookups.first, result.request == nil {
                     throw failure.error(about: name)
                 }
                 return result

@@ -32,7 +32,8 @@ const pemField = (label, name, required, hint) =>
 const validity = ({ notAfter }) => Date.parse(notAfter) < Date.now() ? state("bad", "expired") : `until ${day(notAfter)}`;
 
 /** @param {Component} component */
-export const isRoutable = ({ isJob, ports, container }) => !isJob && Boolean(ports?.length || (container?.exposedPorts ?? container?.portsForRoutes)?.length);
+export const isRoutable = ({ isJob, ports, container }) =>
+  !isJob && Boolean(ports?.length || (container?.exposedPorts ?? container?.portsForRoutes)?.length);
 
 /** @param {Assembly} assembly */
 function askRoute({ name, specification }) {

@@ -89,7 +89,7 @@ class Proposal {
     if (plan.revision && !this.current) throw new Problem({ detail: `${plan.name} exists already. Give this one another name.` });
     const isSameFile = !this.draft.base64 && this.draft.text === this.file.text;
     if (!plan.changed && isSameFile) {
-      const unknown = plan.unknownImages && `The look-up of ${plan.unknownImages.join(", ")} has failed, so a newer build may exist. Try again later.`;
+      const unknown = plan.unknownImages && `The look-up of ${plan.unknownImages.join(", ")} has failed. Try again later.`;
       throw new Problem({ detail: unknown ?? "This changes nothing. Edit the file or an input." });
     }
     if (edits === this.edits) this.plan = plan;
