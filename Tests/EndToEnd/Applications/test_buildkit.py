@@ -94,7 +94,7 @@ HEALTHCHECK --start-period=9s --start-interval=1s CMD ls
     assert SECRET not in project.scene.control("get", "--prefix", "/megam/agents/voter/assignments/", "--unseal")
     net_raw, mknod, sys_admin = 1 << 13, 1 << 27, 1 << 21
     assert not int(project.inside("cat capabilities"), 16) & (net_raw | mknod | sys_admin)
-    assert DOCKERD or int(project.inside("cat ids").split()[1]) >= 1 << 30
+    assert DOCKERD or int(project.inside("cat ids").split()[1]) == 1 << 31
 
     tools["build"] = {"context": "assets", "dockerfile_inline": f"{BASE}RUN echo second >/made"}
     project.write(files, recipe, {"tools": tools}, secrets={"key": {"file": "key"}})

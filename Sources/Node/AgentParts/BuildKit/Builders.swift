@@ -66,10 +66,10 @@ final class Builders: Sendable {
             if !isUnused(name) { log.add("waiting for the builds in the former builder\n") }
             try await poll(every: .milliseconds(200)) { isUnused(name) }
             log.add("starting BuildKit\n")
-            var settings = try await settings(of: name, image: image, hash: hash)
+            var settings = try await settings(of: name, image: image)
             settings.labels = labels
             switch network {
-            case .node where !settings.ids.isEmpty: settings.sharesNetwork = true
+            case .node where settings.ids != nil: settings.sharesNetwork = true
             case .node: settings.macAddress = MACPrefix.metadata.randomAddress()
             case .bridge(let prefix): settings.macAddress = prefix?.randomAddress()
             }
@@ -113,7 +113,7 @@ final class Builders: Sendable {
         try await BackOff(first: .milliseconds(200), longest: .seconds(2)).retry {
             try await engine.remove(name)
             // A new image starts afresh, which is also the cure for a damaged cache.
-            let writer = Array("\(settings.image) \(settings.ids.count)".utf8)
+            let writer = Array("\(settings.image) \(settings.ids != nil)".utf8)
             if try readSmallFile("\(notes)/\(name)") != writer {
                 try await engine.removeVolume(name)
                 try makeDirectory(notes, mode: 0o700)
@@ -126,7 +126,7 @@ final class Builders: Sendable {
         try await engine.start(name)
     }
 
-    private func settings(of name: String, image: String, hash: [UInt8]) async throws -> NestingSettings {
+    private func settings(of name: String, image: String) async throws -> NestingSettings {
         let limits = context.configuration.builder
         var cacheBytes = limits.cacheBytes
         if cacheBytes == nil { cacheBytes = Self.usualCacheBytes(in: try await engine.storageDirectory()) }
@@ -136,21 +136,14 @@ final class Builders: Sendable {
         settings.memoryBytes = limits.memoryBytes ?? Self.spareMemoryBytes
         if limits.memoryBytes == nil { settings.swapBytes = Self.bytes(ofMemory: "SwapFree:") }
         if Self.hasAllIDs, try await engine.isPodman(), try await !engine.isRootless() {
-            settings.ids = Self.ids(by: hash)
+            settings.ids = Self.ids
         }
         return settings
     }
 
-    /// The first million ids differ between most organisations, and lie below those of assemblies. The others are there
-    /// for files that archives and images give to such owners.
-    private static func ids(by hash: [UInt8]) -> [NestingSettings.IDRange] {
-        let own: UInt32 = 1 << 20
-        let slot = hash.suffix(2).reduce(0) { $0 << 8 | UInt32($1) } % 768
-        return [
-            .init(inside: 0, outside: 1 << 30 + slot * own, count: own),
-            .init(inside: own, outside: 1 << 31, count: 1 << 31 - own),
-        ]
-    }
+    /// The upper half of all ids, which no user of a node has. Archives and images give files owners above a billion.
+    /// With two ranges, podman 4.3 cannot mount the image.
+    private static let ids = NestingSettings.IDRange(inside: 0, outside: 1 << 31, count: 1 << 31 - 1)
 
     /// false on a machine that is itself a container with a user namespace.
     private static var hasAllIDs: Bool { numbers(in: "/proc/self/uid_map", after: "0") == [0, Int64(UInt32.max)] }

@@ -25,8 +25,8 @@ package struct NestingSettings: Sendable {
     package var memoryBytes: Int64 = 0
     /// The swap space that it may use beside its memory.
     package var swapBytes: Int64 = 0
-    /// The ids of its user namespace; empty for none. Only podman has one for a single container.
-    package var ids: [IDRange] = []
+    /// The ids of its user namespace; nil for none. Only podman has one for a single container.
+    package var ids: IDRange?
     /// It counts only with ``ids``, without which the inner engine could change the machine's network.
     package var sharesNetwork = false
     /// Its address on the engine's bridge; nil for any.
@@ -169,9 +169,9 @@ private struct ForPodman: Encodable {
             "pids": ["limit": NestingSettings.mostTasks],
         ]
         networks = settings.macAddress.map { ["default": ["static_mac": $0]] }
-        guard !settings.ids.isEmpty else { return }
+        guard let ids = settings.ids else { return }
         userns = ["nsmode": "private"]
-        idmappings = ["UIDMap": settings.ids, "GIDMap": settings.ids]
+        idmappings = ["UIDMap": [ids], "GIDMap": [ids]]
         if settings.sharesNetwork { netns = ["nsmode": "host"] }
     }
 }
