@@ -12,7 +12,7 @@ from builder_image import builder_archive
 from container_harness import DOCKERD
 from harness import Processes
 from launch_harness import Programs
-from live_folder import stats_in
+from live_folder import size_of, stats_in
 from metadata_scene import BASE, CLOSED, OPEN, WAYS, build, running_scene, watch_stand_in
 from secure_scene import Scene
 from waiting import wait_until
@@ -20,11 +20,13 @@ from waiting import wait_until
 pytestmark = [pytest.mark.long("builder"), pytest.mark.needs_root("it runs a container engine"), pytest.mark.gulpd_only("etcd has no agent")]
 
 SECRET = "open-sesame-42"
+CACHE_BYTES = 128 << 20
 
 
 @pytest.fixture(scope="module")
 def running(programs: Programs, module_processes: Processes) -> Iterator[Scene]:
-    with running_scene(programs, module_processes, f"--agent-builder-image={builder_archive()}", "--agent-builder-memory=600MiB") as scene:
+    flags = f"--agent-builder-image={builder_archive()}", "--agent-builder-memory=600MiB", f"--agent-builder-cache={CACHE_BYTES >> 20}MiB"
+    with running_scene(programs, module_processes, *flags) as scene:
         yield scene
 
 
@@ -63,6 +65,13 @@ def project(scene: Scene, tmp_path: Path) -> Iterator[Project]:
 
 def builders(scene: Scene) -> list[str]:
     return [each["Id"] for each in scene.engine.containers() if "io.megam.builder" in each["Labels"]]
+
+
+def cache_of(scene: Scene) -> Path:
+    """The folder that the only builder keeps its cache in."""
+    (builder,) = builders(scene)
+    pid = json.loads(scene.engine.call("GET", f"/containers/{builder}/json"))["State"]["Pid"]
+    return Path(f"/proc/{pid}/root/var/lib/docker")
 
 
 def test_todays_syntax_builds_and_a_secret_stays_out_of_sight(project: Project) -> None:
@@ -118,9 +127,7 @@ def test_a_context_arrives_as_docker_sends_it_and_a_release_moves_only_its_chang
     assert "nothing to change" in project.deploy("update")
 
     # Without its large layer, the builder can give only a release that does not ask for it.
-    (builder,) = builders(project.scene)
-    pid = json.loads(project.scene.engine.call("GET", f"/containers/{builder}/json"))["State"]["Pid"]
-    blobs = Path(f"/proc/{pid}/root/var/lib/docker/containerd/daemon/io.containerd.content.v1.content/blobs/sha256")
+    blobs = cache_of(project.scene) / "containerd/daemon/io.containerd.content.v1.content/blobs/sha256"
     (large,) = [path for path, status in stats_in(blobs).items() if 5_000_000 < status.st_size < 5_100_000]
     with large.open("r+b") as layer:
         layer.write(b"damaged")
@@ -140,6 +147,17 @@ def test_a_build_that_exhausts_memory_fails_alone_and_says_so(project: Project) 
     said = project.deploy("update", check=False)
     assert "exit code: 137" in said and "out of memory" not in said
     assert (builders(project.scene), project.inside("hostname")) == before
+
+
+def test_a_cache_beyond_its_limit_is_trimmed_and_the_next_build_works(project: Project) -> None:
+    project.write({"Dockerfile": f"{BASE}RUN head -c 70000000 /dev/urandom >/large\n"})
+    project.deploy("launch")
+    cache = cache_of(project.scene)
+    assert size_of(cache) > CACHE_BYTES
+    wait_until(lambda: size_of(cache) <= CACHE_BYTES, "the cache to be trimmed")
+    project.write({"Dockerfile": f"{BASE}RUN echo again >/small\n"})
+    project.deploy("update")
+    assert project.inside("cat /small") == "again"
 
 
 def test_a_killed_builder_fails_its_build_and_the_next_one_gets_another(project: Project) -> None:
