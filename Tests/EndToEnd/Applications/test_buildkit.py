@@ -12,7 +12,7 @@ from builder_image import builder_archive
 from container_harness import DOCKERD
 from harness import Processes
 from launch_harness import Programs
-from live_folder import size_of, stats_in
+from live_folder import stats_in
 from metadata_scene import BASE, CLOSED, OPEN, WAYS, build, running_scene, watch_stand_in
 from secure_scene import Scene
 from waiting import wait_until
@@ -153,8 +153,13 @@ def test_a_cache_beyond_its_limit_is_trimmed_and_the_next_build_works(project: P
     project.write({"Dockerfile": f"{BASE}RUN head -c 70000000 /dev/urandom >/large\n"})
     project.deploy("launch")
     cache = cache_of(project.scene)
-    assert size_of(cache) > CACHE_BYTES
-    wait_until(lambda: size_of(cache) <= CACHE_BYTES, "the cache to be trimmed")
+
+    def large_bytes() -> int:
+        """Leaves busybox out, which would count once for each of its links."""
+        return sum(status.st_size for status in stats_in(cache).values() if status.st_size >= 70_000_000)
+
+    assert large_bytes() > CACHE_BYTES
+    wait_until(lambda: large_bytes() <= CACHE_BYTES, "the cache to be trimmed")
     project.write({"Dockerfile": f"{BASE}RUN echo again >/small\n"})
     project.deploy("update")
     assert project.inside("cat /small") == "again"
