@@ -3,7 +3,7 @@
 import contextlib
 import json
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -36,7 +36,7 @@ def image_ids(engine: ContainerEngine) -> set[str]:
 
 @dataclass
 class Nodes:
-    """A voter and a worker with an engine each, which keep unused things for a second."""
+    """A voter and a worker with an engine each."""
 
     site: Site
     engines: list[ContainerEngine]
@@ -55,26 +55,34 @@ class Nodes:
         return [size_of(agent.data, "**/files/*/*") for agent in self.site.agents]
 
 
-@pytest.fixture(scope="module")
-def shared(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Nodes]:
+@contextlib.contextmanager
+def running_nodes(server: Server, programs: Programs, processes: Processes, flags: Sequence[Sequence[str]], lease: int) -> Iterator[Nodes]:
+    """`flags` has the further flags of each of the two agents. The test's registry also stands in for the usual one."""
     require_containers()
-    registry = Registry(module_processes)
+    registry = Registry(processes)
     with contextlib.ExitStack() as stack:
         engines = []
         for name in "first", "second":
-            (module_processes.directory / name).mkdir()
-            own = Processes(module_processes.directory / name)
+            (processes.directory / name).mkdir()
+            own = Processes(processes.directory / name)
             stack.callback(own.end_all)
-            engines.append(ContainerEngine(own, [registry.public]).start())
+            engines.append(ContainerEngine(own, [registry.public, registry.private], hub=registry.public).start())
 
         def prepare(site: Site) -> None:
-            for agent, engine in zip(site.agents, engines, strict=True):
-                agent.flags = ("--agent-container-engine", engine.address, "--agent-keep", "1s", "--agent-builder-image", "none")
+            for agent, engine, more in zip(site.agents, engines, flags, strict=True):
+                agent.flags = ("--agent-container-engine", engine.address, *more)
 
-        site = stack.enter_context(running_site(server, programs, module_processes, prepare, agents=2, engines=1, lease=30))
+        site = stack.enter_context(running_site(server, programs, processes, prepare, agents=2, engines=1, lease=lease))
         for engine in engines:
             stack.callback(engine.end)
         yield Nodes(site, engines, stack.enter_context(Platform(site)), registry)
+
+
+@pytest.fixture(scope="module")
+def shared(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Nodes]:
+    """The nodes keep unused things for a second, and build with their engines."""
+    with running_nodes(server, programs, module_processes, [("--agent-keep", "1s", "--agent-builder-image", "none")] * 2, lease=30) as made:
+        yield made
 
 
 @pytest.fixture

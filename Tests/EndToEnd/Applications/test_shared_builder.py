@@ -1,17 +1,15 @@
 """The builder's image that a cluster makes for itself, and base images from a registry: docs/reference/images.md."""
 
-import contextlib
 import io
 import tarfile
 from collections.abc import Iterator
 
 import pytest
 from builder_image import builder_archive
-from container_harness import LOGIN, ContainerEngine, Registry, require_containers
+from container_harness import LOGIN
 from harness import Processes, Server
-from launch_harness import Programs, Site, running_site
-from platform_harness import Platform
-from test_built_images import Nodes, image_ids
+from launch_harness import Programs
+from test_built_images import Nodes, image_ids, running_nodes
 
 pytestmark = [pytest.mark.long("builder"), pytest.mark.needs_root("it runs container engines"), pytest.mark.gulpd_only("etcd has no agent")]
 
@@ -33,24 +31,8 @@ def debian_with_the_packages() -> bytes:
 @pytest.fixture(scope="module")
 def nodes(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Nodes]:
     """Two nodes of an open cluster, in the zones of their names."""
-    require_containers()
-    registry = Registry(module_processes)
-    with contextlib.ExitStack() as stack:
-        engines = []
-        for name in "first", "second":
-            (module_processes.directory / name).mkdir()
-            own = Processes(module_processes.directory / name)
-            stack.callback(own.end_all)
-            engines.append(ContainerEngine(own, [registry.public, registry.private], hub=registry.public).start())
-
-        def prepare(site: Site) -> None:
-            for agent, engine, zone in zip(site.agents, engines, ("first", "second"), strict=True):
-                agent.flags = ("--agent-container-engine", engine.address, "--agent-zone", zone)
-
-        site = stack.enter_context(running_site(server, programs, module_processes, prepare, agents=2, engines=1, lease=60))
-        for engine in engines:
-            stack.callback(engine.end)
-        yield Nodes(site, engines, stack.enter_context(Platform(site)), registry)
+    with running_nodes(server, programs, module_processes, [("--agent-zone", zone) for zone in ("first", "second")], lease=60) as made:
+        yield made
 
 
 @pytest.mark.open_cluster("both nodes must build")
