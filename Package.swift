@@ -521,13 +521,13 @@ addWing(
         .library(
             "NodeKit",
             imports: """
-                AgentCore AtomicFiles CGuard Certificates ComponentFiles Controllers EtcdClient GRPC Guard HostPort
-                LaunchModel Logging NIOCore NIOPosix RunModel TLS Trust Waiting
+                AgentCore AtomicFiles CGuard Certificates ChildProcess ComponentFiles Controllers EtcdClient GRPC Guard
+                HostPort LaunchModel Logging NIOCore NIOPosix RunModel TLS Trust Waiting
                 """),
         .library(
             "NodeNetwork",
             imports: """
-                AgentCore Certificates ChildProcess Containers EtcdClient GRPC Guard HostPort Isolation LaunchModel
+                AgentCore Certificates Containers EtcdClient GRPC Guard HostPort Isolation LaunchModel
                 NIOCore NodeKit Trust Waiting
                 """),
         .library("RunModel"),
@@ -641,7 +641,9 @@ addWing(
                 """),
         .library(
             "MegamdFlags",
-            imports: "ArgumentParser Engine EtcdClient LocalCredentials MachineBoot Release StoreFlags TextForms"),
+            imports: """
+                ArgumentParser Engine EtcdClient LaunchRecords LocalCredentials MachineBoot Release StoreFlags TextForms
+                """),
         .library(
             "MemberProcess",
             imports: """

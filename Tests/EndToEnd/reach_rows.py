@@ -63,7 +63,7 @@ NO_PLACE = {
     "ChannelOrder": "login name organisation secret",
     "CommandInput": "data id sequence",
     "CommandRequest": "command instance",
-    "ComponentSpecification": """aliases arguments awaitsStartOf command count dependsOn environment name restartedByRevision
+    "ComponentSpecification": """aliases arguments awaitsStartOf command count dependsOn environment name networks restartedByRevision
         scriptInputs stopSignal templatedVariables user workingDirectory""",
     "ComposeExcerpt": "files overlays reading variables",
     "ContainerHook": "command environment user workingDirectory",

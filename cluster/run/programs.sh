@@ -60,7 +60,8 @@ start_member() {
 
 start_platform() {
     local i
-    for i in 3 4; do start $i "$megamd" --name "${names[$i]}" --endpoints "$endpoints"; done
+    # All containers stay on the bridge that the run has made and guards.
+    for i in 3 4; do start $i "$megamd" --name "${names[$i]}" --endpoints "$endpoints" --container-ranges none; done
     [ "$analytics" = - ] ||
         start 5 "$analytics" --listen "127.0.0.1:$analytics_port" --endpoints "$endpoints" --data-dir "$run_dir/analytics" --host-whitelist "$own_hosts"
     [ "$gateway" = - ] || start 6 "$gateway" --listen "127.0.0.1:$gateway_port" --endpoints "$endpoints" --database "$database" \

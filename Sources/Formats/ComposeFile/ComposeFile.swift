@@ -39,7 +39,7 @@ public struct ComposeFile {
         public var reading = 3
 
         var isFirstReading: Bool { reading < 2 }
-        /// Whether terminals, modes, ranges of ports and a lone service's `expose` count.
+        /// Whether terminals, modes, networks, ranges of ports and a lone service's `expose` count.
         var isThirdReading: Bool { reading >= 3 }
 
         public init() {}

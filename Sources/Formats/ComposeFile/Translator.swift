@@ -139,7 +139,7 @@ final class Translator {
             readDependencies(of: service, among: all)
         }
         readStorage(of: active)
-        checkNetworks(of: active)
+        checkNetworks()
         writeNames(of: active)
         for service in active {
             for (key, value) in entries(of: service.keys["x-megam"]) {

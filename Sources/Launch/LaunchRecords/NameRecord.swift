@@ -13,6 +13,8 @@ public struct NameRecord: Record {
         public var ports: [String: Int]?
         /// It is a container with a network of its own; nil for false.
         public var isOnBridge: Bool?
+        /// The container's own address, as its node reports it.
+        public var address: String?
 
         public init(instance: InstanceID, node: String, host: String, ports: [String: Int]?, isOnBridge: Bool? = nil) {
             self.instance = instance
@@ -20,6 +22,21 @@ public struct NameRecord: Record {
             self.host = host
             self.ports = ports
             self.isOnBridge = isOnBridge
+        }
+    }
+
+    /// An instance of a container, whether it takes connections or not.
+    public struct Place: Record {
+        public var node: String
+        /// The container's own address, as its node reports it.
+        public var address: String?
+        /// The ``NetworkPort``s at the node's address that stand for its exposed ones; nil unless networks keep services apart.
+        public var exposed: [String]?
+
+        public init(node: String, address: String?, exposed: [String]? = nil) {
+            self.node = node
+            self.address = address
+            self.exposed = exposed
         }
     }
 
@@ -31,6 +48,10 @@ public struct NameRecord: Record {
         public var isUnreported: Bool?
         /// Its target is the primary, so connections to any other instance must end; nil for false.
         public var isExclusive: Bool?
+        /// The assembly's components that share one of these reach all its ports; nil if only the declared ones are open.
+        public var networks: [String]?
+        /// Set if it has networks.
+        public var places: [Place]?
 
         public init(name: String, aliases: [String]? = nil, targets: [Target] = []) {
             self.name = name
@@ -46,6 +67,10 @@ public struct NameRecord: Record {
     public var hosts: [String]
     /// The addresses of lost nodes that have had instances of the assembly; nil for none.
     public var lostHosts: [String]?
+    /// The addresses of both kinds of nodes by their names; nil from an engine that gives no subnets, or without containers.
+    public var nodes: [String: String]?
+    /// Components that share no network reach each other's declared ports all the same; nil for false.
+    public var crossesNetworks: Bool?
 
     public init(organisation: String, components: [Component], hosts: [String] = []) {
         self.organisation = organisation

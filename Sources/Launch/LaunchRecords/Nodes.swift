@@ -31,6 +31,8 @@ public struct NodeRecord: Record {
     public var system: NodeSystem?
     /// nil while the private network and the walls are off, or if its gulpd cannot follow them.
     public var network: NetworkReport?
+    /// nil unless its gulpd can route containers' addresses, which release 0.4 cannot.
+    package var addresses: AddressReport?
     /// The agent's loops that keep failing; nil if there are none.
     package var failingControllers: [ControllerFailure]?
 
@@ -132,6 +134,8 @@ public struct Report: Record {
     public var boundVersion: Int?
     /// The numbers of the instance's ports at the node's address, by name.
     public var ports: [String: Int]?
+    /// The container's address in its node's subnet; nil if other nodes cannot route to it.
+    public var address: String?
     /// Set while the health check fails beyond its threshold and grace: the answer that it got. The state is then
     /// `starting`, because earlier releases know no other state for a live run that does not count as running.
     public var unhealthy: String?

@@ -11,6 +11,7 @@ import Waiting
 /// ```
 ///   the engine's view ──▶ VolumeCarrier ───▶ Operations: moves with data, restores, deletions of originals
 ///                     ├─▶ PasswordRepairer ▶ Operations: revisions whose routes have a public password
+///                     ├─▶ SubnetPlan ──────▶ SubnetKeeper: each node's subnet for containers
 ///                     └─▶ RolloutPlanner ──▶ RolloutKeeper: the record, and one node's order
 /// ```
 ///
@@ -18,13 +19,22 @@ import Waiting
 /// the engine's view.
 package enum Caretaker {
     /// Works for one leadership, until its task is cancelled.
-    package static func run(_ leading: Leading, engine: String, logger: Logger) async {
+    ///
+    /// - Parameter containerRanges: the addresses from which nodes get their subnets.
+    package static func run(_ leading: Leading, engine: String, containerRanges: [IPRange], logger: Logger) async {
+        async let dividing: Void = giveSubnets(leading, from: containerRanges)
         async let carrying: Void = carryVolumes(leading, logger: logger)
         async let repairing: Void = repairPasswords(leading)
         var keeper = RolloutKeeper(leading: leading, engine: engine, logger: logger)
         await control(.rollout, leading) { try await keeper.work(on: $0) }
         await carrying
         await repairing
+        await dividing
+    }
+
+    private static func giveSubnets(_ leading: Leading, from ranges: [IPRange]) async {
+        var keeper = SubnetKeeper(leading: leading, ranges: ranges)
+        await control(.subnets, leading) { try await keeper.work(on: $0) }
     }
 
     private static func repairPasswords(_ leading: Leading) async {

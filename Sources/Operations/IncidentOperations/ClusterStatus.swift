@@ -32,6 +32,8 @@ package struct ClusterStatus: Codable, Sendable {
     package var domain: String?
     /// The open ones, the newest first.
     package var incidents: [IncidentReport]
+    /// The nodes that reach only the declared ports of other nodes' containers, each with the fix; nil for none.
+    package var addressProblems: [String]?
     /// The cluster's own first, then the oldest first.
     package var backups: [Backup]
     /// The components with a volume that is in no known backup, as `ASSEMBLY.COMPONENT`; nil from release 0.4.
@@ -62,6 +64,7 @@ package struct ClusterStatus: Codable, Sendable {
         addresses = inventory.outerAddresses
         domain = inventory.hosts.domain.domain
         incidents = book.reports(for: reader, all: false)
+        addressProblems = inventory.addressProblems
         backups = offsite.flatMap { reader.isAdmin ? [Backup(time: $0.time, hasFailed: $0.failure != nil)] : nil } ?? []
         backups += Self.backups(in: inventory).filter { sees($0.instance?.assembly ?? "") }
         let unsaved = Set(inventory.unsavedVolumes().map(\.instance.first)).filter { sees($0.assembly) }

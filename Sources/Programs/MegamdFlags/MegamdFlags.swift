@@ -2,6 +2,7 @@ import ArgumentParser
 import Engine
 import EtcdClient
 import Foundation
+import LaunchRecords
 import LocalCredentials
 import MachineBoot
 import Release
@@ -52,6 +53,12 @@ package struct Megamd: ParsableCommand {
     var incidentAfter = "20s"
 
     @Option(
+        help: ArgumentHelp(
+            "The addresses for containers, of which each node gets a /24, or none. Give all engines the same. (default: $MEGAMD_CONTAINER_RANGES, or \(ContainerSubnet.usualRanges.map(\.description).joined(separator: ",")))",
+            valueName: "range,…"))
+    var containerRanges: String?
+
+    @Option(
         help: ArgumentHelp("Serve /metrics and /health here. Without it no port is opened.", valueName: "host:port"))
     var metricsListen: String?
 
@@ -97,7 +104,23 @@ package struct Megamd: ParsableCommand {
             let source = stableFor == nil ? "MEGAMD_STABLE_FOR" : "--stable-for"
             configuration.stableFor = try duration(source, text, .zero ... .seconds(3_600))
         }
+        if let text = containerRanges ?? ProcessInfo.processInfo.environment["MEGAMD_CONTAINER_RANGES"] {
+            configuration.containerRanges = try ranges(
+                containerRanges == nil ? "MEGAMD_CONTAINER_RANGES" : "--container-ranges", text)
+        }
         return configuration
+    }
+
+    private func ranges(_ flag: String, _ text: String) throws -> [IPRange] {
+        guard text != "none" else { return [] }
+        let words = text.split { $0 == "," || $0 == " " }
+        let ranges = words.compactMap { IPRange($0) }.filter { range in
+            (12...24).contains(range.prefix) && (1..<224).contains(range.first.bits >> 24) && !range.first.isLoopback
+        }
+        guard ranges.count == words.count, (1...8).contains(ranges.count) else {
+            throw ValidationError("\(flag) \(text): write up to 8 private IPv4 ranges from /12 to /24, as 10.72.0.0/16")
+        }
+        return ranges
     }
 
     /// Returns the search for this machine's credentials, which complete the configuration.

@@ -29,6 +29,8 @@ public struct EngineConfiguration: Sendable {
     public var stableFor: Duration = .milliseconds(UpdateRule.defaultStableForMilliseconds)
     /// How long a fault must last to open an incident.
     package var incidentAfter: Duration = .seconds(20)
+    /// The addresses from which nodes get the subnets of their containers. With none they get no subnets.
+    package var containerRanges = ContainerSubnet.usualRanges
     /// How many transactions may be in flight at once.
     public var maximumCommits = 8
     /// Is asked after each election that this engine wins. With true it queues again, behind the other candidates.
@@ -48,6 +50,7 @@ public struct EngineConfiguration: Sendable {
         planner.reasonInterval = reasonInterval.milliseconds
         planner.stableFor = stableFor.milliseconds
         planner.store = store
+        planner.givesSubnets = !containerRanges.isEmpty
         planner.zones = { ZoneRules.installed($0) }
         return planner
     }

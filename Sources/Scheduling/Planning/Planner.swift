@@ -33,6 +33,8 @@ public struct Planner: Sendable {
         package var zones: (@Sendable (String) -> ZoneRules?)?
         /// The id of the store, which a restore changes; nil in a dry run.
         package var store: String?
+        /// Whether nodes get subnets for their containers, and so should wait for them.
+        package var givesSubnets = true
 
         public init() {}
     }

@@ -62,6 +62,7 @@ REFUSED = {
     "name": {"top": {"components": {S: {"command": "true"}}}},
     "user": {"user": S},
     "aliases": {"aliases": [S], "top": {"names": True}},
+    "networks": {"networks": [S], "image": "a", "network": "bridge", "top": {"names": True}},
     "dependsOn": {"depends-on": [S]},
     "stopSignal": {"stop-signal": S},
     "binds.component": {"binds": [S]},

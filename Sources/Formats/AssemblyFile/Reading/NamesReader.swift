@@ -1,7 +1,7 @@
 import LaunchModel
 import YAMLInput
 
-/// Reads the fields by which components find each other: `names`, `aliases`, `expose`, `offer`, and `env` with its references.
+/// Reads the fields by which components find each other: `names`, `aliases`, `networks`, `expose`, `offer`, and `env` with its references.
 extension FileReader {
     /// Reads `true` or `false`. The result is nil for false, as a specification stores it.
     func flag(_ field: Field?) throws(AssemblyFileError) -> Bool? {
@@ -20,6 +20,8 @@ extension FileReader {
             for element in try elements(of: field) { aliases.append(try text(element)) }
             component.aliases = aliases.isEmpty ? nil : aliases
         }
+        // An empty list lasts until `share` has told it from a missing one.
+        if let field = fields["networks"], !field.isNull { component.networks = try textList(field) ?? [] }
         guard let field = fields["expose"] else { return }
         var ports: [NetworkPort] = []
         for element in try elements(of: field) {
@@ -48,8 +50,12 @@ extension FileReader {
     /// have its bindings and secrets, so that a `DATABASE_URL` does not make the database wait for itself.
     func share(_ fields: [String: Field], among components: inout [ComponentSpecification]) throws(AssemblyFileError) {
         let hasNames = try flag(fields["names"])
+        let crosses = try fields["cross-networks"].flatMap { field throws(AssemblyFileError) in
+            field.isNull ? nil : try flag(field) ?? false
+        }
         for index in components.indices {
             components[index].hasNames = hasNames
+            components[index].settleNetworks(crossing: crosses)
             guard hasNames == nil, let exposed = components[index].container?.exposedPorts else { continue }
             components[index].container?.exposedPorts = nil
             components[index].container?.portsForRoutes = exposed
@@ -119,6 +125,12 @@ private struct VariableValue {
 }
 
 extension ComponentSpecification {
+    fileprivate mutating func settleNetworks(crossing crosses: Bool?) {
+        if networks == nil, isNamedContainer { networks = Self.usualNetworks }
+        if networks == [] { networks = nil }
+        if networks != nil { crossesNetworks = crosses }
+    }
+
     fileprivate func sets(_ variable: String) -> Bool {
         environment[variable] != nil || secrets?.contains { $0.variable == variable } == true
     }

@@ -8,7 +8,7 @@ private enum PortProtocol: String, CaseIterable { case tcp, udp }
 extension FileReader {
     static let partNames = [
         "image", "network", "pull", "limits", "health", "volumes", "files", "secrets", "ports", "binds", "update",
-        "aliases", "expose", "shm-size", "mounts",
+        "aliases", "networks", "expose", "shm-size", "mounts",
         "routes", "backup", "build", "options", "inherit", "primary", "offer", "archive",
     ]
 

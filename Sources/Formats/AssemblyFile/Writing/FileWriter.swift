@@ -29,6 +29,7 @@ package struct FileWriter {
         var added: [String: String] = [:]
         let sections: Entries = [
             ("names", specification.components.contains { $0.hasNames == true } ? .text("true") : nil),
+            ("cross-networks", specification.components.compactMap(\.crossesNetworks).first.map { .text("\($0)") }),
             ("keep-revisions", number(specification.keepRevisions)),
             ("components", group(specification.components.map { ($0.name, .mapping(entries(of: $0))) })),
             ("policies", named(specification.policies) { ($0.name, policy($0)) }),
@@ -86,8 +87,10 @@ package struct FileWriter {
             return (mount.path, .mapping(source + rights))
         }
         let exposed = own.container?.exposedPorts ?? own.container?.portsForRoutes ?? []
+        let hasOwnNetworks = own.isNamedContainer && own.networks != ComponentSpecification.usualNetworks
         let more: Entries = [
             ("aliases", list(own.aliases ?? [])),
+            ("networks", hasOwnNetworks ? list(own.networks ?? []) ?? .list([]) : nil),
             ("expose", names(exposed.map(\.description))),
             ("shm-size", own.container?.sharedMemoryBytes.map { .text("\($0)") }), ("mounts", mounts),
             ("options", own.container?.options.map(options)),

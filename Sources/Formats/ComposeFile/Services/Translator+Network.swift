@@ -102,8 +102,8 @@ extension Translator {
         }
     }
 
-    /// Checks the networks in use, and warns if they keep two services apart.
-    func checkNetworks(of active: [Service]) {
+    /// Checks the networks in use.
+    func checkNetworks() {
         for name in Set(networks.values.joined()).sorted() {
             guard let network = declarations["networks"]?[name] else { continue }
             attempt {
@@ -115,19 +115,12 @@ extension Translator {
                 }
             }
         }
-        // Comparing each pair is too slow for a hostile file, and the first few services show the pattern.
-        for service in active.prefix(100) {
-            guard let own = networks[service.name], let list = service.keys["networks"],
-                let other = active.prefix(100).first(where: { networks[$0.name].map(own.isDisjoint) == true })
-            else { continue }
-            return warn(
-                list, "does not keep \(service.name) from \(other.name); all services of a file reach each other")
-        }
     }
 
-    /// Writes the aliases and the exposed ports, when all services are read.
+    /// Writes the networks, the aliases and the exposed ports, when all services are read.
     func writeNames(of active: [Service]) {
         guard needsNames else { return writePortsForRoutes(of: active) }
+        for service in active { writeNetworks(of: service) }
         var owners: [String: String] = [:]
         for service in active {
             var seen: Set = [service.component]
@@ -148,6 +141,17 @@ extension Translator {
         }
     }
 
+    /// Earlier releases kept no networks. A file that they have read is on none, so that no port opens across its networks.
+    private func writeNetworks(of service: Service) {
+        guard exposed[service.name] != nil, service.keys["x-megam"]?["network"] == nil,
+            service.keys["x-megam"]?["networks"] == nil
+        else { return }
+        let names = around.isThirdReading ? networks[service.name, default: []].sorted() : []
+        guard names != ComponentSpecification.usualNetworks else { return }
+        let origin = service.keys["networks"] ?? Element(content: .null, place: service.place)
+        set("networks", to: .list(names.map { .init($0) }), of: service, from: origin)
+    }
+
     /// Without names no service calls an exposed port, but a route that is added later may lead to it.
     private func writePortsForRoutes(of active: [Service]) {
         for service in active where around.isThirdReading {
@@ -162,7 +166,7 @@ extension Translator {
         }
     }
 
-    /// Notes each `HOST:PORT` in a value. Compose lets services call any port, but a cluster must know the ports.
+    /// Notes each `HOST:PORT` in a value. Nodes that cannot route each other's containers yet carry only the ports that they know.
     func noteAddresses(in text: Text) {
         let words = text.string.unicodeScalars.split { !Template.isInName($0) && !".-:".unicodeScalars.contains($0) }
         for word in words {

@@ -9,6 +9,12 @@ extension ComponentSpecification {
                 Names.isHostName(alias), "aliases",
                 "\"\(alias)\" must be a host name of letters, digits, hyphens, underscores and dots, and not localhost")
         }
+        try require(networks == nil || hasNames == true, "networks", remedy)
+        try require(networks == nil || container?.network == .bridge, "networks", "needs `network: bridge`")
+        try requireDistinct(networks ?? [], "networks")
+        try require(
+            (networks ?? []).allSatisfy { (1...128).contains($0.utf8.count) }, "networks",
+            "a network's name has 1 to 128 bytes")
         guard let exposed = container?.exposedPorts ?? container?.portsForRoutes else { return }
         try require(hasNames == true || container?.exposedPorts == nil, "expose", remedy)
         try require(container?.network == .bridge, "expose", "needs `network: bridge`; otherwise write `ports`")
@@ -32,7 +38,17 @@ extension ComponentSpecification {
 }
 
 extension AssemblySpecification {
-    var nameComplaint: SpecificationComplaint? { aliasComplaint ?? portReferenceComplaint }
+    var nameComplaint: SpecificationComplaint? { aliasComplaint ?? portReferenceComplaint ?? networksComplaint }
+
+    /// The record of the assembly's names repeats them all, and must fit into a transaction.
+    private var networksComplaint: SpecificationComplaint? {
+        guard components.flatMap({ $0.networks ?? [] }).reduce(0, { $0 + $1.utf8.count + 3 }) > 64 << 10 else {
+            return nil
+        }
+        return SpecificationComplaint(
+            field: "components", "their lists of `networks` have more than 64 KiB together; use fewer, or shorter names"
+        )
+    }
 
     /// Refuses `${db.port}` and `${db.port.NAME}` if `db` has no such port. Its outputs are known only when it runs.
     private var portReferenceComplaint: SpecificationComplaint? {

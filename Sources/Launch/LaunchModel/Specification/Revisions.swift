@@ -107,6 +107,7 @@ extension ComponentSpecification {
         other.dependsOn = dependsOn
         other.awaitsStartOf = awaitsStartOf
         other.aliases = aliases
+        (other.networks, other.crossesNetworks) = (networks, crossesNetworks)
         // Only a component with an offer gets the file that lists its clients.
         if offer != nil, other.offer != nil { other.offer = offer }
         for (index, volume) in (volumes ?? []).prefix(other.volumes?.count ?? 0).enumerated() {

@@ -112,6 +112,11 @@ public struct ComponentSpecification: Record {
     public var hasNames: Bool?
     /// More names by which the assembly's components reach this one.
     public var aliases: [String]?
+    /// The assembly's containers that share one of these reach all ports of this one, and the others none. With nil, as in
+    /// release 0.4, all reach its declared ports.
+    public var networks: [String]?
+    /// The file's `cross-networks`: whether containers that share no network reach its declared ports; nil for false.
+    public var crossesNetworks: Bool?
     /// The variables of ``environment`` whose values refer to bindings or secrets, as in `${db.host}`, sorted.
     public var templatedVariables: [String]?
     /// The times at which a job runs; nil for a job that runs once for each revision that changes it.

@@ -76,6 +76,8 @@ extension Cause {
         case loopbackAddress = "loopback-address"
         case noHandshake = "no-handshake"
         case networkFault = "network-fault"
+        case noContainerPath = "no-container-path"
+        case containerPathFault = "container-path-fault"
 
         // Changes of assignments
         case assigned

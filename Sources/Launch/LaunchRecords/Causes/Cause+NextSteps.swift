@@ -57,7 +57,8 @@ extension Cause {
         case .failed, .hasFailed, .policyGivesUp: logs + [update, NextStep(.start, assembly: instance?.assembly)]
         case .runFailed, .runTimedOut, .notHandedOver: logs
         case .noHandshake: [NextStep(.openTunnelPort, node: node, port: NetworkSettings.port)]
-        case .networkFault: [NextStep(.readAgentLog, node: node)]
+        case .noContainerPath: [NextStep(.openContainerPort, node: node, port: ContainerSubnet.port)]
+        case .networkFault, .containerPathFault: [NextStep(.readAgentLog, node: node)]
         case .foreignListener: [NextStep(.useAutomaticPort, port: port), update]
         case .portUnreachable: [NextStep(.listen, instance: instance, name: name)]
         case .loopbackAddress: [NextStep(.advertiseAddress, node: node)]

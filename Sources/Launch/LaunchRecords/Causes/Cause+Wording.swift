@@ -106,6 +106,9 @@ extension Cause {
         case .jobNotDoneInTime: "the job \(subject) has not completed after \(duration)\(details)\(aside)"
         case .presumedJob: "it counts as a job because it completed before, and its restart policy is not always"
         case .noHandshake: "\(node ?? "its node") has no WireGuard handshake with \(list)"
+        case .noContainerPath: "\(node ?? "its node") reaches only the declared ports of the containers on \(list)"
+        case .containerPathFault:
+            "only the declared ports of containers work between \(node ?? "its node") and other nodes: \(detail ?? "")"
         case .networkFault: "the network of \(node ?? "its node") is not set up: \(detail ?? "")"
         case .portUnreachable: "\(subject) runs, but its port \(named) at \(detail ?? "")"
         case .loopbackAddress: "\(subject) is announced at \(named), which other hosts such as \(list) cannot reach"

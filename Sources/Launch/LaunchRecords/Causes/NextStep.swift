@@ -51,6 +51,7 @@ public struct NextStep: Record {
         case reclaimStore = "reclaim-store"
         case checkCloud = "check-cloud"
         case openTunnelPort = "open-tunnel-port"
+        case openContainerPort = "open-container-port"
 
         // Each of these makes a node fit for an instance.
         case addNode = "add-node"
@@ -164,6 +165,9 @@ public struct NextStep: Record {
         case .checkCloud: "megam clouds check \(name) tries the credentials"
         case .openTunnelPort:
             "open UDP port \(port ?? NetworkSettings.port) between these machines, and gulpd's TCP port"
+        case .openContainerPort:
+            "open UDP port \(port ?? ContainerSubnet.port) between these machines, and let their own firewalls "
+                + "accept and forward all on the interfaces \(ContainerSubnet.overlayPrefix)*"
         case .admitNode: "join the others again with gulp-join"
         case .addNode: "add a node"
         case .awaitOwnMachine: "let a pool with a large enough size make its machine (megam pools)"

@@ -8,7 +8,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
     case report, kept, volume, formerAssignment, drain, door
     // Assemblies
     case specification, revision, source, steering, wanted, state, event, ownership, plan, formerSecrets, secret
-    case network, names, routes
+    case network, subnet, names, routes
     // The cluster
     case request, ticket, rules, registries, engineCandidate, engineStatus, analytics, analyticsAlive
     // Host names and certificates
@@ -97,6 +97,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .secret: Row("/megam/secrets/NAME/SECRET", "SecretRecord", by: .user, workers: .ofAssembly)
         // Workers read this prefix in every release, and no assembly can have that name.
         case .network: Row("/megam/names/_network", "NetworkSettings", by: .user, workers: .all)
+        case .subnet: Row("/megam/names/_subnets/NODE", "ContainerSubnet", by: .engine, workers: .all)
         case .names: Row("/megam/names/NAME", "NameRecord", by: .engine, workers: .all)
         case .routes: Row("/megam/routes/NAME", "PublishedRoutes", by: .engine, workers: .doors)
 

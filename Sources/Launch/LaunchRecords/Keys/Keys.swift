@@ -125,6 +125,11 @@ public enum Keys {
     /// The ``NetworkSettings``.
     public static let network = KeyKind.network.key()
 
+    /// Prefix of the subnets of all nodes. It lies within ``names``.
+    package static let subnets = KeyKind.subnet.key()
+    /// ``ContainerSubnet``.
+    package static func subnet(of node: String) -> String { KeyKind.subnet.key(node) }
+
     /// Prefix of the names of all assemblies that have `names: true`.
     public static let names = KeyKind.names.key()
     /// ``NameRecord``.

@@ -104,7 +104,7 @@ package enum StoreKey: Hashable, Sendable {
             self = .cloud(kind, last)
         case .doorCertificate, .doorChallenge, .source, .plan, .formerSecrets, .secret, .names, .ticket, .analytics,
             .analyticsAlive, .maintenance, .rollout, .recovery, .offsite, .offsiteTurn, .incident, .channel,
-            .channelStatus, .delivery, .gatewayFailures, .network, .builder:
+            .channelStatus, .delivery, .gatewayFailures, .network, .subnet, .builder:
             self = .other(kind)
         }
     }

@@ -1,4 +1,5 @@
 import Foundation
+import LaunchModel
 import NIOCore
 
 /// Finds the networks of this machine's containers. Those of other machines have no route from here.
@@ -14,7 +15,7 @@ enum ContainerNetworks {
 
     /// Whether an interface is a bridge of containers. The machine's own network may be on a bridge too, with its card.
     static func isBridge(_ name: String, ports: [String]) -> Bool {
-        ["docker", "podman", "cni-"].contains { name.hasPrefix($0) }
+        ["docker", "podman", "cni-", ContainerSubnet.bridgePrefix].contains { name.hasPrefix($0) }
             || (!ports.isEmpty && ports.allSatisfy { $0.hasPrefix("veth") })
     }
 

@@ -49,9 +49,7 @@ struct Diagnosis {
             for (_, own) in (dryRun.view.assemblies[name]?.ownBackups ?? [:]).sorted(by: { $0.key < $1.key }) {
                 if let cause = Cause.trouble(of: own, at: .now) { add(.failing, cause) }
             }
-            for node in Set(instances.flatMap(dryRun.holdings).map(\.node)).sorted() where isPrivate(node) {
-                if let cause = inventory.networkCause(of: node) { add(.notReachable, cause) }
-            }
+            examineNetwork(between: Set(instances.flatMap(dryRun.holdings).map(\.node)))
         }
         examineRecord()
         examineLastRuns()
@@ -137,6 +135,19 @@ struct Diagnosis {
     }
 
     private func isAlive(_ node: String) -> Bool { inventory.presences[node] != nil }
+
+    private mutating func examineNetwork(between nodes: Set<String>) {
+        let opensAllPorts = nodes.count > 1 && assembly.specification.components.contains { $0.networks != nil }
+        for node in nodes.sorted() {
+            if isPrivate(node), let cause = inventory.networkCause(of: node) {
+                add(.notReachable, cause)
+            } else if opensAllPorts, isAlive(node), let report = inventory.nodes[node]?.value.addresses,
+                let cause = report.cause(on: node, towards: { nodes.contains($0) && isAlive($0) })
+            {
+                add(.notReachable, cause)
+            }
+        }
+    }
 
     private func isPrivate(_ node: String) -> Bool {
         inventory.nodes[node]?.value.network?.settings.privateNetwork == .on

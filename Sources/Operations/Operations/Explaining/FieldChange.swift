@@ -29,6 +29,7 @@ public struct FieldChange: Codable, Hashable, Sendable {
         old.container?.portsForRoutes = new.container?.portsForRoutes
         (old.count, old.update, old.dependsOn) = (new.count, new.update, new.dependsOn)
         (old.aliases, old.routes) = (new.aliases, new.routes)
+        (old.networks, old.crossesNetworks) = (new.networks, new.crossesNetworks)
         (old.backup, old.declinesBackup) = (new.backup, new.declinesBackup)
         if old.offer != nil, new.offer != nil { old.offer = new.offer }
         return between(old.fields, new.fields, in: "").map(\.field) + (opensOtherPorts ? ["routes"] : [])
@@ -135,7 +136,7 @@ extension JSONTree {
         "holder": "shared", "content": "from-folder", "hasInit": "init", "isPrivileged": "privileged",
         "inherits": "inherit", "hasTerminal": "tty", "keepsInputOpen": "stdin-open", "pulls": "pull",
         "secretTexts": "secrets",
-        "awaitsStartOf": "only-started", "check": "", "isCopy": "copy",
+        "awaitsStartOf": "only-started", "check": "", "isCopy": "copy", "crossesNetworks": "cross-networks",
     ]
 
     fileprivate func flatten(at parent: String, into fields: inout [String: String]) {

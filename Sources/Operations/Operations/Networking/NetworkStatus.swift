@@ -38,6 +38,8 @@ public struct NetworkStatus: Codable, Sendable {
     public var tunnelProblems: [String] = []
     /// The same for the walls.
     public var wallProblems: [String] = []
+    /// The same for the containers' undeclared ports; nil if there is none.
+    public var addressProblems: [String]?
     public var crossings: [Crossing] = []
 
     /// - Parameter inventory: it needs the nodes, the owners and the reports.
@@ -50,6 +52,7 @@ public struct NetworkStatus: Codable, Sendable {
                 name: name, settings: report?.settings ?? NetworkSettings(),
                 isInUserSpace: report?.key == nil ? nil : report?.isInUserSpace == true)
         }
+        addressProblems = inventory.addressProblems
         let lags = " has not followed; if that lasts, upgrade its gulpd, and run it as root"
         if privateNetwork != .off {
             tunnelProblems = nodes.filter { $0.settings.privateNetwork == .off }.map { $0.name + lags }
@@ -93,6 +96,18 @@ extension Inventory {
     /// Returns what keeps a node from reaching the other live ones through the private network.
     func networkCause(of node: String) -> Cause? {
         nodes[node]?.value.network?.cause(on: node) { presences[$0] != nil }
+    }
+
+    /// A sentence with the fix for each live node that reaches only the declared ports of other nodes' containers; nil for none.
+    package var addressProblems: [String]? {
+        let causes = nodes.keys.sorted().filter { presences[$0] != nil }.compactMap { node in
+            nodes[node]?.value.addresses?.cause(on: node) { presences[$0] != nil }
+        }
+        let sentences = causes.map { cause in
+            ([cause.sentence] + (cause.kind == .noContainerPath ? cause.nextSteps.map(\.text) : [])).joined(
+                separator: "; ")
+        }
+        return sentences.isEmpty ? nil : sentences
     }
 
     /// The instance at each port, by node.

@@ -64,6 +64,7 @@ struct StatusCommand: StoreCommand {
             ),
             ("address", [status.addresses.isEmpty ? "none, because no node is a door" : address]),
             ("incidents", first(incidents, else: "none open")),
+            ("network", status.addressProblems.map { first($0, else: "") } ?? []),
             (
                 "channels",
                 [

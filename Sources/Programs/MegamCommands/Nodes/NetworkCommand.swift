@@ -90,7 +90,7 @@ extension NetworkStatus {
         if !slow.isEmpty {
             lines.append("note             wireguard-go, which is slower than the kernel, runs on \(some(slow))")
         }
-        lines += (tunnelProblems + wallProblems).map { "problem          \($0)" }
+        lines += (tunnelProblems + wallProblems + (addressProblems ?? [])).map { "problem          \($0)" }
         lines += crossings.map { (walls == .on ? "cut              " : "would be cut     ") + $0.text }
         if walls == .preview, crossings.isEmpty { lines.append("would be cut     no new connection so far") }
         return lines.map { printable($0) + "\n" }.joined()

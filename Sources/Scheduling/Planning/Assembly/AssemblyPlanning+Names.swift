@@ -24,6 +24,8 @@ extension AssemblyPlanning {
         let held = roster.holdings.values.joined()
         guard wanted.contains(where: { $0.hasNames == true }) || held.contains(where: { $0.component.hasNames == true })
         else { return nil }
+        let crosses = wanted.contains { $0.crossesNetworks == true }
+        let isSeparated = !crosses && goal.specification.separatedPair != nil
         let instances = Dictionary(grouping: roster.holdings.keys.sorted(), by: \.component)
         let components = Set(instances.keys).union(wanted.map(\.name)).sorted().flatMap { name in
             let runs = instances[name, default: []].map { roster[$0].filter(\.assignment.run) }
@@ -36,6 +38,11 @@ extension AssemblyPlanning {
             if let replicas = roles.replicasName ?? goal.components[name]?.replicasName {
                 names.append(NameRecord.Component(name: replicas, targets: targets(among: roles.replicas)))
             }
+            let component = goal.components[name] ?? runs.joined().first?.component
+            for index in names.indices { names[index].networks = component?.networks }
+            if component?.networks != nil {
+                names[0].places = runs.joined().compactMap { place(of: $0, isSeparated: isSeparated) }
+            }
             let isUnreported = runs.joined().contains { $0.token != 0 && $0.isUnreported }
             for index in names.indices where names[index].targets.isEmpty && isUnreported {
                 names[index].isUnreported = true
@@ -44,14 +51,24 @@ extension AssemblyPlanning {
         }
         let hosts = Set(held.compactMap { nodes.address($0.node) }).sorted()
         var record = NameRecord(organisation: allowance.organisation, components: components, hosts: hosts)
-        let lost = nodes.lost.intersection(draft.formerNodes.union(held.map(\.node))).compactMap(nodes.address)
-        record.lostHosts = lost.isEmpty ? nil : Set(lost).sorted()
-        while record.json.count > Directory.maximumBytes, record.components.contains(where: { $0.targets.count > 1 }) {
-            for index in record.components.indices {
-                record.components[index].targets.removeLast(record.components[index].targets.count / 2)
-            }
+        let lost = nodes.lost.intersection(draft.formerNodes.union(held.map(\.node)))
+        let lostHosts = Set(lost.compactMap(nodes.address))
+        record.lostHosts = lostHosts.isEmpty ? nil : lostHosts.sorted()
+        record.crossesNetworks = crosses ? true : nil
+        if configuration.givesSubnets, held.contains(where: \.component.isNamedContainer) {
+            record.nodes = lost.union(held.map(\.node)).reduce(into: [:]) { $0[$1] = nodes.address($1) }
         }
-        return record
+        return record.shortened(toBytes: Directory.maximumBytes)
+    }
+
+    private func place(of holding: Holding, isSeparated: Bool) -> NameRecord.Place? {
+        let exposed = (holding.latest?.ports ?? [:]).compactMap { name, number in
+            NetworkPort(name).map { NetworkPort(number, isUDP: $0.isUDP).description }
+        }
+        let place = NameRecord.Place(
+            node: holding.node, address: holding.address,
+            exposed: isSeparated && !exposed.isEmpty ? exposed.sorted() : nil)
+        return place.address == nil && place.exposed == nil ? nil : place
     }
 
     /// Returns the healthy instances. Without any it returns those that may still answer, because a health check may
@@ -83,7 +100,34 @@ extension AssemblyPlanning {
             ports["\(NetworkPort(port.inside ?? outside, isUDP: port.isUDP == true))"] = outside
         }
         target.ports = ports
-        return ports.isEmpty ? nil : target
+        target.address = holding.address
+        let networks = (goal.components[holding.instance.component] ?? holding.component).networks
+        return ports.isEmpty && networks == nil ? nil : target
+    }
+}
+
+extension Holding {
+    /// A worker has written it, so only an address is passed on.
+    fileprivate var address: String? { latest?.address.flatMap { IPAddress($0) }?.description }
+}
+
+extension NameRecord {
+    /// Halves the lists of instances until the record fits, or each has one left.
+    fileprivate func shortened(toBytes limit: Int) -> NameRecord {
+        var record = self
+        while record.json.count > limit,
+            record.components.contains(where: { max($0.targets.count, $0.places?.count ?? 0) > 1 })
+        {
+            for (index, component) in record.components.enumerated() {
+                record.components[index].targets.removeLast(component.targets.count / 2)
+                record.components[index].places?.removeLast((component.places?.count ?? 0) / 2)
+            }
+        }
+        // Names work without the places.
+        if record.json.count > limit {
+            for index in record.components.indices { record.components[index].places = nil }
+        }
+        return record
     }
 }
 

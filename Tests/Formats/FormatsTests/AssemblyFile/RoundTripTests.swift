@@ -8,6 +8,7 @@ import Testing
 private let everyField = """
     name: shop
     names: true
+    cross-networks: false #?
     keep-revisions: 5 #?
     inputs:
       colour: {default: red, secret: false} #?
@@ -21,6 +22,7 @@ private let everyField = """
         ports: {sql: {port: 5432, inside: 5}, dns: 53/udp, spare: {port: 8000-8002, inside: 80}}
         expose: [5432, 53/udp] #?
         aliases: [My_DB] #?
+        networks: [back, Front_1] #?
         shm-size: 256MiB #?
         env: {PW: x}
         files: db

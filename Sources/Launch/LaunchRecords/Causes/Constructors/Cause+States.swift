@@ -167,6 +167,12 @@ extension Cause {
     package static func noHandshake(node: String, names: [String]) -> Cause {
         Cause(.noHandshake, node: node, names: names)
     }
+    package static func noContainerPath(node: String, names: [String]) -> Cause {
+        Cause(.noContainerPath, node: node, names: names)
+    }
+    package static func containerPathFault(node: String, detail: String) -> Cause {
+        Cause(.containerPathFault, node: node, detail: detail)
+    }
     package static func networkFault(node: String, detail: String) -> Cause {
         Cause(.networkFault, node: node, detail: detail)
     }

@@ -23,7 +23,8 @@ function drawBackup({ instance, time, hasFailed, isOwn, isBehind }) {
 }
 
 /** @param {ClusterStatus} status */
-function drawStatus({ incidents, channels, failingChannels, addresses, domain, backups, withoutBackup = [], outlook }) {
+function drawStatus(status) {
+  const { incidents, channels, failingChannels, addresses, addressProblems, domain, backups, withoutBackup = [], outlook } = status;
   const fact = (/** @type {string} */ title, /** @type {Content} */ content) => h("div", {}, h("dt", {}, title), h("dd", {}, content));
   const open = incidents.map(each =>
     state(each.silencedUntil || each.recoveredAt ? "idle" : "bad", link(path`#/incidents/${each.id}`, each.title)));
@@ -35,6 +36,7 @@ function drawStatus({ incidents, channels, failingChannels, addresses, domain, b
       failingChannels.length > 0 && aside(link("#/incidents", `${count(failingChannels.length, "channel")} failing`)),
     ]),
     fact("Address", [first(addresses, "No node is a door"), domain && aside(`*.${domain}`)]),
+    addressProblems && fact("Network", first(addressProblems.map(text => state("warn", text)), "")),
     fact("Last backups", [first(backups.map(drawBackup), "None are set up"), first(unsaved, "")]),
     fact("If a machine is lost",
       outlook ? state(outlook.risks.length ? "warn" : "good", `The cluster ${outlook.summary}.`) : "Being computed…"));
