@@ -244,6 +244,11 @@ class ContainerEngine:
                 return found
         raise AssertionError(f"the engine lists no containers: {found}")
 
+    def address_of(self, container: str) -> str:
+        """The address of a container on its bridge."""
+        (network,) = json.loads(self.call("GET", f"/containers/{container}/json"))["NetworkSettings"]["Networks"].values()
+        return network["IPAddress"]
+
     def remove(self, container: str) -> None:
         self.call("POST", f"/containers/{container}/kill", check=False)
         self.call("DELETE", f"/containers/{container}?force=1", check=False)

@@ -137,7 +137,7 @@ class ReachFleet(Fleet):
         for node, host in self.hosts.items():
             engine, container = wait_until(lambda: self.container(f"ledger.container-{node}.0"), "the container")
             found = json.loads(engine.call("GET", f"/containers/{container}/json"))
-            self.bridged[node], self.published[node] = found["NetworkSettings"]["IPAddress"], reports[f"container-{node}"]["ports"]
+            self.bridged[node], self.published[node] = engine.address_of(container), reports[f"container-{node}"]["ports"]
             # The image has no Python. The walls know a container by its interface, so any listener in its network will do.
             record("container", node, found["State"]["Pid"])
             record("machine", node, host.holder.pid)

@@ -155,14 +155,6 @@ FAULTS = [
         {"ping": ["output answered: 1 -> none", "output denied: none -> 1"]},
     ),
     Listed(
-        "a port that nothing declares", "is open to the other services", "is closed; name it in `expose`",
-        {"port-undeclared-tcp": [r"reaches \S+/tcp: open -> none"], "port-undeclared-udp": [r"reaches \S+/udp: open -> none"]},
-    ),
-    Listed(
-        "separate `networks`", "keep services apart", "do not",
-        {"networks-separate": [r"name (front|back): none -> known", r"front\.0 reaches back:8000/tcp: none -> open"]},
-    ),
-    Listed(
         "a container's name, such as `shop-db-1`", "resolves", "is unknown",
         {"name-of-container": ["output known: 1 -> none", "output unknown: none -> 1"]},
     ),

@@ -149,13 +149,13 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
         # Only one voter's analytics listens, and the agent's port for queues is any of its range.
         ours = sorted(open_ports(machine) - owners_ports - {9010})
         assert ours[:6] == [80, 443, 2379, 2380, 2390, 9000] and all(28_100 <= port < 30_000 for port in ours[6:]) and len(ours) <= 7
-        assert set(re.findall(r":(\d+) ", machine.run("ss", "-Hlun", "not src 127.0.0.0/8").stdout)) == {"2390"}
+        assert set(re.findall(r":(\d+) ", machine.run("ss", "-Hlun", "not src 127.0.0.0/8").stdout)) - {"2392"} == {"2390"}
 
     source = application / "guestbook.py"
     source.write_text(source.read_text().replace("8000", "8001"))
     assert "does not listen" in laptop.megam("update", str(application / "compose.yaml"), *WAIT, code=3).stderr
     wait_until(lambda: "rolled-back" in laptop.megam("incidents", "--json").stdout, "the failed release to open an incident", seconds=PATIENCE)
-    assert " mtu 1400 " in anna.run("ip", "link", "show", "podman0").stdout
+    assert set(re.findall(r" mtu (\d+) ", anna.run("ip", "link", "show", "type", "bridge").stdout)) == {"1400"}
     laptop.megam("backups", "run", "guestbook.db.0", *WAIT)
     laptop.megam("backups", "restore", "guestbook.db.0", *WAIT)
     visitors[1].expect(SITE, "200 Guestbook\nAda was here\n", PATIENCE)

@@ -160,4 +160,5 @@ SHARDS = {
     "restore": Shard(READY_FOR_LONG, [packages("restore")], minutes=25),
     "builder": Shard([tools("packages"), BUILD], [end_to_end("builder", workers=2)], minutes=12),
     "oracle": Shard([tools("oracle"), BUILD], [ORACLE], minutes=20),
+    "addresses": Shard([tools("packages"), BUILD], [end_to_end("addresses", workers=2)], minutes=8),
 }

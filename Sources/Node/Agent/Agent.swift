@@ -199,6 +199,7 @@ public final class Agent: Sendable {
                 record.system = context.system
                 record.isolationGaps = isolation?.gaps
                 record.network = network?.report
+                for case let names as NodeNames in parts { record.addresses = names.report }
                 let failures = context.controllers.failures
                 record.failingControllers = failures.isEmpty ? nil : failures
             },

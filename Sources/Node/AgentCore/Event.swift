@@ -30,7 +30,7 @@ package enum Event: Sendable {
     case volumeRemoved(VolumeKey, Bool)
     /// A preparation describes its present step.
     case preparing(RunKey, String)
-    case prepared(InstanceID, ports: [String: Int], image: ImageTraits? = nil)
+    case prepared(InstanceID, ports: [String: Int], image: ImageTraits? = nil, address: String? = nil)
     case preparationFailed(InstanceID, String)
     case health(RunKey, Health)
     case portHolders(RunKey, [Int: PortHolder])

@@ -258,7 +258,7 @@ extension InstanceMachine {
         } else if component.needsPreparation || authority.isolates {
             return prepare(key, component, volumes, now)
         } else {
-            (record.ports, record.image) = (nil, nil)
+            (record.ports, record.address, record.image) = (nil, nil, nil)
         }
         record.attempt = key.attempt
         record.isPreparing = nil

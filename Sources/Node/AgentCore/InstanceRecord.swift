@@ -46,6 +46,8 @@ package struct InstanceRecord: Record {
     var bound: BoundVariables?
     var rebinding: Rebinding?
     package internal(set) var ports: [String: Int]?
+    /// The container's address, if other nodes can route to it.
+    var address: String?
     /// The listeners at the live run's TCP ports; nil if the node does not watch them.
     var portHolders: [Int: PortHolder]?
     var image: ImageTraits?
@@ -96,7 +98,7 @@ package struct InstanceRecord: Record {
             restarts: max(0, starts - 1), lastEnd: lastEnd, reason: reason, outputs: outputs,
             failures: failures > 0 ? failures : nil, hasFailedForGood: hasFailedForGood)
         (report.revision, report.restart, report.boundVersion) = (revision, restart, boundVersion)
-        report.ports = ports
+        (report.ports, report.address) = (ports, address)
         report.unhealthy = unhealthy
         report.isPrimary = isPrimary
         report.crashes = crashes

@@ -134,7 +134,8 @@ package struct NodePlan: Sendable {
         case .volumeMeasured(let key, let bytes): volumes.measured(key, bytes, now.boot)
         case .volumeRemoved(let key, let succeeded): volumes.removed(key, succeeded, now.boot)
         case .preparing(let key, let step): machines[key.instance]?.preparing(key, step, now)
-        case .prepared(let instance, let ports, let image): machines[instance]?.prepared(ports: ports, image, now)
+        case .prepared(let instance, let ports, let image, let address):
+            machines[instance]?.prepared(ports: ports, address: address, image, now)
         case .preparationFailed(let instance, let reason): machines[instance]?.preparationFailed(reason, now)
         case .health(let key, let health): machines[key.instance]?.healthChanged(key, to: health, now)
         case .portHolders(let key, let holders): machines[key.instance]?.portsChanged(key, to: holders)

@@ -80,9 +80,10 @@ extension InstanceMachine {
         record?.enter(.starting, now, reason: step)
     }
 
-    mutating func prepared(ports: [String: Int], _ image: ImageTraits?, _ now: Now) {
+    mutating func prepared(ports: [String: Int], address: String?, _ image: ImageTraits?, _ now: Now) {
         guard state.endPreparation(succeeded: true) else { return }
         record?.image = image
+        record?.address = address
         record?.ports = ports.isEmpty ? nil : ports
         record?.failedPreparations = nil
         record?.enter(.starting, now)

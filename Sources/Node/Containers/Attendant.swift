@@ -215,7 +215,9 @@ actor Attendant {
                 try ContainerNote(id: id, pid: pid, address: state.address ?? "").write(in: run.path)
             }
             wasSeenRunning = true
-            if let pid, let servers = plan.nameServers { NameServer(inContainer: pid, passingTo: servers).start() }
+            if let pid, let servers = plan.nameServers {
+                NameServer(inContainer: pid, passingTo: servers).start(at: plan.nameServerAddress ?? NameServer.address)
+            }
             if let hooks = plan.postStart, !isAskedToEnd {
                 let failure = await HookRunner(engine: engine, container: id).run(hooks, named: "post-start")
                 // A stop may have ended the hook, and the container then keeps its grace.

@@ -32,7 +32,7 @@ struct CommandPlan: Record {
         // The credentials and the socket for metrics go with the run.
         settings.hostConfig.mounts.removeAll { $0.readOnly && access($0.source, F_OK) != 0 && errno == ENOENT }
         // Only the run's attendant answers there.
-        settings.hostConfig.dns?.removeAll { $0 == NameServer.address }
+        settings.hostConfig.dns?.removeAll(where: NameServer.addresses.contains)
         settings.makeInteractive(hasTerminal: terminal != nil)
         // The permission has been revoked since the run began. Raw sockets could forge the run's MAC address.
         if !reachesMetadata, run.macPrefix == .metadata, case let dropped = run.hostConfig.capDrop ?? [],
@@ -40,8 +40,9 @@ struct CommandPlan: Record {
         {
             settings.hostConfig.capDrop = dropped + ["NET_RAW"]
         }
-        if let prefix = run.macPrefix, prefix != .metadata || reachesMetadata {
-            settings.useBridge(macAddress: prefix.randomAddress())
+        if let prefix = run.macPrefix, let own = run.macAddress, prefix != .metadata || reachesMetadata {
+            // Commands that run at the same time have pids that are close to each other, and so different addresses.
+            settings.useBridge(macAddress: prefix.address(beside: own, number: UInt32(getpid())))
         }
         return settings
     }

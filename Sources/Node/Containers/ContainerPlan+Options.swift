@@ -45,7 +45,7 @@ extension ContainerPlan {
         sharesPids = engine.sharesPids
         postStart = options.postStart?.map(confined)
         preStop = options.preStop?.map(confined)
-        if isOnBridge, hasNames == true, geteuid() == 0 { answerNames(of: run) }
+        if isOnBridge, hasNames == true, geteuid() == 0 { answerNames(of: run, on: engine) }
     }
 
     /// A hook has no more power than its container. The plan has refused such a hook, and this holds all the same.
@@ -64,16 +64,17 @@ extension ContainerPlan {
         return ["\(name):127.0.0.1"]
     }
 
-    private mutating func answerNames(of run: PreparedRun) {
+    private mutating func answerNames(of run: PreparedRun, on engine: EngineTraits) {
         // A name server of its own needs the port.
         let ports = (run.component.ports ?? []).compactMap { $0.inside ?? $0.number } + run.exposedPorts.map(\.number)
         guard !ports.contains(53) else { return }
         let ofNode = ResolverFile.ofNode()
-        let servers = (settings.hostConfig.dns ?? ofNode.servers).filter { $0 != NameServer.address }
+        let servers = (settings.hostConfig.dns ?? ofNode.servers).filter { !NameServer.addresses.contains($0) }
         nameServers = servers
+        if run.seat?.address != nil, !engine.isPodman { nameServerAddress = NameServer.addressBehindDocker }
         // Without any, the engine chooses servers that are not known here.
         guard !servers.isEmpty else { return }
-        settings.hostConfig.dns = [NameServer.address] + servers
+        settings.hostConfig.dns = [nameServerAddress ?? NameServer.address] + servers
         settings.hostConfig.dnsSearch = settings.hostConfig.dnsSearch ?? ofNode.domains
     }
 

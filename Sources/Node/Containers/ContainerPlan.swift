@@ -34,6 +34,8 @@ struct ContainerPlan: Codable, Sendable {
     var isPrivileged: Bool?
     /// Set if the attendant answers DNS in the container: the servers that it passes other questions to.
     var nameServers: [String]?
+    /// The address at which it does; nil for the usual one.
+    var nameServerAddress: String?
     var postStart, preStop: [ContainerHook]?
     /// Whether the engine's pids mean the same processes here; nil for false.
     var sharesPids: Bool?
@@ -102,10 +104,8 @@ struct ContainerPlan: Codable, Sendable {
         settings.user = component.user
         settings.env = inside.environment.map { "\($0)=\($1)" }
         settings.limit(millicores: container.limits.millicores, memoryBytes: container.limits.memoryBytes)
-        if let limits = run.limits {
-            let tag = WallTag(organisation: run.organisation ?? Ownership.standard)
-            impose(limits, owner: run.owner, tag: tag, network: container.network)
-        }
+        if let limits = run.limits { impose(limits, owner: run.owner) }
+        if container.network == .bridge { settings.connect(run) }
     }
 
     /// The plan must fit into one variable. The agent adds the rest of the names when the container runs.
@@ -139,9 +139,7 @@ struct ContainerPlan: Codable, Sendable {
         }
     }
 
-    private mutating func impose(
-        _ limits: PreparedRun.Limits, owner: ComponentUser?, tag: WallTag, network: ContainerSpecification.Network
-    ) {
+    private mutating func impose(_ limits: PreparedRun.Limits, owner: ComponentUser?) {
         isConfined = limits.isConfined
         lacksOnlyBridge = limits.lacksOnlyBridge
         pinFolder = limits.pinFolder
@@ -154,8 +152,6 @@ struct ContainerPlan: Codable, Sendable {
             // With raw sockets it could forge the MAC address that the packet filter lets through.
             settings.hostConfig.capDrop = ["NET_RAW"]
         }
-        guard network == .bridge else { return }
-        settings.useBridge(macAddress: (limits.reachesMetadata ? .metadata : MACPrefix(tag)).randomAddress())
     }
 
     private mutating func mountDirectories(of run: inout PreparedRun) {

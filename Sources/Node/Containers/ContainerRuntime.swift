@@ -186,7 +186,7 @@ package final class ContainerRuntime: Runtime {
     /// Finds a run's container by its attendant's note, so it also works while the engine is down.
     package static func locate(_ key: RunKey, in data: DataDirectory) -> ContainerPlace.State {
         let note = ContainerNote.read(in: data.run(key))
-        guard note?.end == nil else { return .ended }
+        if let end = note?.end { return end.refusal == nil || end.isTransient == true ? .ended : .refused }
         guard let id = note?.id, let address = note?.address else { return .notStarted }
         // After a reboot the note is still there, and its address may be another container's.
         if let pid = note?.pid, Kernel.confirm(pid, inContainer: id) == nil { return .ended }

@@ -2,6 +2,8 @@
 package struct ContainerPlace: Sendable {
     package enum State: Sendable {
         case notStarted, ended
+        /// It has ended, because the engine would not start it.
+        case refused
         case running(ContainerPlace)
     }
 

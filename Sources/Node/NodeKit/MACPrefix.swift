@@ -30,6 +30,15 @@ package struct MACPrefix: Hashable, Codable, Sendable, CustomStringConvertible {
 
     package func randomAddress() -> String { address(ending: .random(in: 1..<1 << 24)) }
 
+    /// The address of the run that has this ``BridgeSeat/number``. Its one-off commands differ in the last byte.
+    package func address(ofSeat number: UInt16) -> String { address(ending: UInt32(number) << 8) }
+
+    /// An address that has the first five bytes of a run's, and another for each of 255 numbers.
+    package func address(beside run: String, number: UInt32) -> String {
+        let ending = run.split(separator: ":").suffix(3).reduce(0) { $0 << 8 | UInt32(UInt8($1, radix: 16) ?? 0) }
+        return address(ending: ending & ~255 | (ending + 1 + number % 255) & 255)
+    }
+
     private func address(ending: UInt32) -> String {
         [bits >> 16, bits >> 8, bits, ending >> 16, ending >> 8, ending]
             .map { String(256 + $0 & 255, radix: 16).dropFirst() }.joined(separator: ":")

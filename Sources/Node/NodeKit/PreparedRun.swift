@@ -43,6 +43,8 @@ package struct PreparedRun: Sendable {
     package var exposedPorts: [NetworkPort] = []
     /// The names of other components with their addresses, those of its own assembly first.
     package var hostNames: [(name: String, address: String)] = []
+    /// Set for a container with names on a bridge.
+    package var seat: BridgeSeat?
     /// The file that a process with names sees as /etc/hosts.
     package var hostsFile: String?
     /// The volumes' directories, by name. A new one has mode 0700.
@@ -80,6 +82,12 @@ package struct PreparedRun: Sendable {
         self.component = component
         work = "\(data.folder(of: key.instance))/work"
         outputs = data.outputs(of: key)
+    }
+
+    /// The start of its container's MAC address.
+    package var macPrefix: MACPrefix {
+        limits?.reachesMetadata == true
+            ? .metadata : MACPrefix(WallTag(organisation: organisation ?? Ownership.standard))
     }
 
     /// The run's environment, without the defaults of its runtime (PATH, HOME). A runtime whose runs see other paths,

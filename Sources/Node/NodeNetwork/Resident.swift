@@ -57,7 +57,7 @@ extension Resident {
     init(_ run: PreparedRun, organisation: String, user: UInt32) {
         self.init(run.component, numbers: run.ports, organisation: organisation, user: user)
         listensAsUser = !isOnBridge && run.limits?.isConfined == true
-        if isOnBridge { macPrefix = run.limits?.reachesMetadata == true ? .metadata : MACPrefix(tag) }
+        if isOnBridge { macPrefix = run.macPrefix }
     }
 
     /// Describes an instance that an earlier agent has started. It blocks.

@@ -209,7 +209,7 @@ def test_containers_that_declare_no_port_reach_each_other(fleet: Fleet) -> None:
     wait_until(lambda: fleet.nodes[0].run(*curl).stdout == "blog.db.0\n", "an answer for a node of the organisation")
     assert fleet.first.run(*curl).stdout == ""
 
-    # Without the store, a container that restarts gets another address on its bridge.
+    # Without the store, names lead to a container's next run.
     fleet.store.kill()
     engine, found = fleet.container("shop.db.0")
     engine.call("POST", f"/containers/{found}/kill")

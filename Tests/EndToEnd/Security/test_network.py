@@ -47,7 +47,7 @@ def everywhere(names: set[str]) -> dict[str, set[str]]:
 def side_doors(fleet: NetworkFleet) -> dict[str, str]:
     """The ways to `shop` that only its own node has: loopback, the bridge, and the addresses of its names."""
     engine, container = fleet.container("shop.box.0")
-    address = json.loads(engine.call("GET", f"/containers/{container}/json"))["NetworkSettings"]["IPAddress"]
+    address = engine.address_of(container)
     words = fleet.hosts_file("ours.process-vm3.0")
     named = {f"name-{name}": place.replace(f"{name}.shop", words[words.index(f"{name}.shop") - 1]) for name, place in NAMED.items()}
     return {"loopback": f"127.0.0.1:{UNDECLARED}", "bridge": f"{address}:{INSIDE}", **named}

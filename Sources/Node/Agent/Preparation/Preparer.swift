@@ -34,7 +34,7 @@ final class Preparer: Sendable {
             do {
                 let run = try await prepare(order)
                 results.withLock { $0[instance] = run }
-                emit(.prepared(instance, ports: run.ports, image: run.image))
+                emit(.prepared(instance, ports: run.ports, image: run.image, address: run.seat?.address?.description))
             } catch {
                 let reason = Redaction(of: instance, in: context.data).hiding("\(error)", limitBytes: 1_000)
                 if !Task.isCancelled {

@@ -1,11 +1,12 @@
 import ChildProcess
 import HostPort
+import LaunchModel
 
 /// Ends the connections to a name whose primary has changed. The packet filter resets one only at its next packet, and a
 /// client that waits for an answer from a dead machine sends none.
 struct FormerPrimaries: Sendable {
     /// The last destination of each name. It stays while the name has none, because the same primary may return.
-    private var last: [IPAddress: NameRules.Service] = [:]
+    private var last: [IPAddress: NameService.Primary] = [:]
     private var changed: Set<IPAddress> = []
     /// The first processes of the containers that have a network of their own.
     private var containers: Set<Int32> = []
@@ -13,8 +14,12 @@ struct FormerPrimaries: Sendable {
     /// Takes the rules that the kernel has got.
     mutating func note(_ rules: NameRules, among addresses: Set<IPAddress>, containers: Set<Int32>) {
         last = last.filter { addresses.contains($0.key) }
-        for (address, service) in rules.exclusive where last.updateValue(service, forKey: address) ?? service != service
-        {
+        for (address, primary) in rules.exclusive {
+            // The same primary may gain or lose a way, as when its container's address becomes known.
+            guard let former = last.updateValue(primary, forKey: address),
+                former.addresses.isDisjoint(with: primary.addresses),
+                former.ports.isDisjoint(with: primary.ports)
+            else { continue }
             changed.insert(address)
         }
         self.containers = containers

@@ -1,3 +1,5 @@
+import LaunchModel
+
 /// The text of a run's /etc/hosts.
 enum HostsFile {
     struct Entry: Hashable, Sendable {

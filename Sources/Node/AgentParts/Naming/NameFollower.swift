@@ -2,19 +2,27 @@ import EtcdClient
 import LaunchModel
 import NodeKit
 
-/// Reads the names in the store, and follows their changes.
+/// Reads the names and the subnets in the store, and follows their changes.
 struct NameFollower: Sendable {
     struct News: Sendable {
         /// By assembly; nil for a record that is deleted.
         var records: [String: NameRecord?] = [:]
+        /// By node; nil for one that is deleted.
+        var subnets: [String: ContainerSubnet?] = [:]
         var revision: Int64
         /// Whether these are all records of the store.
         var isComplete = false
 
         /// A record that cannot be read counts as deleted.
         fileprivate mutating func add(_ stored: KeyValue) {
-            let assembly = String(decoding: stored.key.dropFirst(Keys.names.utf8.count), as: UTF8.self)
-            records.updateValue(try? NameRecord(json: stored.value), forKey: assembly)
+            func name(after prefix: String) -> String {
+                String(decoding: stored.key.dropFirst(prefix.utf8.count), as: UTF8.self)
+            }
+            if stored.key.starts(with: Keys.subnets.utf8) {
+                subnets.updateValue(try? ContainerSubnet(json: stored.value), forKey: name(after: Keys.subnets))
+            } else {
+                records.updateValue(try? NameRecord(json: stored.value), forKey: name(after: Keys.names))
+            }
             revision = max(revision, stored.modRevision)
         }
     }

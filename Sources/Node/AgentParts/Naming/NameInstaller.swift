@@ -13,6 +13,10 @@ struct NameInstaller: Sendable {
     /// The state on the disk, and the script in the kernel.
     private(set) var saved: NameState
     private var script: String?
+    /// The script for the bridges; nil while the kernel may have any.
+    private var bridgeScript: String?
+    /// The plan whose rules the kernel has.
+    private(set) var overlay: OverlayPlan?
     /// Whether a container of the last installation had not started yet.
     private(set) var awaitsContainer = false
     /// The first processes of the containers that can reach their own names.
@@ -36,7 +40,7 @@ struct NameInstaller: Sendable {
     func hostsPath(of instance: InstanceID) -> String { "\(context.data.folder(of: instance))/hosts" }
 
     /// - Parameter again: also if nothing has changed, since a reload of the firewall drops the table.
-    mutating func install(_ state: NameState, again: Bool) throws(AgentError) {
+    mutating func install(_ state: NameState, interface: OverlayPlan.Interface?, again: Bool) throws(AgentError) {
         guard !state.members.isEmpty else { return try remove() }
         var node = NameRules.Node(name: context.configuration.nodeName)
         node.localAddresses = Set(state.hosts.compactMap(state.address).filter(\.isLocal))
@@ -50,12 +54,13 @@ struct NameInstaller: Sendable {
                 places[instance] = place
                 node.containers[instance] = place.address.flatMap { IPAddress($0) }
             case .notStarted?: awaitsContainer = true
-            case .ended?, nil: break
+            case .ended?, .refused?, nil: break
             }
         }
         // A container's call to its own name must leave the bridge where it came in, which Docker does not allow by itself.
         let onBridge = Set(places.values.filter { $0.address != nil }.compactMap(\.pid))
         hairpinned = onBridge.filter { [hairpinned] in hairpinned.contains($0) || cguard_enable_hairpin($0) == 0 }
+        node.overlay = interface.flatMap { OverlayPlan(state, on: node, interface: $0) }
         let rules = NameRules(state, on: node)
         let wanted = rules.script(table: table)
         if again || wanted != script {
@@ -65,6 +70,8 @@ struct NameInstaller: Sendable {
             try PacketFilter.load(wanted, keepingAt: statePath)
             script = wanted
         }
+        overlay = node.overlay
+        try loadForBridges(rules.bridgeScript(table: table), again: again)
         formerPrimaries.note(rules, among: Set(state.addresses.values), containers: onBridge)
         try writeHostsFiles(of: state, places)
         guard state != saved else { return }
@@ -72,12 +79,21 @@ struct NameInstaller: Sendable {
         saved = state
     }
 
+    /// A kernel may lack the filter for bridges, which matters only if there are rules for it.
+    private mutating func loadForBridges(_ rules: String?, again: Bool) throws(AgentError) {
+        let wanted = rules ?? NameRules.removal(of: table, family: "bridge")
+        guard wanted != bridgeScript || (again && rules != nil) else { return }
+        do { try PacketFilter.load(wanted, keepingAt: statePath + "-bridge") } catch { if rules != nil { throw error } }
+        bridgeScript = wanted
+    }
+
     /// The route stays, because another agent of the machine may need it. The records stay for a restart without the store.
     private mutating func remove() throws(AgentError) {
         awaitsContainer = false
         guard script != nil || !saved.members.isEmpty else { return }
         try PacketFilter.load(NameRules.removal(of: table), keepingAt: statePath)
-        script = nil
+        (script, overlay) = (nil, nil)
+        try loadForBridges(nil, again: false)
         saved.members = [:]
         try replaceFile(statePath, saved.json)
     }
@@ -86,9 +102,9 @@ struct NameInstaller: Sendable {
 
     private func writeHostsFiles(of state: NameState, _ places: [InstanceID: ContainerPlace]) throws(AgentError) {
         let ofNode = try readSmallFile("/etc/hosts") ?? []
-        for (assembly, members) in Dictionary(grouping: state.members, by: \.key.assembly) {
-            let entries = state.entries(for: assembly)
-            for (instance, member) in members where state.records[assembly] != nil {
+        for (first, members) in Dictionary(grouping: state.members, by: \.key.first) {
+            let entries = state.entries(for: first.assembly, component: first.component)
+            for (instance, member) in members where state.records[first.assembly] != nil {
                 // A failure concerns one run alone, and the next installation tries again.
                 if !member.isContainer {
                     rewrite(open(hostsPath(of: instance), O_RDWR | O_CLOEXEC)) { _ in

@@ -1,4 +1,5 @@
 import LaunchModel
+import NodeKit
 
 /// The table of nftables that leads connections from virtual addresses to instances.
 struct NameRules: Hashable {
@@ -13,20 +14,8 @@ struct NameRules: Hashable {
         var isOnLoopback = false
         /// The address of each running container on the engine's bridge.
         var containers: [InstanceID: IPAddress] = [:]
-    }
-
-    struct Destination: Hashable, CustomStringConvertible {
-        var address: IPAddress
-        /// nil keeps the port that was called.
-        var port: Int?
-
-        var description: String { "\(address)" + (port.map { ":\($0)" } ?? "") }
-    }
-
-    /// The destinations of one virtual address.
-    struct Service: Hashable {
-        var ports: [NetworkPort: [Destination]] = [:]
-        var otherPorts: [Destination] = []
+        /// nil while the node has no subnet.
+        var overlay: OverlayPlan?
     }
 
     /// Ports of this node, and the only other nodes that may call them.
@@ -35,51 +24,78 @@ struct NameRules: Hashable {
         var callers: Set<IPAddress> = []
     }
 
-    private(set) var services: [IPAddress: Service] = [:]
-    /// For each virtual address, the lost nodes to which it no longer leads.
-    private(set) var abandoned: [IPAddress: [IPAddress]] = [:]
+    private(set) var services: [IPAddress: NameService] = [:]
+    /// For each virtual address, the lost nodes to which it no longer leads, and their subnets.
+    private(set) var abandoned: [IPAddress: [String]] = [:]
     /// The only destinations of each virtual address that leads to a primary.
-    private(set) var exclusive: [IPAddress: Service] = [:]
+    private(set) var exclusive: [IPAddress: NameService.Primary] = [:]
     /// By organisation.
     private(set) var fences: [String: Fence] = [:]
+    private(set) var gates = Gates()
+    private let overlay: OverlayPlan?
 
     init(_ state: NameState, on node: Node) {
+        overlay = node.overlay
         for (instance, member) in state.members where !member.privatePorts.isEmpty {
             let organisation = state.records[instance.assembly]?.organisation ?? ""
             fences[organisation, default: Fence()].ports.formUnion(member.privatePorts)
         }
+        let own = state.own
         for (assembly, record) in state.visible {
             fences[record.organisation]?.callers.formUnion(record.hosts.compactMap(state.address))
+            let circles = own[assembly] == nil ? [:] : Circle.all(of: assembly, in: state)
             for component in record.components {
                 guard let address = state.addresses["\(component.name).\(assembly)"] else { continue }
-                var service = Service()
-                for target in component.targets {
-                    service.add(target, at: state.address(ofHost: target.host), on: node)
+                let circle = circles[component.name]
+                if let circle { gates.add(component, of: assembly, circle: circle, in: state, on: node) }
+                if let service = NameService(component, circle: circle, in: state, on: node) {
+                    services[address] = service
+                    if component.isExclusive == true { exclusive[address] = service.primary }
                 }
-                if service != Service() { services[address] = service }
-                if service != Service(), component.isExclusive == true { exclusive[address] = service }
-                // Two nodes may share an address, and a node may be lost while its runs answer.
-                let lost = Set((record.lostHosts ?? []).compactMap(state.address))
-                    .subtracting(component.targets.compactMap { state.address(ofHost: $0.host) }).subtracting(
-                        node.localAddresses)
-                if !lost.isEmpty, !component.targets.isEmpty { abandoned[address] = lost.sorted() }
+                let lost = Self.lostPlaces(of: component, in: record, state, node)
+                if !lost.isEmpty, !component.targets.isEmpty { abandoned[address] = lost }
             }
         }
     }
 
+    private static func lostPlaces(
+        of component: NameRecord.Component, in record: NameRecord, _ state: NameState, _ node: Node
+    ) -> [String] {
+        // Two nodes may share an address, and a node may be lost while its runs answer.
+        let lost = Set((record.lostHosts ?? []).compactMap(state.address))
+            .subtracting(component.targets.compactMap { state.address(ofHost: $0.host) }).subtracting(
+                node.localAddresses)
+        guard !lost.isEmpty else { return [] }
+        let subnets = (node.overlay?.peers ?? [:]).values.filter { lost.contains($0.host) }.map(\.subnet)
+        return lost.sorted().map(\.description) + subnets.sorted().map(\.description)
+    }
+
     /// The input of `nft -f` that deletes a table.
-    static func removal(of table: String) -> String { "table inet \(table)\ndelete table inet \(table)\n" }
+    static func removal(of table: String, family: String = "inet") -> String {
+        "table \(family) \(table)\ndelete table \(family) \(table)\n"
+    }
 
     /// The input of `nft -f` that replaces the table in one transaction. Open connections keep their destinations.
-    func script(table: String) -> String {
+    func script(table: String) -> String { Self.replacing(table, family: "inet", chains) }
+
+    /// The same for the frames within a bridge; nil if networks keep no containers of this node apart.
+    func bridgeScript(table: String) -> String? {
+        let chain = FilterChain("networks", hook: "filter hook forward priority -220", gates.bridged)
+        return gates.bridged.isEmpty ? nil : Self.replacing(table, family: "bridge", [chain])
+    }
+
+    private static func replacing(_ table: String, family: String, _ chains: [FilterChain]) -> String {
+        removal(of: table, family: family)
+            + (["table \(family) \(table) {"] + chains.flatMap(\.lines) + ["}\n"]).joined(separator: "\n")
+    }
+
+    private var chains: [FilterChain] {
         let all = services.sorted { $0.key < $1.key }
-        var lines = ["table inet \(table) {"]
+        var chains = all.flatMap { $0.value.chains(at: $0.key) }
         func chain(_ name: String, hook: String? = nil, _ rules: [String]) {
-            lines += ["chain \(name) {"] + (hook.map { ["type \($0);"] } ?? []) + rules + ["}"]
+            chains.append(.init(name, hook: hook, rules))
         }
-        for (address, service) in all { chain("to_\(address.bits)", service.rules) }
-        let jumps = all.map { "\($0.key) : jump to_\($0.key.bits)" }.joined(separator: ", ")
-        chain("translate", all.isEmpty ? [] : ["ip daddr vmap { \(jumps) }"])
+        chain("translate", rule(over: all.map { "\($0.key) : jump to_\($0.key.bits)" }) { "ip daddr vmap \($0)" })
         chain("zones", all.flatMap { $0.value.zoneRules(at: $0.key) })
         chain("refuse", ["meta l4proto tcp reject with tcp reset", "reject"])
 
@@ -92,11 +108,11 @@ struct NameRules: Hashable {
         // The kernel translates at priority -100, so these see only packets that have no destination.
         // A connection to a lost node is reset at its next packet, so that the client need not wait for TCP's timeouts.
         let toLostNodes = abandoned.sorted { $0.key < $1.key }.map { address, lost in
-            "ct original ip daddr \(address) ip daddr { \(lost.map(\.description).joined(separator: ", ")) } jump refuse"
+            "ct original ip daddr \(address) ip daddr { \(lost.joined(separator: ", ")) } jump refuse"
         }
         // So is one to a former primary.
-        let toFormerPrimaries = exclusive.sorted { $0.key < $1.key }.map { address, service in
-            "ct direction original ct original ip daddr \(address) \(service.mismatch) jump refuse"
+        let toFormerPrimaries = exclusive.sorted { $0.key < $1.key }.map { address, primary in
+            "ct direction original ct original ip daddr \(address) \(primary.mismatch) jump refuse"
         }
         let resets = toLostNodes + toFormerPrimaries
         for hook in ["output", "forward"] {
@@ -106,57 +122,16 @@ struct NameRules: Hashable {
         chain("answers", hook: "nat hook postrouting priority 90", ["ct original \(isVirtual) masquerade"])
         let fenceRules = fences.sorted { $0.key < $1.key }.flatMap(\.value.rules)
         if !fenceRules.isEmpty { chain("fences", hook: "filter hook prerouting priority -150", fenceRules) }
-        return Self.removal(of: table) + (lines + ["}\n"]).joined(separator: "\n")
-    }
-}
-
-extension NameRules.Service {
-    fileprivate mutating func add(_ target: NameRecord.Target, at host: IPAddress?, on node: NameRules.Node) {
-        // The kernel translates a connection only once, so the engine's published port does not lead to a container
-        // of this machine. If that is another agent's, the table of that agent has it.
-        let isDirect = target.isOnBridge == true && (target.node == node.name || node.has(host))
-        let container = target.node == node.name ? node.containers[target.instance] : nil
-        guard let address = isDirect ? container : host, isDirect || node.mayCall(address) else { return }
-        guard let numbers = target.ports else { return otherPorts.append(.init(address: address)) }
-        for (text, number) in numbers.sorted(by: { $0.key < $1.key }) {
-            guard let port = NetworkPort(text), (1...65_535).contains(number) else { continue }
-            ports[port, default: []].append(.init(address: address, port: isDirect ? port.number : number))
-        }
-    }
-
-    /// Each rule takes its share of the connections that the rules before it have left.
-    fileprivate var rules: [String] {
-        let named = ports.sorted { $0.key < $1.key }.map { ("\($0.key.protocolName) dport \($0.key.number)", $0.value) }
-        return (named + [("meta l4proto { tcp, udp }", otherPorts)]).flatMap { match, destinations in
-            destinations.enumerated().map { index, destination -> String in
-                let left = destinations.count - index
-                return "\(match) \(left > 1 ? "numgen random mod \(left) 0 " : "")dnat ip to \(destination)"
-            }
-        }
-    }
-
-    /// Matches the packets that go to none of its destinations.
-    fileprivate var mismatch: String {
-        if let whole = otherPorts.first { return "ip daddr != \(whole.address)" }
-        let places = Set(ports.values.joined().map { "\($0.address) . \($0.port ?? 0)" }).sorted()
-        return "meta l4proto { tcp, udp } ip daddr . th dport != { \(places.joined(separator: ", ")) }"
-    }
-
-    /// A UDP socket that keeps sending would keep its destination for ever. The kernel tracks each zone apart, so a zone
-    /// that changes with the destinations makes it choose again.
-    fileprivate func zoneRules(at address: IPAddress) -> [String] {
-        let destinations = ports.filter(\.key.isUDP).sorted { $0.key < $1.key }.flatMap(\.value) + otherPorts
-        guard !destinations.isEmpty else { return [] }
-        let zone = destinations.map(\.description).joined(separator: " ").stableHash % 65_535 + 1
-        return ["ip daddr \(address) ct original zone set \(zone)"]
+        if !gates.routed.isEmpty { chain("networks", hook: "filter hook forward priority -25", gates.routed) }
+        return chains + (overlay?.chains(gates: gates.leaving) ?? [])
     }
 }
 
 extension NameRules.Node {
-    fileprivate func has(_ address: IPAddress?) -> Bool { address.map(localAddresses.contains) ?? false }
+    func has(_ address: IPAddress?) -> Bool { address.map(localAddresses.contains) ?? false }
 
     /// A worker names its own address. It must not lead a component to the caller's loopback or to a cloud's metadata.
-    fileprivate func mayCall(_ address: IPAddress) -> Bool {
+    func mayCall(_ address: IPAddress) -> Bool {
         let isLinkLocal = address.bits >> 16 == 0xA9FE
         if isLinkLocal || closedAddresses.contains(address) { return false }
         return address.isLoopback ? isOnLoopback : !address.isVirtual && address.bits >> 24 != 0
@@ -166,7 +141,7 @@ extension NameRules.Node {
 extension NameRules.Fence {
     /// They drop, so that a caller whose node is not yet known here tries again by itself.
     fileprivate var rules: [String] {
-        let list = ports.sorted().map { "\($0.protocolName) . \($0.number)" }.joined(separator: ", ")
+        let list = ports.sorted().map(\.element).joined(separator: ", ")
         let match = "iif != lo ct state new meta l4proto . th dport { \(list) } fib daddr type local"
         let known = callers.sorted().map(\.description).joined(separator: ", ")
         return (callers.isEmpty ? [] : ["\(match) ip saddr { \(known) } accept"]) + ["\(match) drop"]

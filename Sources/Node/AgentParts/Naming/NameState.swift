@@ -1,4 +1,5 @@
 import LaunchModel
+import NodeKit
 
 /// Everything that a node knows about names. It is saved, so that an agent can restart without the store.
 struct NameState: Record {
@@ -11,6 +12,11 @@ struct NameState: Record {
         var privatePorts: [NetworkPort] = []
         /// A container's own host name, which must keep leading to its own address.
         var hostname: String?
+        /// Both are set for a container on a bridge, unless release 0.4 has started it.
+        var seat: BridgeSeat?
+        var macAddress: String?
+        /// The user of a run on the node's network, if that tells its calls from other organisations'.
+        var user: UInt32?
     }
 
     /// By assembly.
@@ -20,6 +26,10 @@ struct NameState: Record {
     private(set) var addresses: [String: IPAddress] = [:]
     /// The last answer for each node that is known by a host name.
     var resolved: [String: IPAddress] = [:]
+    /// By node; nil in a state of release 0.4.
+    var subnets: [String: ContainerSubnet]?
+    /// The subnets of other nodes to which probes get through.
+    var proved: Set<ContainerSubnet>?
 
     /// Takes an assembly's record from the store; nil if it has none.
     mutating func receive(_ record: NameRecord?, of assembly: String) {
@@ -47,8 +57,13 @@ struct NameState: Record {
     var saved: NameState {
         var state = self
         state.records = Dictionary(visible.map { ($0.assembly, $0.record) }) { first, _ in first }
+        let nodes = Set(own.values.flatMap { ($0.nodes ?? [:]).keys })
+        state.subnets = subnets?.filter { nodes.contains($0.key) }
         return state
     }
+
+    /// The records of the members' own assemblies.
+    var own: [String: NameRecord] { members.keys.reduce(into: [:]) { $0[$1.assembly] = records[$1.assembly] } }
 
     /// The addresses of all nodes in the visible records, as these write them.
     var hosts: Set<String> {
@@ -76,14 +91,15 @@ struct NameState: Record {
         }
     }
 
-    /// The names that an assembly's runs see, their own first. The first of two equal names wins.
-    func entries(for assembly: String) -> [HostsFile.Entry] {
+    /// The names that the runs of an assembly's component see, their own first. The first of two equal names wins.
+    func entries(for assembly: String, component caller: String) -> [HostsFile.Entry] {
         guard let own = records[assembly] else { return [] }
+        let networks = own.components.first { $0.name == caller }?.networks
         let others = visible.filter { $0.assembly != assembly && $0.record.organisation == own.organisation }
         var seen: Set<String> = []
         var entries: [HostsFile.Entry] = []
         for (name, record) in [(assembly: assembly, record: own)] + others {
-            for component in record.components {
+            for component in record.components where name != assembly || !own.separates(networks, from: component) {
                 let full = "\(component.name).\(name)"
                 let short = name == assembly ? [component.name] + (component.aliases ?? []) : []
                 let names = (short + [full]).filter { Names.isHostName($0) && seen.insert($0.lowercased()).inserted }

@@ -37,14 +37,24 @@ package final class NodeNames: AgentPart {
     private let installer: Mutex<NameInstaller>
     private let queue = DispatchQueue(label: "agent.names")
     private let changes = Wakeup()
+    private let locate: Locator
+    /// nil on a node that other nodes cannot route to.
+    private let overlay: Overlay?
+    private let bridge: SubnetBridge
 
     /// - Parameter locate: finds a run's container. It must answer at once.
-    package init(_ context: NodeContext, locate: @escaping Locator) {
+    package init(_ context: NodeContext, locate: @escaping Locator) async {
         let installer = NameInstaller(context, locate: locate)
         self.context = context
         self.installer = Mutex(installer)
         knowledge = Mutex(Knowledge(state: installer.saved))
+        self.locate = locate
+        overlay = await Overlay(context)
+        bridge = SubnetBridge(context)
     }
+
+    /// The report for the node's record; nil if it needs no subnet.
+    package var report: AddressReport? { overlay?.report(bridgeProblem: bridge.problem) }
 
     // MARK: Runs
 
@@ -52,25 +62,57 @@ package final class NodeNames: AgentPart {
     package func admit(_ run: inout PreparedRun) async throws {
         guard run.component.hasNames == true else { return }
         let instance = run.key.instance
-        let member = NameState.Member(run)
-        if !member.isContainer {
+        if run.component.kind != .container {
             let path = "\(context.data.folder(of: instance))/hosts"
             try replaceFile(path, [], mode: 0o644)
             run.hostsFile = path
         }
-        knowledge.withLock {
-            $0.state.members[instance] = member
+        let last = knowledge.withLock { $0.state.members[instance] }
+        let wasRefused =
+            if case .refused? = last.flatMap({ RunKey(instance, directoryName: $0.run) }).map(locate) { true } else {
+                false
+            }
+        // The store is followed only while there is a member. Meanwhile the instance keeps its seat from others.
+        run.seat = run.component.isNamedContainer ? last?.seat : nil
+        knowledge.withLock { [run] in
+            $0.state.members[instance] = NameState.Member(run)
             $0.absent.remove(instance)
         }
         changes.signal()
         try await awaitRecord(of: instance.assembly)
+        if run.component.isNamedContainer { try await seat(&run, keepsAddress: !wasRefused) }
         try await install()
         if let path = run.hostsFile, try readSmallFile(path)?.isEmpty != false {
             throw AgentError("cannot write \(path)")
         }
-        run.hostNames = knowledge.withLock { $0.state.entries(for: instance.assembly) }.flatMap { entry in
-            entry.names.map { ($0, entry.address.description) }
+        run.hostNames = knowledge.withLock { $0.state.entries(for: instance.assembly, component: instance.component) }
+            .flatMap { entry in
+                entry.names.map { ($0, entry.address.description) }
+            }
+    }
+
+    /// Gives a container its addresses. Without a subnet that works, it starts on the engine's own bridge.
+    private func seat(_ run: inout PreparedRun, keepsAddress: Bool) async throws {
+        var subnet = try await awaitSubnet(for: run.key.instance.assembly)
+        if let wanted = subnet, try await !bridge.prepare(wanted) { subnet = nil }
+        knowledge.withLock { known in
+            var random = SystemRandomNumberGenerator()
+            run.seat = known.state.seat(for: run.key.instance, in: subnet, keepsAddress: keepsAddress, using: &random)
+            known.state.members[run.key.instance] = NameState.Member(run)
         }
+        if let subnet, run.seat?.address == nil {
+            bridge.problem = "its containers have all addresses of \(subnet); add a node for some of them"
+        }
+    }
+
+    /// The engine gives a new node its subnet within seconds. One that gives none, as in release 0.4, names no nodes.
+    private func awaitSubnet(for assembly: String) async throws -> ContainerSubnet? {
+        guard let interface = overlay?.interface else { return nil }
+        let node = context.configuration.nodeName
+        try await poll(every: .milliseconds(50), atMost: .seconds(10)) {
+            knowledge.withLock { $0.state.subnets?[node] != nil || $0.state.records[assembly]?.nodes == nil }
+        }
+        return knowledge.withLock { $0.state.subnets?[node] }.flatMap { interface.isFree($0) ? $0 : nil }
     }
 
     /// Any run may get the ports or the container's address of one that has ended, so the rules must be checked.
@@ -113,6 +155,11 @@ package final class NodeNames: AgentPart {
     package func run() async {
         var following: Task<Void, Never>?
         if knowledge.withLock({ !$0.state.members.isEmpty }) { changes.signal() }
+        let proved = knowledge.withLock { $0.state.proved ?? [] }
+        async let _: Void? = overlay?.run(proved: proved) { [self] proved in
+            knowledge.withLock { $0.state.proved = proved }
+            changes.signal()
+        }
         let loop = context.controllers.loop(.names, wakeup: changes, retries: .seconds(2) ... .seconds(8))
         await loop.run(first: .after(nil, gap: .zero)) {
             if knowledge.withLock({ $0.state.members.isEmpty }) {
@@ -139,6 +186,9 @@ package final class NodeNames: AgentPart {
         async let reading: Void = NameFollower(context: context).run { self.receive($0) }
         while (try? await Task.sleep(for: Self.checkInterval)) != nil {
             dropAbsentMembers()
+            if knowledge.withLock({ $0.state.members.values.contains { $0.seat?.address != nil } }) {
+                await bridge.passDocker()
+            }
             knowledge.withLock { $0.isReloadDue = true }
             changes.signal()
         }
@@ -149,6 +199,9 @@ package final class NodeNames: AgentPart {
         knowledge.withLock { known in
             if news.isComplete { known.state.records = known.state.records.filter { news.records[$0.key] != nil } }
             for (assembly, record) in news.records { known.state.receive(record, of: assembly) }
+            var subnets = news.isComplete ? [:] : known.state.subnets ?? [:]
+            for (node, subnet) in news.subnets { subnets[node] = subnet }
+            known.state.subnets = subnets
             known.revision = news.revision
         }
         changes.signal()
@@ -177,7 +230,8 @@ package final class NodeNames: AgentPart {
                 return known.state.saved
             }
             return try installer.withLock { installer in
-                try installer.install(state, again: again)
+                defer { overlay?.follow(installer.overlay) }
+                try installer.install(state, interface: overlay?.interface, again: again)
                 return (installer.awaitsContainer, installer.formerPrimaries.takeCommands())
             }
         }
@@ -204,5 +258,11 @@ extension NameState.Member {
         self.init(
             run: run.key.directoryName, isContainer: run.component.kind == .container, privatePorts: ports,
             hostname: run.component.container?.options?.hostname)
+        seat = run.seat
+        macAddress = run.seat.map { run.macPrefix.address(ofSeat: $0.number) }
+        guard run.component.container?.network != .bridge else { return }
+        // In a secure cluster, root also works for other organisations.
+        let user = run.owner?.uid ?? geteuid()
+        self.user = user == 0 && run.limits != nil ? nil : user
     }
 }

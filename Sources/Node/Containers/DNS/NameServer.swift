@@ -9,6 +9,9 @@ import NodeKit
 /// network, so a question that is passed on reaches only what the container itself may reach.
 struct NameServer: Sendable {
     static let address = "127.0.0.11"
+    /// On a network other than its own bridge, Docker answers at the usual address itself, and asks this one.
+    static let addressBehindDocker = "127.0.0.12"
+    static let addresses = [address, addressBehindDocker]
 
     /// A question that another server has yet to answer.
     private struct Passed {
@@ -29,14 +32,14 @@ struct NameServer: Sendable {
     }
 
     /// Serves on a thread of its own, until the attendant ends.
-    func start() {
+    func start(at address: String) {
         Thread.detachNewThread {
-            guard cguard_enter_network(pid) == 0, let own = Self.port53(Self.address),
+            guard cguard_enter_network(pid) == 0, let own = Self.port53(address),
                 let listener = Self.open(own, by: bind)
             else {
                 // A container that has ended at once has no network any more, and asks for nothing.
                 guard errno != ENOENT, errno != ESRCH else { return }
-                return RunLog.say("DNS is not answered at \(Self.address): \(String(cString: strerror(errno)))")
+                return RunLog.say("DNS is not answered at \(address): \(String(cString: strerror(errno)))")
             }
             serve(listener)
         }

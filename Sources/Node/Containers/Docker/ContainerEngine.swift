@@ -17,6 +17,8 @@ package final class ContainerEngine: Sendable {
         var bodyMayIdle = false
         /// A tar archive to send in place of ``body``.
         var upload: TarStream?
+        /// The version of the API that a path of podman's own needs; nil for the agreed one.
+        var version: String?
     }
 
     /// The most bytes of an answer that is read whole.
@@ -48,7 +50,8 @@ package final class ContainerEngine: Sendable {
     func stream(_ request: Request, receive: (WebClient.Piece) throws -> Void) async throws {
         do {
             var request = request
-            request.path = "/v1.\(try await agreeOnVersion())\(request.path)"
+            let agreed = "1.\(try await agreeOnVersion())"
+            request.path = "/v\(request.version ?? agreed)\(request.path)"
             try await exchange(request, receive: receive)
         } catch {
             // Another release of the engine may answer next time.

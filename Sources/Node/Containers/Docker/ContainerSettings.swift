@@ -72,7 +72,7 @@ package struct ContainerSettings: Codable, Sendable {
     var stdinOnce: Bool?
     var attachStdin: Bool?
     var macAddress: String?
-    var networkingConfig: [String: [String: [String: String]]]?
+    var networkingConfig: [String: [String: Endpoint]]?
 
     package init(image: ImageName) { self.image = image.description }
 
@@ -88,7 +88,7 @@ package struct ContainerSettings: Codable, Sendable {
         hostConfig.portBindings[name, default: []].append(["HostIp": address, "HostPort": "\(port)"])
     }
 
-    /// Gives the container a standard input, and takes its ports and its MAC address, which a run may be using.
+    /// Gives the container a standard input, and takes its ports and its addresses, which a run may be using.
     package mutating func makeInteractive(hasTerminal: Bool) {
         tty = hasTerminal
         openStdin = true
@@ -98,17 +98,7 @@ package struct ContainerSettings: Codable, Sendable {
         hostConfig.portBindings = [:]
         macAddress = nil
         networkingConfig = nil
-    }
-
-    package var macPrefix: MACPrefix? { macAddress.flatMap(MACPrefix.init(of:)) }
-
-    /// Connects the container to the engine's bridge with this MAC address.
-    package mutating func useBridge(macAddress: String) {
-        // Older releases of Docker read the first field, and podman 4 only the second. Their bridges have different
-        // names, and both accept `default`.
-        self.macAddress = macAddress
-        networkingConfig = ["EndpointsConfig": ["default": ["MacAddress": macAddress]]]
-        hostConfig.networkMode = "default"
+        if hostConfig.networkMode.hasPrefix(ContainerSubnet.bridgePrefix) { hostConfig.networkMode = "default" }
     }
 
     /// Limits CPU time, and memory together with swap.

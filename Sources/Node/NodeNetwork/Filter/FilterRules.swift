@@ -10,18 +10,6 @@ struct FilterRules: Hashable {
         var uplinks: [String]
     }
 
-    struct Chain {
-        var name: String
-        var hook: String?
-        var rules: [String]
-
-        init(_ name: String, hook: String? = nil, _ rules: [String]) {
-            self.name = name
-            self.hook = hook
-            self.rules = rules
-        }
-    }
-
     var settings: NetworkSettings
     /// nil on a node that reaches no others.
     var place: Place?
@@ -40,7 +28,7 @@ struct FilterRules: Hashable {
     /// The reset frees the listener's place for the connection, so that refused callers cannot fill its queue.
     static let refusingAnswer = ["\(isSynAck) update @guarded { tcp sport } reject with tcp reset", "drop"]
     /// A listener with a full queue answers by a cookie, which has no socket and so no user.
-    static let droppingCookies = Chain("cookie", ["meta skuid 0-4294967294 return", "drop"])
+    static let droppingCookies = FilterChain("cookie", ["meta skuid 0-4294967294 return", "drop"])
     static let checkingCookie = "\(isSynAck) tcp sport @guarded jump cookie"
     private static let guardedPorts =
         "set guarded { type inet_service; flags dynamic, timeout; timeout 5m; size 65535; }"
@@ -63,26 +51,11 @@ struct FilterRules: Hashable {
             + Self.replacing("bridge \(table)", sets: WallRules.bridgeSets, walls?.bridgeChains ?? [])
     }
 
-    private static func replacing(_ table: String, sets: [String], _ chains: [Chain]) -> String {
+    private static func replacing(_ table: String, sets: [String], _ chains: [FilterChain]) -> String {
         var lines = ["table \(table)", "\(chains.isEmpty ? "delete" : "flush") table \(table)"]
         if !chains.isEmpty {
-            lines += ["table \(table) {"] + sets
-            for chain in chains {
-                lines += ["chain \(chain.name) {"] + (chain.hook.map { ["type \($0);"] } ?? []) + chain.rules + ["}"]
-            }
-            lines.append("}")
+            lines += ["table \(table) {"] + sets + chains.flatMap(\.lines) + ["}"]
         }
         return lines.joined(separator: "\n") + "\n"
     }
-}
-
-/// Returns the rule that `make` builds around a set, or none if the set is empty, which nftables refuses.
-func rule(over elements: some Sequence<String>, _ make: (String) -> String) -> [String] {
-    let list = Set(elements).sorted()
-    return list.isEmpty ? [] : [make("{ \(list.joined(separator: ", ")) }")]
-}
-
-extension NetworkPort {
-    /// Its element in a set for `meta l4proto . th dport`.
-    var element: String { "\(protocolName) . \(number)" }
 }

@@ -1,4 +1,5 @@
 import LaunchModel
+import NodeKit
 
 /// The chains that keep the components' traffic inside the private network. The routes are the ``TunnelPlan``'s.
 struct PrivateRules {
@@ -14,7 +15,7 @@ struct PrivateRules {
         own = place.address
     }
 
-    var chains: [FilterRules.Chain] {
+    var chains: [FilterChain] {
         // A peer must not use this node as its router.
         let onlyToNode = "iifname \(Self.tunnel) \(own.family) daddr != \(own) drop"
         let hook = "filter hook prerouting priority -170"
@@ -52,7 +53,7 @@ struct PrivateRules {
     private var forwarding: [String] {
         // A container does not know the tunnel's MTU.
         ["oifname \(Self.tunnel) tcp flags & syn == syn tcp option maxseg size set rt mtu"]
-            + ["\(all.isBridge("oif")) accept"]
+            + ["\(all.isBridge("oif")) accept", "oifname \"\(ContainerSubnet.overlayPrefix)*\" accept"]
             // A neighbour in the provider's network could route to a container's own address.
             + rule(over: all.residents.compactMap(\.macPrefix?.description)) {
                 "ct direction reply ct status & dnat == 0 \(all.isBridge("iif")) \(FilterRules.sourcePrefix) \($0) drop"

@@ -44,7 +44,7 @@ struct WallRules {
         all.settings.privateNetwork == .off ? [] : ["\(FilterRules.isTunnel) accept"]
     }
 
-    var chains: [FilterRules.Chain] {
+    var chains: [FilterChain] {
         let checkPorts = "\(Self.isTagged) fib daddr type local jump ports"
         let isAnswer = "ct direction reply \(Self.isTagged)"
         let owners = Dictionary(all.residents.map { ($0.user, $0.tag) }) { first, _ in first }
@@ -104,7 +104,7 @@ struct WallRules {
         }.sorted()
     }
 
-    private func chains(of tag: WallTag) -> [FilterRules.Chain] {
+    private func chains(of tag: WallTag) -> [FilterChain] {
         let number = tag.rawValue
         let isOwn = "ct mark & 0xffff == \(number) return"
         return [
@@ -124,7 +124,7 @@ struct WallRules {
         ]
     }
 
-    private var containerChains: [FilterRules.Chain] {
+    private var containerChains: [FilterChain] {
         func byPrefix(_ action: String) -> [String] {
             rule(over: tags.map { "\(MACPrefix($0)) : goto \(action)_\($0.rawValue)" }) {
                 "\(FilterRules.sourcePrefix) vmap \($0)"
@@ -145,7 +145,7 @@ struct WallRules {
     }
 
     /// The tag travels in a field that the first packet of a connection does not need.
-    private var nodeChains: [FilterRules.Chain] {
+    private var nodeChains: [FilterChain] {
         guard let own = all.place?.address, !all.nodes.isEmpty else { return [.init("from_node", [])] }
         // The kernel does not write the whole flow label, which begins within a byte.
         let field = own.isSix ? "@nh,16,16" : "ip id"
@@ -180,7 +180,7 @@ struct WallRules {
     }
 
     /// Frames between two containers of a bridge need not pass the chains above, and have no connection to mark.
-    var bridgeChains: [FilterRules.Chain] {
+    var bridgeChains: [FilterChain] {
         guard all.residents.contains(where: \.isOnBridge) else { return [] }
         let destination = "ether daddr & ff:ff:ff:00:00:00"
         let allowed = tags.map { tag in

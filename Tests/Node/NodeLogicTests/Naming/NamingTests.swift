@@ -33,8 +33,8 @@ private func translations(_ state: NameState, on node: NameRules.Node = .init(na
     var state = makeState()
     state.members[id("bank.db.0")] = NameState.Member(run: "1.1", isContainer: false)
     state.assignAddresses()
-    #expect(state.entries(for: "shop").map(\.names) == [["db", "My_DB", "db.shop"], ["db.blog"]])
-    #expect(state.entries(for: "bank").map(\.names) == [["db", "db.bank"]])
+    #expect(state.entries(for: "shop", component: "web").map(\.names) == [["db", "My_DB", "db.shop"], ["db.blog"]])
+    #expect(state.entries(for: "bank", component: "db").map(\.names) == [["db", "db.bank"]])
     #expect(makeState().saved.records.keys.sorted() == ["blog", "shop"])
 }
 

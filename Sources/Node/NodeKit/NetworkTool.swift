@@ -1,27 +1,32 @@
 import ChildProcess
 import Foundation
-import NodeKit
 
 /// A program that reads or changes the machine's network.
-enum NetworkTool: String {
-    case ip, nft, wg
+package enum NetworkTool: String {
+    case ip, bridge, nft, iptables, wg
     case wireguardGo = "wireguard-go"
 
     /// An address or a route in the output of `ip --json`.
-    struct Device: Decodable { var ifname, dev: String? }
+    package struct Device: Decodable { package var ifname, ifalias, dev, dst: String? }
 
     private var debianPackage: String {
         switch self {
-        case .ip: "iproute2"
+        case .ip, .bridge: "iproute2"
         case .nft: "nftables"
         case .wg: "wireguard-tools"
-        case .wireguardGo: rawValue
+        case .iptables, .wireguardGo: rawValue
         }
     }
 
     /// Returns its output.
     @discardableResult
-    func callAsFunction(_ arguments: String..., input: String = "") async throws(AgentError) -> [UInt8] {
+    package func callAsFunction(_ arguments: String..., input: String = "") async throws(AgentError) -> [UInt8] {
+        try await run(arguments, input: input)
+    }
+
+    /// Returns its output.
+    @discardableResult
+    package func run(_ arguments: [String], input: String = "") async throws(AgentError) -> [UInt8] {
         let path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
         var child = ChildProcess(rawValue, arguments, environment: ["PATH": path])
         child.input = Array(input.utf8)
@@ -42,7 +47,7 @@ enum NetworkTool: String {
 
 extension [UInt8] {
     /// Reads a list that `ip --json` has printed.
-    func listed<Entry: Decodable>(as _: Entry.Type) -> [Entry] {
+    package func listed<Entry: Decodable>(as _: Entry.Type) -> [Entry] {
         (try? JSONDecoder().decode([Entry].self, from: Data(self))) ?? []
     }
 }

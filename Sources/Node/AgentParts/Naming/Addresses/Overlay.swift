@@ -1,0 +1,133 @@
+import Dispatch
+import Glibc
+import LaunchModel
+import NodeKit
+import Synchronization
+import Waiting
+
+/// Keeps the VXLAN interface as its ``OverlayPlan`` wants it, and probes the peers.
+final class Overlay: Sendable {
+    private struct Shared {
+        /// The plan whose rules the kernel has.
+        var plan: OverlayPlan?
+        var isKnown = false
+        var silent: [String] = []
+        var problem: String?
+    }
+
+    /// Somebody may have deleted the interface or its routes, so they are installed again this often.
+    private static let checkInterval = Duration.seconds(30)
+
+    private let context: NodeContext
+    private let name: String
+    private let otherNetworks: [IPRange]
+    private let shared = Mutex(Shared())
+    private let changes = Wakeup()
+
+    /// Returns nil if the node cannot take part.
+    init?(_ context: NodeContext) async {
+        let host = context.configuration.advertiseHost
+        guard NodeNames.isPossible, host != "localhost", !host.contains(":"), IPAddress(host)?.isLoopback != true,
+            let routes = try? await NetworkTool.ip("-4", "--json", "route", "show", "table", "all", "type", "unicast")
+        else { return nil }
+        self.context = context
+        name = ContainerSubnet.overlayPrefix + context.data.identity.prefix(6)
+        otherNetworks = Self.networks(of: routes.listed(as: NetworkTool.Device.self))
+    }
+
+    /// Leaves out our own routes, and those that stand for the default route, as a VPN's two halves do.
+    static func networks(of routes: [NetworkTool.Device]) -> [IPRange] {
+        let foreign = routes.filter { route in
+            ![ContainerSubnet.overlayPrefix, ContainerSubnet.bridgePrefix].contains { route.dev?.hasPrefix($0) == true }
+        }
+        return Set(foreign.compactMap { $0.dst.flatMap { IPRange($0) } }).filter { $0.prefix >= 8 }
+            .sorted { ($0.prefix, $0.first) < ($1.prefix, $1.first) }
+    }
+
+    /// nil until the agent knows its cluster.
+    var interface: OverlayPlan.Interface? {
+        context.data.readCluster().map {
+            .init(name: name, identifier: "overlay \($0.id)".stableHash % 0xFF_FFFF + 1, otherNetworks: otherNetworks)
+        }
+    }
+
+    /// - Parameter bridgeProblem: the reason why containers get no address here. It matters only beside other nodes.
+    func report(bridgeProblem: String?) -> AddressReport {
+        let known = shared.withLock { $0 }
+        var report = AddressReport(networks: otherNetworks.prefix(AddressReport.longestList).map(\.description))
+        report.silent = known.silent.isEmpty ? nil : Array(known.silent.prefix(AddressReport.longestList))
+        let overlap = known.plan?.hidden.min().map {
+            "a network of its own overlaps the containers' subnet \($0); name other ranges in MEGAMD_CONTAINER_RANGES"
+        }
+        report.problem = overlap ?? known.problem ?? (known.plan?.peers.isEmpty == false ? bridgeProblem : nil)
+        return report
+    }
+
+    /// Takes the plan whose rules have been loaded. The interface must never be there without them.
+    func follow(_ plan: OverlayPlan?) {
+        let isNews = shared.withLock { !exchange(&$0.isKnown, with: true) || $0.plan != plan }
+        shared.withLock { $0.plan = plan }
+        if isNews { changes.signal() }
+    }
+
+    /// Works until its task is cancelled.
+    ///
+    /// - Parameter tell: gets the subnets to which probes get through, whenever they change.
+    func run(proved: Set<ContainerSubnet>, tell: @Sendable (Set<ContainerSubnet>) -> Void) async {
+        var proofs = PathProofs(proved: proved)
+        var installed: (plan: OverlayPlan, at: ContinuousClock.Instant)?
+        await context.controllers.loop(.names, wakeup: changes).run(first: .atChange) {
+            let plan = shared.withLock { $0.plan }.flatMap { $0.peers.isEmpty ? nil : $0 }
+            let asked = Set((plan?.peers ?? [:]).values.filter(\.hasContainers).map(\.subnet))
+            var (answered, problem) = (Set<ContainerSubnet>(), String?.none)
+            do {
+                if let plan, installed.map({ $0.plan != plan || .now - $0.at > Self.checkInterval }) ?? true {
+                    installed = nil
+                    try await install(plan)
+                    installed = (plan, .now)
+                } else if plan == nil {
+                    installed = nil
+                    try await remove()
+                }
+                answered = try await DispatchQueue.global().result { try MirrorProbe.answering(among: asked) }
+            } catch {
+                // The declared ports work all the same, so this opens no incident.
+                try Task.checkCancellation()
+                problem = "\(error)"
+            }
+            let before = proofs.proved
+            proofs.note(asked: asked, answered: answered, at: .now)
+            if proofs.proved != before { tell(proofs.proved) }
+            let silent = proofs.silent(at: .now)
+            let isNews = shared.withLock { known in
+                known.silent = (plan?.peers ?? [:]).filter { silent.contains($0.value.subnet) }.keys.sorted()
+                return exchange(&known.problem, with: problem) != problem
+            }
+            if isNews, let problem {
+                context.logger.error("cannot route to other nodes' containers", metadata: ["error": "\(problem)"])
+            }
+            return .after(plan == nil ? nil : proofs.pause(at: .now), gap: .milliseconds(100))
+        }
+    }
+
+    private func install(_ plan: OverlayPlan) async throws(AgentError) {
+        // The alias keeps the settings, so that the next agent leaves a right interface and its connections alone.
+        let settings = plan.device.joined(separator: " ")
+        let listed = try? await NetworkTool.ip("--json", "link", "show", "dev", name)
+        if listed?.listed(as: NetworkTool.Device.self).first?.ifalias != settings {
+            try await remove()
+            try await NetworkTool.ip.run(["link", "add", name] + plan.device)
+            try await NetworkTool.ip("link", "set", name, "alias", settings)
+        }
+        let routes = try await NetworkTool.ip("-4", "--json", "route", "show", "dev", name)
+        let present = routes.listed(as: NetworkTool.Device.self).compactMap { $0.dst.flatMap { IPRange($0) } }
+        try await NetworkTool.bridge("-batch", "-", input: plan.destinations.map { $0 + "\n" }.joined())
+        let lines = plan.routes(
+            replacing: Set(present.filter { $0.prefix == 24 }.map { ContainerSubnet(around: $0.first) }))
+        try await NetworkTool.ip("-batch", "-", input: lines.map { $0 + "\n" }.joined())
+    }
+
+    private func remove() async throws(AgentError) {
+        if if_nametoindex(name) != 0 { try await NetworkTool.ip("link", "delete", name) }
+    }
+}

@@ -1,0 +1,85 @@
+import LaunchModel
+import NodeKit
+
+/// The chains that guard the overlay. VXLAN has no authentication, so these decide who gets in.
+extension OverlayPlan {
+    /// The kernel copies the mark of an inner packet to the outer one, and no component can set it.
+    private static let mark = ContainerSubnet.port
+    private static let isVXLAN = "udp dport \(ContainerSubnet.port)"
+    private static let known = "ct state established,related accept"
+
+    private var name: String { "\"\(interface.name)\"" }
+    private var hosts: [String] { peers.values.map(\.host.description) }
+    private var subnets: [String] { peers.values.map(\.subnet.description) }
+
+    /// - Parameter gates: the rules that let callers of this node use containers' addresses.
+    func chains(gates: [String]) -> [FilterChain] {
+        // A neighbour in the provider's network could route to the subnet.
+        let closed = FilterChain(
+            "subnet", hook: "filter hook forward priority -15",
+            ["ip daddr != \(own) accept", Self.known, "iifname \(name) accept", "meta iifkind \"bridge\" accept"]
+                + ["ct status dnat accept", "drop"])
+        guard !peers.isEmpty else { return [closed] }
+        let toPeers = rule(over: subnets) { "ip daddr \($0) jump leaving" }
+        // Only a caller that reaches all ports has got an address in the overlay for a name.
+        // Root may only probe, because it also pulls images and reaches buckets for organisations.
+        let isProbe = "icmp type echo-request"
+        let leaving =
+            [Self.known, "ct original ip daddr \(Naming.range) accept", "meta skuid 0 \(isProbe) accept"] + gates
+        let arriving = admissions.sorted { $0.key < $1.key }.flatMap { _, one in
+            rule(over: one.containers.map(\.description)) { $0 }.flatMap { containers in
+                rule(over: one.callers.map(\.description)) { "ip daddr \(containers) ip saddr \($0) accept" }
+            }
+        }
+        return [closed] + outerChains + [
+            .init("leaving", leaving + ["drop"]),
+            .init(
+                "arriving", [Self.known, "\(isProbe) ct original ip daddr \(own.mirror) accept"] + arriving + ["drop"]),
+            .init("for_node", [Self.known, "\(isProbe) ip daddr \(own.link) accept", "drop"]),
+            .init(
+                "overlay_mirror", hook: "nat hook prerouting priority -111",
+                ["iifname \(name) ip daddr \(own.mirror) \(isProbe) dnat ip to ip saddr"]),
+            .init(
+                "overlay_input", hook: "filter hook input priority -20",
+                ["\(Self.isVXLAN) goto from_peer", "iifname \(name) goto for_node"]),
+            .init(
+                "overlay_output", hook: "filter hook output priority -20",
+                rule(over: hosts) { "\(Self.isVXLAN) meta mark != \(Self.mark) ip daddr \($0) drop" } + toPeers),
+            .init(
+                "overlay_forward", hook: "filter hook forward priority -20",
+                rule(over: hosts) { "\(Self.isVXLAN) ip daddr \($0) drop" }
+                    // A container does not know the overlay's MTU.
+                    + ["oifname \(name) tcp flags & syn == syn tcp option maxseg size set rt mtu"]
+                    + ["iifname \(name) goto arriving"] + toPeers),
+            // The first rule comes before the engine's masquerading, and so keeps a container's address.
+            .init(
+                "overlay_source", hook: "nat hook postrouting priority 85",
+                [
+                    "oifname \(name) ip saddr \(own.containers.lowerBound)-\(own.containers.upperBound) snat ip to ip saddr",
+                    "oifname \(name) snat ip to \(own.link)",
+                ]),
+            // Before the routes are there, a packet would take the default route.
+            .init(
+                "overlay_out", hook: "filter hook postrouting priority 180",
+                ["oifname \(name) meta mark set \(Self.mark) accept"] + rule(over: subnets) { "ip daddr \($0) drop" }),
+        ]
+    }
+
+    /// Accept VXLAN only from the peers, and from each only with the addresses of its own subnet.
+    private var outerChains: [FilterChain] {
+        // After UDP's and VXLAN's headers come Ethernet's, with the type at its end, and IPv4's.
+        let (innerType, innerSubnet) = ("@th,224,16", "@th,336,24")
+        let byHost = Dictionary(grouping: peers.values, by: \.host).sorted { $0.key < $1.key }
+        let checks = byHost.map { host, peers in
+            FilterChain(
+                "peer_\(host.bits)",
+                peers.map(\.subnet).sorted().map { "\(innerSubnet) \($0.range.first.bits >> 8) accept" } + ["drop"])
+        }
+        // A component of a peer could send to another address of this machine, which that node's rule does not know.
+        let atOwn = source.map { "ip daddr \($0) " } ?? ""
+        let dispatch = rule(over: byHost.map { "\($0.key) : goto peer_\($0.key.bits)" }) {
+            "\(atOwn)\(innerType) 0x0800 ip saddr vmap \($0)"
+        }
+        return checks + [.init("from_peer", dispatch + ["drop"])]
+    }
+}
