@@ -134,26 +134,22 @@ ACCEPTED = [
         "an alias in `links`", "is known to the service that links", "is known to all services, like every other name",
         {"names": [r"main-db\.0 name linked: none -> known", r"main-db\.0 reaches linked:8000/tcp: none -> open"]},
     ),
+    Listed(
+        "busybox's `ping`, also as root", "is answered", "is denied, because it knows only raw sockets; a `ping` that uses ICMP sockets works",
+        {"ping": ["output answered: 1 -> none", "output denied: none -> 1"]},
+    ),
+    Listed(
+        "the capability `MKNOD`", "gives it", "adds it only in an open cluster, because a device in a volume would outlast the container",
+        {"plain": ["capability MKNOD: allowed -> none"]}, is_general=True, podman=NEW_PODMAN,
+    ),
+    Listed(
+        "`AUDIT_WRITE` for a user other than root", "keeps it for set-user-ID programs", "lacks it, because podman would give it to the user itself",
+        {"user-by-name": ["capability AUDIT_WRITE: allowed -> none"]}, is_general=True, podman=NEW_PODMAN,
+    ),
 ]  # fmt: skip
 
 # These should behave as on Docker, and do not yet.
 FAULTS = [
-    Listed(
-        "supplementary groups", "include the user's own group", "lack it",
-        {"plain": [r"process Groups: \d+ -> "]}, is_general=True,
-    ),
-    Listed(
-        "`TERM`", "is set only with `tty`", "is always `xterm`",
-        {"plain": [r"variable TERM: none -> xterm"]}, is_general=True, podman=OLD_PODMAN,
-    ),
-    Listed(
-        "the capabilities `AUDIT_WRITE` and `MKNOD`", "gives them", "gives them only by `cap_add`",
-        {"plain": ["capability AUDIT_WRITE: allowed -> none", "capability MKNOD: allowed -> none"]}, is_general=True, podman=NEW_PODMAN,
-    ),
-    Listed(
-        "busybox's `ping`, also as root", "is answered", "is denied, because it needs a raw socket",
-        {"ping": ["output answered: 1 -> none", "output denied: none -> 1"]},
-    ),
     Listed(
         "a port that nothing declares", "is open to the other services", "is closed; name it in `expose`",
         {"port-undeclared-tcp": [r"reaches \S+/tcp: open -> none"], "port-undeclared-udp": [r"reaches \S+/udp: open -> none"]},

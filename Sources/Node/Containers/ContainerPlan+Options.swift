@@ -41,6 +41,10 @@ extension ContainerPlan {
         settings.tty = options.hasTerminal
         settings.openStdin = options.keepsInputOpen
         settings.addDockersDefaults(on: engine, isConfined: isConfined)
+        if engine.isPodman {
+            settings.addDockersProcess(
+                imageUser: run.imageUser, imageVariables: run.imageVariables, isConfined: isConfined)
+        }
         holdsInput = engine.isPodman && options.keepsInputOpen == true && options.hasTerminal != true
         sharesPids = engine.sharesPids
         postStart = options.postStart?.map(confined)

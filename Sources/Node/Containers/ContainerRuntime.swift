@@ -77,6 +77,7 @@ package final class ContainerRuntime: Runtime {
             run.exposedPorts = run.component.portsOpenedByRoutes
         }
         run.imageVariables = Set((image.env ?? []).map { String($0.prefix { $0 != "=" }) })
+        run.imageUser = image.user
         try await inherit(from: image, container, &run)
         guard run.component.volumes?.contains(where: { $0.isFilledFromImage == true }) == true || !run.imageData.isEmpty
         else { return }

@@ -51,6 +51,8 @@ package struct PreparedRun: Sendable {
     package var image: ImageTraits?
     /// The directories that keep the data of the image's `VOLUME`s, by their paths in the container.
     package var imageData: [String: String] = [:]
+    /// The image's `USER`; nil or empty if it names none.
+    package var imageUser: String?
     /// The names of the image's variables. Its own way to find its authorities stays.
     package var imageVariables: Set<String> = []
     /// Lines for the beginning of a container's log.

@@ -67,6 +67,8 @@ package struct ContainerSettings: Codable, Sendable {
     package var hostConfig = Host()
     var exposedPorts: [String: [String: String]] = [:]
     var hostname: String?
+    /// The default variables to leave out. Only podman knows this field.
+    var unsetEnv: [String]?
     var tty: Bool?
     var openStdin: Bool?
     var stdinOnce: Bool?

@@ -16,6 +16,16 @@ import Testing
         return settings.hostConfig
     }
 
+    private func process(
+        imageUser: String? = nil, imageVariables: Set<String> = [], isConfined: Bool? = nil,
+        _ change: (inout ContainerSettings) -> Void = { _ in }
+    ) -> ContainerSettings {
+        var settings = ContainerSettings(image: ImageName("app"))
+        change(&settings)
+        settings.addDockersProcess(imageUser: imageUser, imageVariables: imageVariables, isConfined: isConfined)
+        return settings
+    }
+
     private func inFolder(_ body: (String) throws -> Void) throws {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent(UUID().uuidString).path
         defer { try? FileManager.default.removeItem(atPath: folder) }
@@ -81,5 +91,27 @@ import Testing
 
     @Test func aLiveProcessHasNotEnded() {
         #expect(!Kernel.hasEnded(getpid()) && Kernel.hasEnded(.max))
+    }
+
+    @Test func onlyATerminalOrTheImageSetsTERM() {
+        #expect(process().unsetEnv == ["TERM"])
+        #expect(process { $0.tty = true }.unsetEnv == nil)
+        #expect(process(imageVariables: ["TERM"]).unsetEnv == nil)
+    }
+
+    @Test func rootsGroupIsAddedOnlyIfNoUserIsNamed() {
+        #expect(process(imageUser: "").hostConfig.groupAdd == ["0"])
+        #expect(process { $0.hostConfig.groupAdd = ["42"] }.hostConfig.groupAdd == ["42", "0"])
+        #expect(process(imageUser: "app").hostConfig.groupAdd == nil)
+        #expect(process { $0.user = "70:70" }.hostConfig.groupAdd == nil)
+    }
+
+    @Test func onlyRootGetsDockersCapabilitiesAndASecureClusterAddsNoDevices() {
+        let added = [nil, false, true].map { process(isConfined: $0).hostConfig.capAdd }
+        #expect(added == [["AUDIT_WRITE", "MKNOD"], ["AUDIT_WRITE"], nil])
+        #expect(process(imageUser: "app").hostConfig.capAdd == nil)
+        #expect(process(imageUser: "app") { $0.user = "0:5" }.hostConfig.capAdd?.count == 2)
+        #expect(process { $0.hostConfig.capDrop = ["MKNOD"] }.hostConfig.capAdd == ["AUDIT_WRITE"])
+        #expect(process { $0.hostConfig.capDrop = ["ALL"] }.hostConfig.capAdd == nil)
     }
 }
