@@ -67,7 +67,7 @@ NO_PLACE = {
         scriptInputs stopSignal templatedVariables user workingDirectory""",
     "ComposeExcerpt": "files overlays reading variables",
     "ContainerHook": "command environment user workingDirectory",
-    "ContainerOptions": "capAdd capDrop devices dnsOpt dnsSearch groupAdd hostname nodeNamespaces pidsLimit securityOpt sysctls tmpfs",
+    "ContainerOptions": "capAdd capDrop cpuShares devices dnsOpt dnsSearch groupAdd hostname nodeNamespaces pidsLimit securityOpt sysctls tmpfs",
     "ContainerOptionsLimit": "hard name soft",
     "ContainerSpecification": "digest imageId",
     "Excerpt": "content fileName",

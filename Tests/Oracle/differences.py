@@ -146,6 +146,14 @@ ACCEPTED = [
         "`AUDIT_WRITE` for a user other than root", "keeps it for set-user-ID programs", "lacks it, because podman would give it to the user itself",
         {"user-by-name": ["capability AUDIT_WRITE: allowed -> none"]}, is_general=True, podman=NEW_PODMAN,
     ),
+    Listed(
+        "`cpuset`", "ties the container to those CPUs", "has no effect, with a warning, because the next node may lack them",
+        {"limits-finer": [r"process Cpus_allowed_list: 0 -> \S+"]},
+    ),
+    Listed(
+        "`/tmp`, `/var/tmp` and `/run` with `read_only`", "are the image's folders", "are read-only copies in memory, because podman always mounts them",
+        {"read-only": ["mount /(run|tmp|var/tmp): none -> read-only tmpfs.*", "file /var: none -> d.*"]},
+    ),
 ]  # fmt: skip
 
 # These should behave as on Docker, and do not yet.
@@ -171,18 +179,6 @@ FAULTS = [
     Listed(
         "a service with `volumes_from`", "starts after the other", "may start first; add `depends_on`",
         {"volumes-from": ["order start and owner started: after -> before"]}, is_sporadic=True,
-    ),
-    Listed(
-        "`cpu_shares`, `cpuset`", "limit the container", "have no effect",
-        {"limits-finer": [r"limit cpu\.(shares|weight): \d+ -> \d+", r"process Cpus_allowed_list: 0 -> \S+"]},
-    ),
-    Listed(
-        "`read_only: true`", "leaves nothing writable", "mounts a writable `/tmp`, `/var/tmp` and `/run`",
-        {"read-only": ["mount /(run|tmp|var/tmp): none -> writable tmpfs.*", "file /(tmp/a|var): none -> .*", "output touch: /tmp/a: .*: 1 -> none"]},
-    ),
-    Listed(
-        "programs in a `tmpfs`", "cannot be run", "can be run",
-        {"tmpfs": [r"mount \S+: (writable tmpfs.*) noexec -> \1"]}, is_general=True,
     ),
     Listed(
         "an anonymous volume", "has the mode 0755", "has 0700, so a program that changes its user cannot enter it",

@@ -39,7 +39,8 @@ public struct ComposeFile {
         public var reading = 3
 
         var isFirstReading: Bool { reading < 2 }
-        /// Whether terminals, modes, ranges of ports and a lone service's `expose` count.
+        /// Whether terminals, modes, ranges of ports, a lone service's `expose`, `cpu_shares` and containers' names count,
+        /// and whether `read_only`, `tmpfs` and `volumes_from` are as strict as on Docker.
         var isThirdReading: Bool { reading >= 3 }
 
         public init() {}

@@ -6,7 +6,7 @@ enum ComposeKeys {
         working_dir container_name networks secrets env_file hostname stop_signal stop_grace_period deploy links configs \
         cpus mem_limit mem_reservation network_mode profiles pull_policy scale shm_size develop attach init ulimits tmpfs \
         read_only cap_add cap_drop security_opt pids_limit extra_hosts dns dns_opt dns_search group_add sysctls devices \
-        privileged pid ipc tty stdin_open post_start pre_stop x-megam
+        privileged pid ipc cpu_shares tty stdin_open post_start pre_stop x-megam
         """.split(separator: " ").map(String.init)
 
     /// The reason why each has no effect.
@@ -15,8 +15,9 @@ enum ComposeKeys {
         "logging": "the nodes keep and rotate the output, and megam logs shows it",
         "labels label_file annotations": "for a proxy's host name write `x-megam: {routes: [HOST]}`",
         "domainname external_links mac_address": "the cluster gives containers their names and addresses",
-        "oom_kill_disable oom_score_adj memswap_limit mem_swappiness blkio_config storage_opt cpu_count cpu_percent cpu_period cpu_quota cpu_shares cpuset":
+        "oom_kill_disable oom_score_adj memswap_limit mem_swappiness blkio_config storage_opt cpu_count cpu_percent cpu_period cpu_quota":
             "`cpus` and `mem_limit` limit a container",
+        "cpuset": "the numbers of CPUs differ from node to node, so limit it by `cpus`",
     ])
 
     static let refusedInFile = table(["models": "run the model as a service"])

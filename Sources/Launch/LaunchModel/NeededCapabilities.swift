@@ -30,8 +30,8 @@ extension ComponentSpecification {
         return needed
     }
 
-    /// A terminal, an open input and a file's mode are not among these. Release 0.4 launched such files without them, and
-    /// must go on doing so.
+    /// A terminal, an open input, a file's mode, `cpu-shares` and `no-scratch` are not among these. Release 0.4 launched such
+    /// files without them, and must go on doing so.
     private var fieldOfHooksAndPorts: String? {
         if let first = container?.options?.hooks.first { return "options.\(first.field)" }
         if ports?.contains(where: { $0.choices != nil }) == true { return "ports" }

@@ -17,6 +17,8 @@ extension ContainerPlan {
         host.`init` = options.hasInit
         host.readonlyRootfs = options.isReadOnly
         host.tmpfs = options.tmpfs
+        if engine.isPodman, options.hasNoScratch == true { host.closeScratchFolders() }
+        host.weigh(cpuShares: options.cpuShares, isConfined: isConfined)
         host.ulimits = options.ulimits
         host.pidsLimit = options.pidsLimit
         host.groupAdd = options.groupAdd

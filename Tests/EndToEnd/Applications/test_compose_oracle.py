@@ -109,12 +109,17 @@ def options_of_compose(service: dict[str, Any]) -> dict[str, Any]:
     def limit(each: Any) -> str:
         return f"{each['soft']}:{each['hard']}" if isinstance(each, dict) else f"{each}:{each}"
 
+    def with_noexec(options: str) -> str:
+        return options if {"exec", "noexec"} & set(options.split(",")) else f"{options},noexec".lstrip(",")
+
     memory = [each["target"] for each in service.get("volumes", []) if each["type"] == "tmpfs"]
     options = {key: service.get(key) for key in ("hostname", "cap_add", "cap_drop", "dns", "dns_search", "dns_opt", "sysctls")}
     options |= {key: service.get(key) and str(service[key]).lower() for key in ("init", "read_only", "privileged", "pids_limit", "tty", "stdin_open")}
     options |= {
         "group_add": [str(each) for each in service.get("group_add", [])],
-        "tmpfs": dict(each.partition(":")[::2] for each in service.get("tmpfs", []) + memory),
+        "tmpfs": {each.partition(":")[0]: with_noexec(each.partition(":")[2]) for each in service.get("tmpfs", []) + memory},
+        "no_scratch": options["read_only"],
+        "cpu_shares": service.get("cpu_shares") and str(service["cpu_shares"]),
         "ulimits": {name: limit(each) for name, each in service.get("ulimits", {}).items()},
         "security_opt": [each.replace(":", "=").removesuffix("=true") for each in service.get("security_opt", [])],
         "extra_hosts": [each.replace("=", ":") for each in service.get("extra_hosts", [])],

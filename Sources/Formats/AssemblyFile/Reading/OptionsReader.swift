@@ -7,19 +7,21 @@ extension FileReader {
     func options(_ field: Field) throws(AssemblyFileError) -> ContainerOptions? {
         let known = [
             "hostname", "init", "read-only", "privileged", "tmpfs", "sysctls", "ulimits", "pids-limit", "tty",
-            "stdin-open", "post-start", "pre-stop",
+            "stdin-open", "post-start", "pre-stop", "no-scratch", "cpu-shares",
         ]
         let fields = try fields(of: field.node, path: field.path, known: known + ContainerOptions.lists.map(\.name))
         var options = ContainerOptions()
         options.hostname = try optionalText(fields["hostname"])
         options.hasInit = try flag(fields["init"])
         options.isReadOnly = try flag(fields["read-only"])
+        options.hasNoScratch = try flag(fields["no-scratch"])
         options.isPrivileged = try flag(fields["privileged"])
         options.hasTerminal = try flag(fields["tty"])
         options.keepsInputOpen = try flag(fields["stdin-open"])
         options.postStart = try hooks(fields["post-start"])
         options.preStop = try hooks(fields["pre-stop"])
         options.pidsLimit = try quantity(fields["pids-limit"], Quantity.wholeNumber)
+        options.cpuShares = try quantity(fields["cpu-shares"], Quantity.wholeNumber)
         options.ulimits = try named(fields["ulimits"], limit)
         let (tmpfs, sysctls) = try (texts(fields["tmpfs"]), texts(fields["sysctls"]))
         options.tmpfs = tmpfs.isEmpty ? nil : tmpfs

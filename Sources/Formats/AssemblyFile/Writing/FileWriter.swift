@@ -173,6 +173,7 @@ package struct FileWriter {
         let single: Entries = [
             ("hostname", value(own.hostname)), ("init", flag(own.hasInit)), ("read-only", flag(own.isReadOnly)),
             ("privileged", flag(own.isPrivileged)), ("pids-limit", number(own.pidsLimit)),
+            ("no-scratch", flag(own.hasNoScratch)), ("cpu-shares", number(own.cpuShares)),
             ("tmpfs", values(own.tmpfs ?? [:])), ("sysctls", values(own.sysctls ?? [:])),
             ("ulimits", named(own.ulimits) { ($0.name, .text("\($0.soft):\($0.hard)")) }),
         ]

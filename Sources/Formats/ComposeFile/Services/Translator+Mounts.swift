@@ -131,7 +131,7 @@ extension Translator {
             options.append(
                 "mode=" + (mode.hasPrefix("0") ? mode.replacing("o", with: "") : String(Int(mode) ?? 0o1777, radix: 8)))
         }
-        return options.joined(separator: ",")
+        return withDockersDefaults(ofTmpfs: options.joined(separator: ","))
     }
 
     private func bound(_ written: String, at item: Element) throws -> Mount.Source {

@@ -1,3 +1,5 @@
+import LaunchModel
+
 /// Translates the keys that go to the container engine as they are.
 extension Translator {
     func readOptions(of service: Service) {
@@ -17,6 +19,10 @@ extension Translator {
         for key in ["tty", "stdin_open"] where around.isThirdReading {
             // These were once passed over with any value, and such a file must still launch.
             read(key) { (try? truth($0)) == true ? .text("true") : nil }
+        }
+        if around.isThirdReading {
+            read("read_only", as: "no-scratch") { (try? truth($0)) == true ? .text("true") : nil }
+            read("cpu_shares", cpuShares)
         }
         for key in ["post_start", "pre_stop"] { read(key) { .list(try $0.items().map(hook)) } }
         for key in ["group_add", "cap_add", "cap_drop", "dns", "dns_search", "dns_opt"] {
@@ -48,7 +54,8 @@ extension Translator {
         for item in attempt({ try service.keys["tmpfs"]?.oneOrMore() ?? [] }) ?? [] {
             attempt {
                 let parts = try string(item).split(separator: ":", maxSplits: 1).map(String.init)
-                try addTmpfs(at: parts.first ?? "", options: parts.dropFirst().joined(), to: service, from: item)
+                let options = withDockersDefaults(ofTmpfs: parts.dropFirst().joined())
+                try addTmpfs(at: parts.first ?? "", options: options, to: service, from: item)
             }
         }
         let shared = ["pid", "ipc"].filter { key in attempt { try sharesNamespace(service.keys[key]) } ?? false }
@@ -59,6 +66,21 @@ extension Translator {
 
     func addTmpfs(at target: String, options: String, to service: Service, from item: Element) throws {
         set("options", "tmpfs", try path(inContainer: target, at: item), to: .init(options), of: service, from: item)
+    }
+
+    /// Docker runs no program from a tmpfs unless the file says `exec`. podman does, and so did release 0.4 on it.
+    func withDockersDefaults(ofTmpfs options: String) -> String {
+        let words = options.split(separator: ",")
+        guard around.isThirdReading, !words.contains("exec"), !words.contains("noexec") else { return options }
+        return (words + ["noexec"]).joined(separator: ",")
+    }
+
+    /// Docker reads 0 as the default, and takes the nearest weight that the kernel has. The key was once passed over with
+    /// any value, and such a file must still launch.
+    private func cpuShares(_ element: Element) -> OwnForm.Value? {
+        guard let shares = try? number(element), shares > 0 else { return nil }
+        let range = ContainerOptions.cpuShareRange
+        return .text("\(min(max(shares, range.lowerBound), range.upperBound))")
     }
 
     private func hook(_ item: Element) throws -> OwnForm.Value {

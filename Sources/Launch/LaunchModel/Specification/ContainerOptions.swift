@@ -19,10 +19,14 @@ public struct ContainerOptions: Record {
     public var hasInit: Bool?
     /// The container's own files cannot be changed.
     public var isReadOnly: Bool?
+    /// With ``isReadOnly``, podman's /tmp, /var/tmp and /run are read-only too.
+    public var hasNoScratch: Bool?
     /// The options of each file system in memory, by its path.
     public var tmpfs: [String: String]?
     public var ulimits: [Limit]?
     public var pidsLimit: Int?
+    /// Its weight when the node's CPUs are busy.
+    public var cpuShares: Int?
     /// More groups of its user.
     public var groupAdd: [String]?
     /// Capabilities, in capitals and without `CAP_`.
@@ -50,6 +54,9 @@ public struct ContainerOptions: Record {
     public var preStop: [ContainerHook]?
 
     public static let nodeAddress = "host-gateway"
+    /// The weights that the kernel takes, and that of a container which sets none.
+    public static let cpuShareRange = 2...262_144
+    public static let usualCPUShares = 1_024
 
     public init() {}
 }
@@ -137,6 +144,9 @@ extension ComponentSpecification {
         }
         try require(
             (1...4_194_304).contains(options.pidsLimit ?? 1), "options.pids-limit", "must be between 1 and 4194304")
+        try require(
+            ContainerOptions.cpuShareRange.contains(options.cpuShares ?? ContainerOptions.usualCPUShares),
+            "options.cpu-shares", "must be between 2 and 262144")
         try check("group-add", options.groupAdd, "the name or number of a group", isWord)
         try check("cap-drop", options.capDrop, "a capability such as NET_RAW, or ALL", isWord)
         try check("cap-add", options.capAdd, "a capability such as NET_ADMIN", isWord)

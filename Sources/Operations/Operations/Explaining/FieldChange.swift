@@ -134,7 +134,7 @@ extension JSONTree {
         "isFilledFromImage": "from-image", "isAutomatic": "auto", "isReadOnly": "read-only", "isNamed": "named",
         "holder": "shared", "content": "from-folder", "hasInit": "init", "isPrivileged": "privileged",
         "inherits": "inherit", "hasTerminal": "tty", "keepsInputOpen": "stdin-open", "pulls": "pull",
-        "secretTexts": "secrets",
+        "secretTexts": "secrets", "hasNoScratch": "no-scratch",
         "awaitsStartOf": "only-started", "check": "", "isCopy": "copy",
     ]
 

@@ -42,6 +42,8 @@ private let everyField = """
           tmpfs: {/tmp: size=1m, /run: ""} #?
           ulimits: {nofile: "1024:4096", memlock: -1} #?
           pids-limit: 100 #?
+          cpu-shares: 512 #?
+          no-scratch: true #?
           group-add: [video] #?
           cap-drop: [ALL] #?
           cap-add: [cap_chown] #?

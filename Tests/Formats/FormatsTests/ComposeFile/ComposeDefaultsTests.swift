@@ -116,4 +116,23 @@ import Testing
             """
         #expect(try read(text).componentsWithBorrowedChecks == ["worker"])
     }
+
+    @Test func readOnlyAndTmpfsAreAsStrictAsOnDockerExceptInAKeptFile() throws {
+        let keys = "read_only: true, tmpfs: [/a, '/b:exec', '/c:size=1m'], volumes: [{type: tmpfs, target: /d}, 'm:/e']"
+        let top = "volumes: {m: {driver_opts: {type: tmpfs, device: tmpfs}}}"
+        let options = try #require(try lone(keys, top: top).container?.options)
+        #expect(options.hasNoScratch == true)
+        #expect(options.tmpfs == ["/a": "noexec", "/b": "exec", "/c": "size=1m,noexec", "/d": "noexec", "/e": ""])
+        let kept = try #require(try lone(keys, top: top, reading: 2).container?.options)
+        #expect(kept.hasNoScratch == nil)
+        #expect(kept.tmpfs == ["/a": "", "/b": "exec", "/c": "size=1m", "/d": "", "/e": ""])
+    }
+
+    @Test func cpuSharesAreKeptWithinTheKernelsRange() throws {
+        let shares = try ["512", "1", "999999", "0", "many"].map {
+            try lone("cpu_shares: \($0)").container?.options?.cpuShares
+        }
+        #expect(shares == [512, 2, 262_144, nil, nil])
+        #expect(try lone("cpu_shares: 512", reading: 2).container?.options == nil)
+    }
 }

@@ -114,4 +114,25 @@ import Testing
         #expect(process { $0.hostConfig.capDrop = ["MKNOD"] }.hostConfig.capAdd == ["AUDIT_WRITE"])
         #expect(process { $0.hostConfig.capDrop = ["ALL"] }.hostConfig.capAdd == nil)
     }
+
+    @Test func podmansScratchFoldersAreClosedUnlessSomethingIsMountedThere() {
+        func closed(tmpfs: [String: String]? = nil, volume: String = "/data", isReadOnly: Bool = true) -> [String] {
+            var settings = ContainerSettings(image: ImageName("app"))
+            settings.mount("/source", at: volume)
+            settings.hostConfig.tmpfs = tmpfs
+            settings.hostConfig.readonlyRootfs = isReadOnly
+            settings.hostConfig.closeScratchFolders()
+            return (settings.hostConfig.tmpfs ?? [:]).filter { $0.value == "ro" }.keys.sorted()
+        }
+        #expect(closed(volume: "/run/secrets/key") == ["/run", "/tmp", "/var/tmp"])
+        #expect(closed(tmpfs: ["/tmp/": "", "/var/run": ""]) == ["/var/tmp"])
+        #expect(closed(volume: "/var") == ["/run", "/tmp"])
+        #expect(closed(isReadOnly: false).isEmpty)
+    }
+
+    @Test func aConfinedContainerCannotOutweighOthers() {
+        #expect(host { $0.weigh(cpuShares: 4_096, isConfined: true) }.cpuShares == 1_024)
+        #expect(host { $0.weigh(cpuShares: 512, isConfined: true) }.cpuShares == 512)
+        #expect(host { $0.weigh(cpuShares: 4_096, isConfined: false) }.cpuShares == 4_096)
+    }
 }
