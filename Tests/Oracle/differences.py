@@ -181,10 +181,6 @@ FAULTS = [
         {"volumes-from": ["order start and owner started: after -> before"]}, is_sporadic=True,
     ),
     Listed(
-        "an anonymous volume", "has the mode 0755", "has 0700, so a program that changes its user cannot enter it",
-        {"volume-anonymous": [r"file /data: drwxr-xr-x 0:0 -> drwx------ 0:0"], "mount-project": [r"file /app/modules: drwxr-xr-x 0:0 -> drwx------ 0:0"]},
-    ),
-    Listed(
         "modes in a mounted folder", "stay", "become 0644 or 0755",
         {"mount-modes": ["file /files/private: -rw------- 0:0 -> -rw-r--r-- 0:0"]},
     ),

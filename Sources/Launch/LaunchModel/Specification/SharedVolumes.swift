@@ -27,6 +27,12 @@ extension ComponentSpecification {
             || (volumes ?? []).contains { $0.isReadOnly != true && isMountedWhole($0) }
     }
 
+    /// Whether a new volume gets Docker's mode, 0755. Every service of a compose file inherits from its image.
+    public func opensToAllUsers(_ volume: VolumeSpecification) -> Bool {
+        guard let container else { return false }
+        return volume.isNamed == true || volume.isShared || container.inherits != nil
+    }
+
     /// A volume without a path that `mounts` names is seen only there.
     public func isMountedWhole(_ volume: VolumeSpecification) -> Bool {
         volume.path != nil || container?.mounts?.contains { $0.volume == volume.name } != true

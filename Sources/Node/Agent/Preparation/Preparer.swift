@@ -136,9 +136,7 @@ final class Preparer: Sendable {
             }
             let volume = order.component.volumes?.first { $0.name == key.id.name }
             // As with Docker, a container's programs can enter it under any of their users.
-            if record?.bytes == 0, run.owner == nil, run.component.kind == .container,
-                volume?.isNamed == true || sharer != nil
-            {
+            if record?.bytes == 0, run.owner == nil, let volume, run.component.opensToAllUsers(volume) {
                 try ComponentFile(store.path(key)).setMode(0o755)
             }
             // After a new permission, the sharers that still run as the assembly's user must keep their files.

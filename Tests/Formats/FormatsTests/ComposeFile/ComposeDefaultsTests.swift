@@ -135,4 +135,12 @@ import Testing
         #expect(shares == [512, 2, 262_144, nil, nil])
         #expect(try lone("cpu_shares: 512", reading: 2).container?.options == nil)
     }
+
+    @Test func anAnonymousVolumeIsOpenToAllUsersOfItsContainer() throws {
+        var web = try lone("volumes: [/data]")
+        let volume = try #require(web.volumes?.first)
+        #expect(web.opensToAllUsers(volume))
+        web.container?.inherits = nil
+        #expect(!web.opensToAllUsers(volume))
+    }
 }
