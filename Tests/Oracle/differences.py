@@ -177,10 +177,6 @@ FAULTS = [
     ),
     Listed("`network_mode: none`", "gives no network", "is refused", {"network-none": REFUSED}),
     Listed(
-        "a service with `volumes_from`", "starts after the other", "may start first; add `depends_on`",
-        {"volumes-from": ["order start and owner started: after -> before"]}, is_sporadic=True,
-    ),
-    Listed(
         "modes in a mounted folder", "stay", "become 0644 or 0755",
         {"mount-modes": ["file /files/private: -rw------- 0:0 -> -rw-r--r-- 0:0"]},
     ),

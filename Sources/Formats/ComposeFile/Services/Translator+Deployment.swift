@@ -154,9 +154,9 @@ extension Translator {
                 if parts.count == 2 { aliases[parts[0], default: []].append((parts[1], link.place)) }
             }
         }
-        // The lender's image fills a volume without a name, so the lender starts first.
-        for name in lenderNames(of: service) where name != service.name && ownersOfUnnamed.contains(name) {
-            guard let list = service.keys["volumes_from"] else { continue }
+        // A lender starts first. Before the third reading only one did whose image fills a volume without a name.
+        for name in lenderNames(of: service) where around.isThirdReading || ownersOfUnnamed.contains(name) {
+            guard name != service.name, services[name] != nil, let list = service.keys["volumes_from"] else { continue }
             attempt { try depend(on: name, list, [:]) }
         }
         let origin = service.keys["depends_on"] ?? service.keys["links"] ?? service.keys["volumes_from"]

@@ -143,4 +143,11 @@ import Testing
         web.container?.inherits = nil
         #expect(!web.opensToAllUsers(volume))
     }
+
+    @Test func aServiceStartsAfterTheOneWhoseVolumesItTakes() throws {
+        let text =
+            "volumes: {d: }\nservices: {web: {image: a, volumes_from: [app]}, app: {image: b, volumes: ['d:/d']}}"
+        #expect(try read(text).component("web")?.dependsOn == ["app"])
+        #expect(try read(text, reading: 2).component("web")?.dependsOn == [])
+    }
 }
