@@ -166,10 +166,6 @@ FAULTS = [
         "separate `networks`", "keep services apart", "do not",
         {"networks-separate": [r"name (front|back): none -> known", r"front\.0 reaches back:8000/tcp: none -> open"]},
     ),
-    Listed(
-        "a container's name, such as `shop-db-1`", "resolves", "is unknown",
-        {"name-of-container": ["output known: 1 -> none", "output unknown: none -> 1"]},
-    ),
     Listed("`network_mode: service:NAME`", "shares that network", "is refused", {"network-of-service": REFUSED}),
     Listed(
         "going from two replicas with a volume to one", "leaves that one running", "restarts it",

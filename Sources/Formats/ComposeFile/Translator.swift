@@ -140,6 +140,7 @@ final class Translator {
         }
         readStorage(of: active)
         checkNetworks(of: active)
+        addContainerNames(of: active)
         writeNames(of: active)
         for service in active {
             for (key, value) in entries(of: service.keys["x-megam"]) {

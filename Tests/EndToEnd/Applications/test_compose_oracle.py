@@ -213,6 +213,8 @@ def of_compose(name: str, project: dict[str, Any], folder: Path) -> dict[str, An
     aliases = {name, service.get("container_name", name), service.get("hostname", name)}
     aliases |= {alias for network in service.get("networks", {}).values() for alias in (network or {}).get("aliases", [])}
     aliases |= {link.split(":")[-1] for each in services.values() for link in each.get("links", []) if link.split(":")[0] == name}
+    if "container_name" not in service and deploy.get("replicas", service.get("scale", 1)) == 1:
+        aliases.add(f"{own_name(project['name'])}-{name}-1")
     policy = deploy.get("restart_policy", {})
     when, _, attempts = (policy.get("condition") or service.get("restart", "no")).partition(":")
     limits, reserved = (deploy.get("resources", {}).get(key, {}) for key in ("limits", "reservations"))

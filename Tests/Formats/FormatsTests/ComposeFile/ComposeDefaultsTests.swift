@@ -150,4 +150,17 @@ import Testing
         #expect(try read(text).component("web")?.dependsOn == ["app"])
         #expect(try read(text, reading: 2).component("web")?.dependsOn == [])
     }
+
+    @Test func aServiceWithOneContainerHasThatContainersName() throws {
+        let text = """
+            services:
+              db: {image: a}
+              many: {image: a, scale: 2}
+              named: {image: a, container_name: shop-late-1}
+              late: {image: a}
+            """
+        #expect(try read(text).components.map(\.aliases) == [["shop-db-1"], nil, ["shop-late-1"], nil])
+        #expect(try read(text, reading: 2).component("db")?.aliases == nil)
+        #expect(try lone("user: app").aliases == nil)
+    }
 }

@@ -1,0 +1,17 @@
+import LaunchModel
+
+/// Gives a service the name that Compose gives its container, such as `shop-db-1`.
+extension Translator {
+    /// Call it when all other names are read, because those come first.
+    func addContainerNames(of active: [Service]) {
+        guard around.isThirdReading, let project = variables.projectName else { return }
+        var taken = Set(active.map(\.component) + aliases.values.joined().map { $0.name.lowercased() })
+        // An alias leads to all replicas, while such a name must lead to one.
+        for service in active where service.keys["container_name"] == nil && replicas(of: service) == 1 {
+            let name = "\(project)-\(service.name)-1"
+            guard Names.isHostName(name), taken.insert(name.lowercased()).inserted else { continue }
+            // An error about the aliases names the line of the last one, which should be one that the file has.
+            aliases[service.name, default: []].insert((name, service.place), at: 0)
+        }
+    }
+}
