@@ -167,10 +167,6 @@ FAULTS = [
         {"networks-separate": [r"name (front|back): none -> known", r"front\.0 reaches back:8000/tcp: none -> open"]},
     ),
     Listed("`network_mode: service:NAME`", "shares that network", "is refused", {"network-of-service": REFUSED}),
-    Listed(
-        "going from two replicas with a volume to one", "leaves that one running", "restarts it",
-        {"hook-pre-stop": [r"update app\.0 starts: 0 -> 1"]},
-    ),
     Listed("`network_mode: none`", "gives no network", "is refused", {"network-none": REFUSED}),
     Listed(
         "modes in a mounted folder", "stay", "become 0644 or 0755",

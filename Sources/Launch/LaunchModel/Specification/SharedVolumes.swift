@@ -87,6 +87,20 @@ extension AssemblySpecification {
         }
     }
 
+    /// Keeps a named volume shared when a single instance is left to use it. The data is the same either way, and a change
+    /// would replace that instance's run.
+    public mutating func keepSharing(of current: AssemblySpecification) {
+        for (index, component) in components.enumerated() where component.count <= 1 {
+            let former = current.component(component.name)?.volumes ?? []
+            for (position, volume) in (component.volumes ?? []).enumerated() {
+                guard volume.isNamed == true, !volume.isShared,
+                    former.contains(where: { $0.name == volume.name && $0.holder == component.name })
+                else { continue }
+                components[index].volumes?[position].holder = component.name
+            }
+        }
+    }
+
     func checkSharedVolumes() throws(SpecificationComplaint) {
         var holders: [String: String] = [:]
         var savers: [String: String] = [:]

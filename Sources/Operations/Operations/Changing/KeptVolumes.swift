@@ -27,6 +27,7 @@ extension LaunchStore {
             }
         }
         for id in records { holders[id.name, default: []].append(id.instance.component) }
+        if let current { file.keepSharing(of: current) }
         file.keepVolumes(of: holders)
         try current?.refuseEnclosing(volumes: Set(records.map(\.name)), by: file)
 

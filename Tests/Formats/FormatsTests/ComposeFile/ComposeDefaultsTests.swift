@@ -163,4 +163,21 @@ import Testing
         #expect(try read(text, reading: 2).component("db")?.aliases == nil)
         #expect(try lone("user: app").aliases == nil)
     }
+
+    @Test func theLastReplicaWithAVolumeRunsOn() throws {
+        func app(replicas: Int) throws -> AssemblySpecification {
+            try read("volumes: {d: }\nservices: {app: {image: a, scale: \(replicas), volumes: ['d:/d']}}")
+        }
+        var current = try app(replicas: 2)
+        for _ in 1...2 {
+            var next = try app(replicas: 1)
+            next.keepSharing(of: current)
+            next.keepVolumes(of: ["d": ["app"]])
+            #expect(next.components[0].runsLike(current.components[0]))
+            current = next
+        }
+        var alone = try app(replicas: 1)
+        alone.keepSharing(of: try app(replicas: 1))
+        #expect(!alone.components[0].sharesVolumes)
+    }
 }
