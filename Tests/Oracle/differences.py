@@ -154,6 +154,10 @@ ACCEPTED = [
         "`/tmp`, `/var/tmp` and `/run` with `read_only`", "are the image's folders", "are read-only copies in memory, because podman always mounts them",
         {"read-only": ["mount /(run|tmp|var/tmp): none -> read-only tmpfs.*", "file /var: none -> d.*"]},
     ),
+    Listed(
+        "modes in a mounted folder", "stay", "become 0644 or 0755, because the owners do not travel, and 0600 would lock the container's user out",
+        {"mount-modes": ["file /files/private: -rw------- 0:0 -> -rw-r--r-- 0:0"]},
+    ),
 ]  # fmt: skip
 
 # These should behave as on Docker, and do not yet.
@@ -168,8 +172,4 @@ FAULTS = [
     ),
     Listed("`network_mode: service:NAME`", "shares that network", "is refused", {"network-of-service": REFUSED}),
     Listed("`network_mode: none`", "gives no network", "is refused", {"network-none": REFUSED}),
-    Listed(
-        "modes in a mounted folder", "stay", "become 0644 or 0755",
-        {"mount-modes": ["file /files/private: -rw------- 0:0 -> -rw-r--r-- 0:0"]},
-    ),
 ]  # fmt: skip
