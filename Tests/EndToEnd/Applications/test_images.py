@@ -241,6 +241,8 @@ def test_a_refusal_is_shown_while_the_engine_still_tries(app: App) -> None:
         try:
             assert "HTTP 429" in app.site.megam("launch", app.file(f"{app.spare}/a:1")).err
             wait_until(lambda: "HTTP 429 (too many requests)" in app.site.megam("why", app.name, expect=None).out, "the refusal")
+            waited = app.site.megam("start", app.name, "--wait", "--wait-timeout", "6s", expect=None)
+            assert f"{app.name}." in next(line for line in waited.err.splitlines() if "HTTP 429" in line and "within" not in line)
         finally:
             is_over.set()
             registry.shutdown()

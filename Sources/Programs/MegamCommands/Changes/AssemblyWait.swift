@@ -39,6 +39,7 @@ struct AssemblyWait: Sendable {
 
     private func run(from first: View, limit: Duration) async throws {
         let isDone: Bool? = try await within(limit) {
+            async let _ = showPreparations()
             let proof = try await proofTime()
             var view = first
             repeat {
@@ -54,6 +55,13 @@ struct AssemblyWait: Sendable {
         }
         let complaint = await WaitComplaint(session: session, name: name).text
         throw CommandFailure(.timedOut, "\(name) was not \(goalText) within \(Words.duration(limit))\(complaint)")
+    }
+
+    private func showPreparations() async {
+        switch goal {
+        case .running, .settled: await PreparationNews.show(of: name, in: session)
+        case .stopped, .gone: break
+        }
     }
 
     /// Returns when the goal is reached, which it may be already.
