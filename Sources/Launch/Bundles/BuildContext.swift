@@ -1,4 +1,5 @@
 import Glibc
+import LaunchRecords
 import TextForms
 
 /// Decides which files of a folder belong to the context of an image's build.
@@ -8,7 +9,6 @@ import TextForms
 package final class BuildContext {
     /// Every revision keeps its context on three nodes, so a long history travels only if the Dockerfile speaks of it.
     private static let mostGitBytes = 64 << 20
-    private static let outsideDockerfile = "\(PackedContext.ownFolder)/Dockerfile"
 
     private var patterns: [IgnorePattern] = []
     /// The files that the builder reads, by their paths in the bundle. They travel even if they are ignored.
@@ -25,7 +25,7 @@ package final class BuildContext {
     ///   - read: returns a file by its path from the context, or nil if there is none.
     package init(dockerfile: String, isUpload: Bool, read: (String) throws -> [UInt8]?) throws {
         stepsLeft = isUpload ? 20_000_000 : .max
-        let place = dockerfile.hasPrefix("../") ? Self.outsideDockerfile : dockerfile
+        let place = dockerfile.hasPrefix("../") ? FileBundle.outsideDockerfile : dockerfile
         if !dockerfile.isEmpty {
             guard let text = try read(dockerfile) else {
                 throw BundleError("the context has no \(dockerfile); add one, or name it as `dockerfile`")
@@ -173,14 +173,14 @@ package final class BuildContext {
                 tree($0) == .link
             }
             let suffix = text.hasSuffix(".dockerignore") ? ".dockerignore" : ""
-            missing[isBelowLink ? Self.outsideDockerfile + suffix : text] = bytes
+            missing[isBelowLink ? FileBundle.outsideDockerfile + suffix : text] = bytes
         }
         return missing
     }
 
     private func refuseOwnFolder(_ path: BundlePath) throws(BundleError) {
-        guard path.names.first == PackedContext.ownFolder else { return }
-        throw BundleError("megam needs the name \(PackedContext.ownFolder); rename that, or list it in .dockerignore")
+        guard path.names.first == FileBundle.buildFolder else { return }
+        throw BundleError("megam needs the name \(FileBundle.buildFolder); rename that, or list it in .dockerignore")
     }
 
     private func mayInclude(below folder: String) -> Bool {

@@ -13,9 +13,7 @@ package struct PackedContext: Sendable {
         var links: [String: String] = [:]
     }
 
-    /// The folder of the bundle that is no part of the user's context.
-    static let ownFolder = ".megam-build"
-    static let detailsPath = "\(ownFolder)/details.json"
+    static let detailsPath = "\(FileBundle.buildFolder)/details.json"
 
     private let packed: PackedBundle
     private let details: Details
@@ -66,7 +64,7 @@ package struct PackedContext: Sendable {
         }
         for (path, item) in try packed.readIndex().entries {
             defer { offset += item.size }
-            guard path.names.first != Self.ownFolder, extra[path.description] == nil else { continue }
+            guard path.names.first != FileBundle.buildFolder, extra[path.description] == nil else { continue }
             switch item {
             case .folder: try add(.folder, at: path, mode: 0o755)
             case .link(let target): try add(.link, at: path, mode: 0o777, link: target)

@@ -40,7 +40,7 @@ extension FileReader {
             context: try optionalText(fields["context"]) ?? ".", dockerfile: inline == nil ? dockerfile : "",
             for: fields["context"] ?? field)
         var build = ImageBuild(
-            context: context, dockerfile: dockerfile.hasPrefix("../") ? ImageBuild.outsideDockerfile : dockerfile)
+            context: context, dockerfile: dockerfile.hasPrefix("../") ? FileBundle.outsideDockerfile : dockerfile)
         build.inline = inline
         build.target = try optionalText(fields["target"]).flatMap { $0.isEmpty ? nil : $0 }
         let (arguments, secrets) = (try texts(fields["args"]), try texts(fields["secrets"]))

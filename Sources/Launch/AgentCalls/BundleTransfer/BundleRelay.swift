@@ -97,8 +97,18 @@ public enum BundleRelay {
         return outcome
     }
 
-    /// Whether a live node has a bundle of this digest and size.
-    public static func hasArrived(_ bundle: FileBundle, in client: EtcdClient) async throws -> Bool {
+    /// Whether each of the bundles is on some live node.
+    public static func hasArrived(_ bundles: [FileBundle], in client: EtcdClient) async throws -> Bool {
+        try await firstMissing(of: bundles, in: client) == nil
+    }
+
+    /// Returns a bundle that no live node has with this digest and size.
+    public static func firstMissing(of bundles: [FileBundle], in client: EtcdClient) async throws -> FileBundle? {
+        for bundle in bundles where try await !isHeld(bundle, in: client) { return bundle }
+        return nil
+    }
+
+    private static func isHeld(_ bundle: FileBundle, in client: EtcdClient) async throws -> Bool {
         for peer in try await Peer.holders(in: client).ranked(for: bundle.digest) {
             let size = try? await PeerConnection.open(to: peer, as: client) {
                 try await $0.read(bundle.digest, at: 0).total

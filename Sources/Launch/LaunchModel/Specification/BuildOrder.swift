@@ -64,7 +64,7 @@ public struct BuildOrder: Record {
     }
 
     /// Whether the build asks for newer base images.
-    public var pullsBases: Bool { ([recipe] + (bases ?? [:]).values).contains { $0.pulls == true } }
+    public var pullsBases: Bool { recipe.pullsImages(withBases: bases ?? [:]) }
 
     /// Whether an agent can work on it.
     public var isSound: Bool {

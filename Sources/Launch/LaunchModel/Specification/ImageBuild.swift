@@ -53,8 +53,10 @@ public struct ImageBuild: Record {
     /// The name under which a built image is shown. No engine gets it as a tag, so no other assembly can name the image.
     public static let imageName = "localhost/build"
 
-    /// The place in the context of a Dockerfile that lay outside it.
-    public static let outsideDockerfile = ".megam-build/Dockerfile"
+    /// Whether it asks for newer base images, or one of the builds that it uses does.
+    public func pullsImages(withBases bases: [String: ImageBuild]) -> Bool {
+        pulls == true || bases.values.contains { $0.pulls == true }
+    }
 
     /// The context and the further folders.
     public var folders: [FileBundle] { [context] + (contexts ?? []).compactMap(\.folder) }

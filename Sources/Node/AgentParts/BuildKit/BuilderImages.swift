@@ -72,7 +72,7 @@ actor BuilderImages {
             let image = try BuilderImage(json: stored.value)
             if let present = try await engine.inspect(ImageName(image.id)) { return present.id }
             // A cluster that was restored from a backup has the record without its bundles, and makes another image.
-            if try await isAtHand(image) {
+            if try await BundleRelay.hasArrived(image.archive, in: context.client) {
                 return try await id(of: image.id, log: log) { [loader] in try await loader.load(image.archive) }
             }
         }
@@ -90,11 +90,6 @@ actor BuilderImages {
         _ = try await context.client.commit(
             Transaction.if(.modRevision(.key(key), .equal, stored?.modRevision ?? 0)).then(.put(key, image.json)))
         return image.id
-    }
-
-    private func isAtHand(_ image: BuilderImage) async throws -> Bool {
-        for piece in image.archive where try await !BundleRelay.hasArrived(piece, in: context.client) { return false }
-        return true
     }
 
     private func id(of source: String, log: BuildLog, load: @Sendable () async throws -> StoredImage) async throws

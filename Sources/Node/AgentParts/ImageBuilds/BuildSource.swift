@@ -33,7 +33,7 @@ struct BuildSource: Sendable {
         (dockerfile, ownIgnoreFile) = try await DispatchQueue.global().result { [context] in
             if let inline = recipe.inline { return (Array(inline.utf8), nil) }
             // A Dockerfile below a link has a copy where one from outside the context would be.
-            let path = try context.text(at: recipe.dockerfile) == nil ? ImageBuild.outsideDockerfile : recipe.dockerfile
+            let path = try context.text(at: recipe.dockerfile) == nil ? FileBundle.outsideDockerfile : recipe.dockerfile
             return (try context.text(at: path), try context.text(at: "\(path).dockerignore"))
         }
     }

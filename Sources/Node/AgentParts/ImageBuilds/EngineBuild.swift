@@ -20,7 +20,7 @@ struct EngineBuild: Sendable {
     func make(from source: BuildSource) async throws -> String {
         let (recipe, dockerfile) = (order.recipe, source.dockerfileText)
         try refuse(source)
-        let isApart = recipe.inline != nil || recipe.dockerfile == ImageBuild.outsideDockerfile
+        let isApart = recipe.inline != nil || recipe.dockerfile == FileBundle.outsideDockerfile
         var extra: [String: [UInt8]] = [:]
         if isApart {
             // The context is filtered already, and an inline Dockerfile may hold a secret that `COPY .` must not take.

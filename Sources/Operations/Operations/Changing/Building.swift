@@ -29,10 +29,9 @@ extension LaunchStore {
         var current = assembly.specification
         for (index, component) in current.components.enumerated() {
             guard let build = component.container?.imageBuild else { continue }
-            if !keepingBuilds, current.pullsBases(for: build) { current.components[index].container?.imageId = nil }
-            for piece in build.archive ?? [] where try await !BundleRelay.hasArrived(piece, in: client) {
-                current.components[index].container?.imageId = nil
-            }
+            let isOutdated = !keepingBuilds && build.pullsImages(withBases: current.bases(of: build))
+            let isLost = try await !BundleRelay.hasArrived(build.archive ?? [], in: client)
+            if isOutdated || isLost { current.components[index].container?.imageId = nil }
         }
         specification.reuseBuilds(of: current)
         guard specification.hasPendingBuilds else { return nil }
@@ -102,10 +101,6 @@ extension LaunchStore {
 
 extension AssemblySpecification {
     fileprivate var hasPendingBuilds: Bool { components.contains { $0.pendingBuild != nil } }
-
-    fileprivate func pullsBases(for build: ImageBuild) -> Bool {
-        ([build] + bases(of: build).values).contains { $0.pulls == true }
-    }
 
     /// Tells a plan's reader which images a launch or an update would build.
     var buildWarnings: [String] {

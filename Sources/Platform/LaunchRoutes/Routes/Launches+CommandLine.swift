@@ -37,7 +37,7 @@ extension Launches {
 
     /// Makes sure that the agents have an assembly's files, and returns warnings.
     func deliverFiles(of loaded: LoadedAssembly) async throws -> [String] {
-        for bundle in loaded.sentAhead where try await !BundleRelay.hasArrived(bundle, in: client) {
+        if let bundle = try await BundleRelay.firstMissing(of: Array(loaded.sentAhead), in: client) {
             throw Problem.conflict(
                 "no node has the files \(bundle.digest); send them again",
                 cause: .init(.notFound, .files, bundle.digest))

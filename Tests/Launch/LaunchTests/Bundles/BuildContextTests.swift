@@ -68,7 +68,7 @@ import Testing
         try write(["app/\(target)/Dockerfile": "FROM a"])
         symlink(target, "\(root)/app/docker")
         let bundle = try pack(dockerfile: "docker/Dockerfile").bundle
-        #expect(try PackedContext(bundle).text(at: ImageBuild.outsideDockerfile) == Array("FROM a".utf8))
+        #expect(try PackedContext(bundle).text(at: FileBundle.outsideDockerfile) == Array("FROM a".utf8))
         _ = try bundle.tar()
     }
 
