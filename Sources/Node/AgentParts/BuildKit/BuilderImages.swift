@@ -11,9 +11,6 @@ import Waiting
 actor BuilderImages {
     private enum Turn { case image }
 
-    /// A node without internet should not begin each build with the same wait.
-    private static let pauseAfterFailure = Duration.seconds(900)
-
     private let context: NodeContext
     private let engine: ContainerEngine
     private let loader: ImageLoader
@@ -21,7 +18,7 @@ actor BuilderImages {
     private let turns = KeyedLock<Turn>()
     /// The image that was loaded last, with the file's state or the record's id as its source.
     private var loaded: (source: String, id: String)?
-    private var failure: (error: AgentError, at: ContinuousClock.Instant)?
+    private let failures = RecentFailures<Turn>()
 
     private var architecture: String { AgentConfiguration.architecture ?? "other" }
 
@@ -50,7 +47,7 @@ actor BuilderImages {
         }
         let image = try await turns.withLock([.image]) { try await make(pulling: true, log: log) }
         try await context.client.put(Keys.builder(of: architecture), image.json)
-        failure = nil
+        failures.forget(.image)
         return (image.id, image.archive)
     }
 
@@ -76,14 +73,14 @@ actor BuilderImages {
                 return try await id(of: image.id, log: log) { [loader] in try await loader.load(image.archive) }
             }
         }
-        if let failure, .now - failure.at < Self.pauseAfterFailure { throw failure.error }
+        if let error = failures.error(of: .image) { throw error }
         let image: BuilderImage
         do { image = try await make(pulling: false, log: log) } catch {
             try Task.checkCancellation()
             let error = AgentError(
                 "the builder's image cannot be made (\("\(error)".prefix(300))); try megam builder renew, or give a node "
                     + "without internet --agent-builder-image")
-            failure = (error, .now)
+            failures.record(error, of: .image)
             throw error
         }
         // If another node was quicker, the next build takes that one's image.
