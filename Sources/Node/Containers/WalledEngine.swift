@@ -53,7 +53,13 @@ package struct WalledEngine: Sendable {
     package func use<Value>(for organisation: String?, runsSteps: Bool, _ body: (ContainerEngine) async throws -> Value)
         async throws -> Value
     {
-        let caller = try await confirmFilter(for: organisation)
+        try await use(as: confirmFilter(for: organisation), runsSteps: runsSteps, body)
+    }
+
+    /// Does the same with the result of ``confirmFilter(for:)``, for a caller that has it already.
+    package func use<Value>(as caller: WalledCaller?, runsSteps: Bool, _ body: (ContainerEngine) async throws -> Value)
+        async throws -> Value
+    {
         let podman = try await findPodman()
         defer { withExtendedLifetime(podman) {} }
         var service = try Self.service(like: podman, group: caller?.group ?? MetadataFilter.closedGroup)

@@ -13,6 +13,8 @@ struct EngineBuild: Sendable {
     let engine: ContainerEngine
     /// nil if the build may use the node's network.
     let walled: WalledEngine?
+    /// The result of confirming the packet filter for this build.
+    let caller: WalledCaller?
     let order: BuildOrder
     let log: BuildLog
 
@@ -48,7 +50,7 @@ struct EngineBuild: Sendable {
         do {
             let id: String
             if let walled {
-                id = try await walled.use(for: order.organisation, runsSteps: true, build)
+                id = try await walled.use(as: caller, runsSteps: true, build)
             } else {
                 id = try await build(on: engine)
             }

@@ -48,8 +48,9 @@ struct ImageBuilder: Sendable {
         let network = walled == nil ? Builders.Network.node : .bridge(caller.map { MACPrefix($0.tag) })
         let source = try await BuildSource(order.recipe, of: order, files: files, times: times)
         guard let session = try await openSession(for: order, on: network, log: log) else {
-            let id = try await EngineBuild(context: context, engine: engine, walled: walled, order: order, log: log)
-                .make(from: source)
+            let build = EngineBuild(
+                context: context, engine: engine, walled: walled, caller: caller, order: order, log: log)
+            let id = try await build.make(from: source)
             return (id, try await sender.send(id, from: engine, log: log))
         }
         var bases: [String: BuildSource] = [:]

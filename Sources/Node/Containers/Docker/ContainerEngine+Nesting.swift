@@ -43,11 +43,6 @@ package struct NestingSettings: Sendable {
 }
 
 extension ContainerEngine {
-    /// Whether the engine is podman.
-    package func isPodman() async throws -> Bool {
-        try await unlessMissing { try await send(Request(path: "/libpod/_ping")) } != nil
-    }
-
     /// Whether the engine runs in a user namespace, as an ordinary user's does.
     package func isRootless() async throws -> Bool {
         struct Info: Decodable { var securityOptions: [String]? }

@@ -29,6 +29,7 @@ package final class ContainerEngine: Sendable {
     let peer: WebClient.Peer
     private let client = WebClient(connectTimeout: .seconds(5))
     private let minorVersion = Mutex<Int?>(nil)
+    private let knownAsPodman = Mutex<Bool?>(nil)
 
     /// Opens no connection. Returns nil if the address has neither form.
     package init?(_ address: String) {
@@ -53,8 +54,17 @@ package final class ContainerEngine: Sendable {
         } catch {
             // Another release of the engine may answer next time.
             minorVersion.withLock { $0 = nil }
+            if case DockerError.noAnswer = error { knownAsPodman.withLock { $0 = nil } }
             throw error
         }
+    }
+
+    /// Whether the engine is podman. It is asked again only after an outage, in which another may have taken its place.
+    package func isPodman() async throws -> Bool {
+        if let known = knownAsPodman.withLock({ $0 }) { return known }
+        let isPodman = try await unlessMissing { try await send(Request(path: "/libpod/_ping")) } != nil
+        knownAsPodman.withLock { $0 = isPodman }
+        return isPodman
     }
 
     @discardableResult
