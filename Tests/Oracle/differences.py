@@ -134,58 +134,34 @@ ACCEPTED = [
         "an alias in `links`", "is known to the service that links", "is known to all services, like every other name",
         {"names": [r"main-db\.0 name linked: none -> known", r"main-db\.0 reaches linked:8000/tcp: none -> open"]},
     ),
+    Listed(
+        "busybox's `ping`, also as root", "is answered", "is denied, because it knows only raw sockets; a `ping` that uses ICMP sockets works",
+        {"ping": ["output answered: 1 -> none", "output denied: none -> 1"]},
+    ),
+    Listed(
+        "the capability `MKNOD`", "gives it", "adds it only in an open cluster, because a device in a volume would outlast the container",
+        {"plain": ["capability MKNOD: allowed -> none"]}, is_general=True, podman=NEW_PODMAN,
+    ),
+    Listed(
+        "`AUDIT_WRITE` for a user other than root", "keeps it for set-user-ID programs", "lacks it, because podman would give it to the user itself",
+        {"user-by-name": ["capability AUDIT_WRITE: allowed -> none"]}, is_general=True, podman=NEW_PODMAN,
+    ),
+    Listed(
+        "`cpuset`", "ties the container to those CPUs", "has no effect, with a warning, because the next node may lack them",
+        {"limits-finer": [r"process Cpus_allowed_list: 0 -> \S+"]},
+    ),
+    Listed(
+        "`/tmp`, `/var/tmp` and `/run` with `read_only`", "are the image's folders", "are read-only copies in memory, because podman always mounts them",
+        {"read-only": ["mount /(run|tmp|var/tmp): none -> read-only tmpfs.*", "file /var: none -> d.*"]},
+    ),
+    Listed(
+        "modes in a mounted folder", "stay", "become 0644 or 0755, because the owners do not travel, and 0600 would lock the container's user out",
+        {"mount-modes": ["file /files/private: -rw------- 0:0 -> -rw-r--r-- 0:0"]},
+    ),
 ]  # fmt: skip
 
 # These should behave as on Docker, and do not yet.
 FAULTS = [
-    Listed(
-        "supplementary groups", "include the user's own group", "lack it",
-        {"plain": [r"process Groups: \d+ -> "]}, is_general=True,
-    ),
-    Listed(
-        "`TERM`", "is set only with `tty`", "is always `xterm`",
-        {"plain": [r"variable TERM: none -> xterm"]}, is_general=True, podman=OLD_PODMAN,
-    ),
-    Listed(
-        "the capabilities `AUDIT_WRITE` and `MKNOD`", "gives them", "gives them only by `cap_add`",
-        {"plain": ["capability AUDIT_WRITE: allowed -> none", "capability MKNOD: allowed -> none"]}, is_general=True, podman=NEW_PODMAN,
-    ),
-    Listed(
-        "busybox's `ping`, also as root", "is answered", "is denied, because it needs a raw socket",
-        {"ping": ["output answered: 1 -> none", "output denied: none -> 1"]},
-    ),
-    Listed(
-        "a container's name, such as `shop-db-1`", "resolves", "is unknown",
-        {"name-of-container": ["output known: 1 -> none", "output unknown: none -> 1"]},
-    ),
     Listed("`network_mode: service:NAME`", "shares that network", "is refused", {"network-of-service": REFUSED}),
-    Listed(
-        "going from two replicas with a volume to one", "leaves that one running", "restarts it",
-        {"hook-pre-stop": [r"update app\.0 starts: 0 -> 1"]},
-    ),
     Listed("`network_mode: none`", "gives no network", "is refused", {"network-none": REFUSED}),
-    Listed(
-        "a service with `volumes_from`", "starts after the other", "may start first; add `depends_on`",
-        {"volumes-from": ["order start and owner started: after -> before"]}, is_sporadic=True,
-    ),
-    Listed(
-        "`cpu_shares`, `cpuset`", "limit the container", "have no effect",
-        {"limits-finer": [r"limit cpu\.(shares|weight): \d+ -> \d+", r"process Cpus_allowed_list: 0 -> \S+"]},
-    ),
-    Listed(
-        "`read_only: true`", "leaves nothing writable", "mounts a writable `/tmp`, `/var/tmp` and `/run`",
-        {"read-only": ["mount /(run|tmp|var/tmp): none -> writable tmpfs.*", "file /(tmp/a|var): none -> .*", "output touch: /tmp/a: .*: 1 -> none"]},
-    ),
-    Listed(
-        "programs in a `tmpfs`", "cannot be run", "can be run",
-        {"tmpfs": [r"mount \S+: (writable tmpfs.*) noexec -> \1"]}, is_general=True,
-    ),
-    Listed(
-        "an anonymous volume", "has the mode 0755", "has 0700, so a program that changes its user cannot enter it",
-        {"volume-anonymous": [r"file /data: drwxr-xr-x 0:0 -> drwx------ 0:0"], "mount-project": [r"file /app/modules: drwxr-xr-x 0:0 -> drwx------ 0:0"]},
-    ),
-    Listed(
-        "modes in a mounted folder", "stay", "become 0644 or 0755",
-        {"mount-modes": ["file /files/private: -rw------- 0:0 -> -rw-r--r-- 0:0"]},
-    ),
 ]  # fmt: skip

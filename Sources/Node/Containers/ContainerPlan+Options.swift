@@ -17,6 +17,8 @@ extension ContainerPlan {
         host.`init` = options.hasInit
         host.readonlyRootfs = options.isReadOnly
         host.tmpfs = options.tmpfs
+        if engine.isPodman, options.hasNoScratch == true { host.closeScratchFolders() }
+        host.weigh(cpuShares: options.cpuShares, isConfined: isConfined)
         host.ulimits = options.ulimits
         host.pidsLimit = options.pidsLimit
         host.groupAdd = options.groupAdd
@@ -41,6 +43,10 @@ extension ContainerPlan {
         settings.tty = options.hasTerminal
         settings.openStdin = options.keepsInputOpen
         settings.addDockersDefaults(on: engine, isConfined: isConfined)
+        if engine.isPodman {
+            settings.addDockersProcess(
+                imageUser: run.imageUser, imageVariables: run.imageVariables, isConfined: isConfined)
+        }
         holdsInput = engine.isPodman && options.keepsInputOpen == true && options.hasTerminal != true
         sharesPids = engine.sharesPids
         postStart = options.postStart?.map(confined)

@@ -27,6 +27,12 @@ extension ComponentSpecification {
             || (volumes ?? []).contains { $0.isReadOnly != true && isMountedWhole($0) }
     }
 
+    /// Whether a new volume gets Docker's mode, 0755. Every service of a compose file inherits from its image.
+    public func opensToAllUsers(_ volume: VolumeSpecification) -> Bool {
+        guard let container else { return false }
+        return volume.isNamed == true || volume.isShared || container.inherits != nil
+    }
+
     /// A volume without a path that `mounts` names is seen only there.
     public func isMountedWhole(_ volume: VolumeSpecification) -> Bool {
         volume.path != nil || container?.mounts?.contains { $0.volume == volume.name } != true
@@ -77,6 +83,20 @@ extension AssemblySpecification {
                     volume.isShared || holder != component.name
                 else { continue }
                 components[index].volumes?[position].holder = holder
+            }
+        }
+    }
+
+    /// Keeps a named volume shared when a single instance is left to use it. The data is the same either way, and a change
+    /// would replace that instance's run.
+    public mutating func keepSharing(of current: AssemblySpecification) {
+        for (index, component) in components.enumerated() where component.count <= 1 {
+            let former = current.component(component.name)?.volumes ?? []
+            for (position, volume) in (component.volumes ?? []).enumerated() {
+                guard volume.isNamed == true, !volume.isShared,
+                    former.contains(where: { $0.name == volume.name && $0.holder == component.name })
+                else { continue }
+                components[index].volumes?[position].holder = component.name
             }
         }
     }

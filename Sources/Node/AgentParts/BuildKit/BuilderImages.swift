@@ -11,9 +11,6 @@ import Waiting
 actor BuilderImages {
     private enum Turn { case image }
 
-    /// A node without internet should not begin each build with the same wait.
-    private static let pauseAfterFailure = Duration.seconds(900)
-
     private let context: NodeContext
     private let engine: ContainerEngine
     private let loader: ImageLoader
@@ -21,7 +18,7 @@ actor BuilderImages {
     private let turns = KeyedLock<Turn>()
     /// The image that was loaded last, with the file's state or the record's id as its source.
     private var loaded: (source: String, id: String)?
-    private var failure: (error: AgentError, at: ContinuousClock.Instant)?
+    private let failures = RecentFailures<Turn>()
 
     private var architecture: String { AgentConfiguration.architecture ?? "other" }
 
@@ -50,7 +47,7 @@ actor BuilderImages {
         }
         let image = try await turns.withLock([.image]) { try await make(pulling: true, log: log) }
         try await context.client.put(Keys.builder(of: architecture), image.json)
-        failure = nil
+        failures.forget(.image)
         return (image.id, image.archive)
     }
 
@@ -72,29 +69,24 @@ actor BuilderImages {
             let image = try BuilderImage(json: stored.value)
             if let present = try await engine.inspect(ImageName(image.id)) { return present.id }
             // A cluster that was restored from a backup has the record without its bundles, and makes another image.
-            if try await isAtHand(image) {
+            if try await BundleRelay.hasArrived(image.archive, in: context.client) {
                 return try await id(of: image.id, log: log) { [loader] in try await loader.load(image.archive) }
             }
         }
-        if let failure, .now - failure.at < Self.pauseAfterFailure { throw failure.error }
+        if let error = failures.error(of: .image) { throw error }
         let image: BuilderImage
         do { image = try await make(pulling: false, log: log) } catch {
             try Task.checkCancellation()
             let error = AgentError(
                 "the builder's image cannot be made (\("\(error)".prefix(300))); try megam builder renew, or give a node "
                     + "without internet --agent-builder-image")
-            failure = (error, .now)
+            failures.record(error, of: .image)
             throw error
         }
         // If another node was quicker, the next build takes that one's image.
         _ = try await context.client.commit(
             Transaction.if(.modRevision(.key(key), .equal, stored?.modRevision ?? 0)).then(.put(key, image.json)))
         return image.id
-    }
-
-    private func isAtHand(_ image: BuilderImage) async throws -> Bool {
-        for piece in image.archive where try await !BundleRelay.hasArrived(piece, in: context.client) { return false }
-        return true
     }
 
     private func id(of source: String, log: BuildLog, load: @Sendable () async throws -> StoredImage) async throws

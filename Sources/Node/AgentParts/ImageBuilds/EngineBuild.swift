@@ -13,6 +13,8 @@ struct EngineBuild: Sendable {
     let engine: ContainerEngine
     /// nil if the build may use the node's network.
     let walled: WalledEngine?
+    /// The result of confirming the packet filter for this build.
+    let caller: WalledCaller?
     let order: BuildOrder
     let log: BuildLog
 
@@ -20,7 +22,7 @@ struct EngineBuild: Sendable {
     func make(from source: BuildSource) async throws -> String {
         let (recipe, dockerfile) = (order.recipe, source.dockerfileText)
         try refuse(source)
-        let isApart = recipe.inline != nil || recipe.dockerfile == ImageBuild.outsideDockerfile
+        let isApart = recipe.inline != nil || recipe.dockerfile == FileBundle.outsideDockerfile
         var extra: [String: [UInt8]] = [:]
         if isApart {
             // The context is filtered already, and an inline Dockerfile may hold a secret that `COPY .` must not take.
@@ -48,7 +50,7 @@ struct EngineBuild: Sendable {
         do {
             let id: String
             if let walled {
-                id = try await walled.use(for: order.organisation, runsSteps: true, build)
+                id = try await walled.use(as: caller, runsSteps: true, build)
             } else {
                 id = try await build(on: engine)
             }

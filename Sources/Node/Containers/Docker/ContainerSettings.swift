@@ -49,6 +49,7 @@ package struct ContainerSettings: Codable, Sendable {
         var devices: [Device]?
         var pidMode, ipcMode: String?
         var memorySwap: Int64 = 0
+        var cpuShares: Int?
         var cpuPeriod: Int64 = 0
         var cpuQuota: Int64 = 0
         var portBindings: [String: [[String: String]]] = [:]
@@ -67,6 +68,8 @@ package struct ContainerSettings: Codable, Sendable {
     package var hostConfig = Host()
     var exposedPorts: [String: [String: String]] = [:]
     var hostname: String?
+    /// The default variables to leave out. Only podman knows this field.
+    var unsetEnv: [String]?
     var tty: Bool?
     var openStdin: Bool?
     var stdinOnce: Bool?

@@ -116,4 +116,68 @@ import Testing
             """
         #expect(try read(text).componentsWithBorrowedChecks == ["worker"])
     }
+
+    @Test func readOnlyAndTmpfsAreAsStrictAsOnDockerExceptInAKeptFile() throws {
+        let keys = "read_only: true, tmpfs: [/a, '/b:exec', '/c:size=1m'], volumes: [{type: tmpfs, target: /d}, 'm:/e']"
+        let top = "volumes: {m: {driver_opts: {type: tmpfs, device: tmpfs}}}"
+        let options = try #require(try lone(keys, top: top).container?.options)
+        #expect(options.hasNoScratch == true)
+        #expect(options.tmpfs == ["/a": "noexec", "/b": "exec", "/c": "size=1m,noexec", "/d": "noexec", "/e": ""])
+        let kept = try #require(try lone(keys, top: top, reading: 2).container?.options)
+        #expect(kept.hasNoScratch == nil)
+        #expect(kept.tmpfs == ["/a": "", "/b": "exec", "/c": "size=1m", "/d": "", "/e": ""])
+    }
+
+    @Test func cpuSharesAreKeptWithinTheKernelsRange() throws {
+        let shares = try ["512", "1", "999999", "0", "many"].map {
+            try lone("cpu_shares: \($0)").container?.options?.cpuShares
+        }
+        #expect(shares == [512, 2, 262_144, nil, nil])
+        #expect(try lone("cpu_shares: 512", reading: 2).container?.options == nil)
+    }
+
+    @Test func anAnonymousVolumeIsOpenToAllUsersOfItsContainer() throws {
+        var web = try lone("volumes: [/data]")
+        let volume = try #require(web.volumes?.first)
+        #expect(web.opensToAllUsers(volume))
+        web.container?.inherits = nil
+        #expect(!web.opensToAllUsers(volume))
+    }
+
+    @Test func aServiceStartsAfterTheOneWhoseVolumesItTakes() throws {
+        let text =
+            "volumes: {d: }\nservices: {web: {image: a, volumes_from: [app]}, app: {image: b, volumes: ['d:/d']}}"
+        #expect(try read(text).component("web")?.dependsOn == ["app"])
+        #expect(try read(text, reading: 2).component("web")?.dependsOn == [])
+    }
+
+    @Test func aServiceWithOneContainerHasThatContainersName() throws {
+        let text = """
+            services:
+              db: {image: a}
+              many: {image: a, scale: 2}
+              named: {image: a, container_name: shop-late-1}
+              late: {image: a}
+            """
+        #expect(try read(text).components.map(\.aliases) == [["shop-db-1"], nil, ["shop-late-1"], nil])
+        #expect(try read(text, reading: 2).component("db")?.aliases == nil)
+        #expect(try lone("user: app").aliases == nil)
+    }
+
+    @Test func theLastReplicaWithAVolumeRunsOn() throws {
+        func app(replicas: Int) throws -> AssemblySpecification {
+            try read("volumes: {d: }\nservices: {app: {image: a, scale: \(replicas), volumes: ['d:/d']}}")
+        }
+        var current = try app(replicas: 2)
+        for _ in 1...2 {
+            var next = try app(replicas: 1)
+            next.keepSharing(of: current)
+            next.keepVolumes(of: ["d": ["app"]])
+            #expect(next.components[0].runsLike(current.components[0]))
+            current = next
+        }
+        var alone = try app(replicas: 1)
+        alone.keepSharing(of: try app(replicas: 1))
+        #expect(!alone.components[0].sharesVolumes)
+    }
 }
