@@ -69,7 +69,7 @@ NO_PLACE = {
     "ContainerHook": "command environment user workingDirectory",
     "ContainerOptions": "capAdd capDrop devices dnsOpt dnsSearch groupAdd hostname nodeNamespaces pidsLimit securityOpt sysctls tmpfs",
     "ContainerOptionsLimit": "hard name soft",
-    "ContainerSpecification": "digest imageId",
+    "ContainerSpecification": "digest imageId networkOwner",
     "Excerpt": "content fileName",
     "ExcerptTemplate": "entry existing files folders root",
     "FileBundle": "bytes digest",

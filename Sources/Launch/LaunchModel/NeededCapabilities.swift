@@ -27,6 +27,9 @@ extension ComponentSpecification {
         if let field = fieldOfRelease04 { needed += [(field, .composeFieldsInEngine), (field, .composeFields)] }
         if let field = fieldOfPrimaries { needed += [(field, .primariesInEngine), (field, .primaries)] }
         if let field = fieldOfHooksAndPorts { needed += [(field, .hooksAndPortsInEngine), (field, .hooksAndPorts)] }
+        if container?.networkOwner != nil || container?.hasNoNetwork == true {
+            needed += [("network", .networkModesInEngine), ("network", .networkModes)]
+        }
         return needed
     }
 

@@ -7,14 +7,17 @@ extension Reservation {
 }
 
 extension AssemblySpecification {
-    /// Gives each component a machine of its own, unless it names one. Components that a policy keeps on one node share it.
+    /// Gives each component a machine of its own, unless it names one. Components that a policy or a network keeps on
+    /// one node share it.
     ///
     /// - Parameter earlier: the revision that this one replaces. Its components keep their machines.
     public mutating func reserveMachines(after earlier: AssemblySpecification? = nil) {
         hasOwnMachines = true
         var groups = Dictionary(components.map { ($0.name, $0.name) }) { first, _ in first }
-        for policy in policies ?? [] where policy.place?.kind == .together && policy.place?.by == "node" {
-            let joined = Set(policy.components.compactMap { groups[$0] })
+        let together = (policies ?? []).filter { $0.place?.kind == .together && $0.place?.by == "node" }
+        let networks = components.compactMap { one in one.container?.networkOwner.map { [$0, one.name] } }
+        for names in together.map(\.components) + networks {
+            let joined = Set(names.compactMap { groups[$0] })
             guard let first = joined.min() else { continue }
             groups = groups.mapValues { joined.contains($0) ? first : $0 }
         }

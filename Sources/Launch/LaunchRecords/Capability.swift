@@ -89,6 +89,11 @@ public struct Capability: Hashable, Sendable {
     /// The engine passes these on to the agents.
     public static let hooksAndPortsInEngine = Capability(name: "hooks-and-ports", program: .engine)
 
+    /// The agent runs a container in another one's network, or in none. Release 0.4 lacks this too.
+    public static let networkModes = Capability(name: "network-modes", program: .agent)
+    /// The engine passes these on to the agents, and places the containers of a network together.
+    public static let networkModesInEngine = Capability(name: "network-modes", program: .engine)
+
     /// The agent backs up to the cluster's bucket, and asks the repository for the newest backup. Release 0.3 lacks this too.
     public static let offsite = Capability(name: "offsite", program: .agent)
     /// The engine carries out rollouts, drains with data, and orders that wait for a node.
@@ -115,6 +120,7 @@ public struct Capability: Hashable, Sendable {
         offsite, upkeep, incidents,
         composeFields, composeFieldsInEngine,
         hooksAndPorts, hooksAndPortsInEngine,
+        networkModes, networkModesInEngine,
         limits, limitsInEngine,
         registries, registriesInEngine,
         backups, backupsInEngine,

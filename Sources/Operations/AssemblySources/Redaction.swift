@@ -13,7 +13,7 @@ public struct Redaction: Sendable {
     private static let structuralFields: Set<Substring> = Set(
         """
         action assembly cause component components dependsOn digest directory field fields form formerState from id \
-        holder instance instances kind name names network node onChange onDisconnect organisation part policy position pull removedJobs \
+        holder instance instances kind name names network networkOwner node onChange onDisconnect organisation part policy position pull removedJobs \
         severity source state status stream subject to tone topic when
         """.split(separator: " "))
     /// Users choose the keys within these fields.

@@ -94,6 +94,7 @@ REFUSED = {
     "backup.secretKey": backup(S3, **{"secret-key": {"secret": S}}),
     "backup.volumes.name": backup(volumes=[S]),
     "backup.volumes.copy": backup(before=["true"], volumes={"data": S}),
+    "container.networkOwner": {**CONTAINER, "network": f"component:{S}"},
     "container.mounts.path": {**CONTAINER, "env": {"A": "a"}, "mounts": {f"/{S}": {"variable": "A"}}},
     "container.mounts.file": {**CONTAINER, "mounts": {"/a": S}},
     "container.mounts.variable": {**CONTAINER, "mounts": {"/a": {"variable": S}}},

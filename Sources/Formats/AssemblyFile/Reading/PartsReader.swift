@@ -63,7 +63,14 @@ extension FileReader {
             throw complaint(at: field.mark, field.path, "only a container has this field; add `image`, or remove it")
         }
         var container = ContainerSpecification(image: image)
-        container.network = try choice(fields["network"]) ?? container.network
+        if let field = fields["network"], !field.isNull {
+            let written = try text(field)
+            guard container.setNetwork(written: written) else {
+                throw complaint(
+                    about: field,
+                    "\"\(written)\" is not known here; it must be one of host, bridge, none, component:NAME")
+            }
+        }
         container.imageBuild = try fields["build"].map(build)
         container.pull = try choice(fields["pull"]) ?? (container.imageBuild == nil ? container.pull : .never)
         container.sharedMemoryBytes = try quantity(fields["shm-size"], Quantity.bytes)

@@ -158,7 +158,7 @@ package struct FileWriter {
             )
         }
         return [
-            ("network", choice(own.container?.network, unless: .host)),
+            ("network", own.container.flatMap { $0.network == .host ? nil : .text($0.writtenNetwork) }),
             ("pull", own.container?.imageBuild == nil ? choice(own.container?.pull, unless: .missing) : nil),
             ("limits", group(resources(own.limits))), ("ports", ports),
             ("health", own.health.map { .mapping(check($0)) }), ("primary", own.primary.map(primary)),

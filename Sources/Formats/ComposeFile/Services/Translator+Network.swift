@@ -5,8 +5,9 @@ extension Translator {
     func readNetwork(of service: Service) {
         let mode = service.keys["network_mode"]
         let word = attempt { try mode.map(string) ?? "bridge" } ?? "bridge"
+        if let mode, readSharedOrNoNetwork(word, at: mode, of: service) { return }
         if let mode, !["host", "bridge", "default", ""].contains(word) {
-            return note(mode.error("cannot be kept; write host, or remove it and use the other service's name"))
+            return note(mode.error("cannot be kept; write host, none or service:NAME, or remove it"))
         }
         let origin = mode ?? Element(content: .null, place: service.place)
         if word == "host" {

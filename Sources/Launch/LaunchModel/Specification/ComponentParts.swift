@@ -151,7 +151,12 @@ public struct ContainerSpecification: Record {
     /// An image's `HEALTHCHECK`, and its `VOLUME`s.
     public enum Inheritance: String, Codable, Sendable, CaseIterable { case health, volumes }
     public var image: String
+    /// It is `bridge` also with the next two fields.
     public var network = Network.host
+    /// The component in whose network it runs.
+    public var networkOwner: String?
+    /// It has only loopback; nil for false.
+    public var hasNoNetwork: Bool?
     public var pull = Pull.missing
     /// The most that a container may use; 0 for no limit.
     public var limits = Resources()

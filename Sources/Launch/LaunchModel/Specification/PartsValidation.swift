@@ -7,6 +7,7 @@ extension ComponentSpecification {
 
     func checkParts() throws(SpecificationComplaint) {
         try checkContainer()
+        try checkNetwork()
         try checkLimits()
         try checkPorts()
         if let health { try check(health, as: "health") }

@@ -42,6 +42,7 @@ extension AssemblySpecification {
                 field: "components",
                 "\(total) instances are more than \(Self.maximumInstances); divide them among several assemblies")
         }
+        do { try checkSharedNetworks() } catch { return error }
         if let cycle = dependencyCycle {
             return SpecificationComplaint(
                 component: cycle[0], field: component(cycle[0])?.field(naming: cycle[1 % cycle.count]) ?? "depends-on",
@@ -66,7 +67,7 @@ extension AssemblySpecification {
 
     /// Components that wait for each other in a ring, if some do.
     private var dependencyCycle: [String]? {
-        let dependencies = Dictionary(components.map { ($0.name, $0.prerequisites) }) { first, _ in first }
+        let dependencies = Dictionary(components.map { ($0.name, $0.predecessors) }) { first, _ in first }
         var done: Set<String> = []
         for component in components where !done.contains(component.name) {
             // Search depth first with an explicit stack, because a file could make recursion arbitrarily deep.
@@ -149,7 +150,10 @@ extension ComponentSpecification {
     }
 
     /// Returns the field that names a prerequisite.
-    fileprivate func field(naming other: String) -> String { dependsOn.contains(other) ? "depends-on" : "binds" }
+    fileprivate func field(naming other: String) -> String {
+        if dependsOn.contains(other) { return "depends-on" }
+        return prerequisites.contains(other) ? "binds" : "network"
+    }
 
     static let longestMilliseconds: Int64 = 86_400_000
 }

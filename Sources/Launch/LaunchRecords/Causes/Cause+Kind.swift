@@ -103,6 +103,7 @@ extension Cause {
         case nodeDrained = "node-drained"
         case replacedByPolicy = "replaced-by-policy"
         case ruledOut = "ruled-out"
+        case networkElsewhere = "network-elsewhere"
         case moveOrdered = "move-ordered"
         case moveOrderedWithoutData = "move-ordered-without-data"
         case moveOrderedWithData = "move-ordered-with-data"

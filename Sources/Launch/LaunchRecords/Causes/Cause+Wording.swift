@@ -139,6 +139,7 @@ extension Cause {
         case .nodeDrained: "\(place) is drained"
         case .replacedByPolicy: "a policy replaces it"
         case .ruledOut: "a policy rules \(place) out"
+        case .networkElsewhere: "the network that it shares is on another node"
         case .moveOrdered: "it was ordered to move"
         case .moveOrderedWithoutData: "it was ordered to move without its data"
         case .moveOrderedWithData: "it was ordered to move with its data"

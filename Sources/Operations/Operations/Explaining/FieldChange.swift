@@ -81,10 +81,13 @@ extension ComponentSpecification {
         whole.container?.mounts = nil
         whole.container?.exposedPorts = nil
         whole.container?.portsForRoutes = nil
+        whole.container?.networkOwner = nil
+        whole.container?.hasNoNetwork = nil
         whole.declinesBackup = nil
         whole.archive?.isAutomatic = nil
         if backup?.isAutomatic == true { whole.backup = nil }
         var fields = flatten(whole)
+        fields["network"] = container?.writtenNetwork
         if declinesBackup == true { fields["backup"] = "none" }
         if backup?.isAutomatic == true {
             fields["backup"] = "auto, of \(backedUpVolumes.map(\.name).joined(separator: ", "))"

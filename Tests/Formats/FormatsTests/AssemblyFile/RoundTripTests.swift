@@ -137,6 +137,9 @@ private let everyField = """
           env: {URL: "x://${client.name}@${self.host}"}
           organisations: [acme] #?
       tools: {build: {context: tools, inline: "FROM scratch"}}
+      tunnel: {image: vpn, network: bridge}
+      behind: {image: app, network: "component:tunnel"} #?
+      offline: {image: app, network: none} #?
       reader: {command: read, binds: [ledger-replicas]} #?
       journal: {command: write, volumes: [data], archive: {to: offsite, reads: other}} #?
       diary: {command: write, volumes: [data], archive: {to: "https://s3.example.com/diary"}} #?

@@ -173,7 +173,9 @@ private let shopFiles = [
         ("ulimits: {nofile: {soft: 9, hard: 1}}", "ulimits.nofile", "must not exceed"),
         ("ports: ['10.0.0.1:80:80']", "ports[0]", "its address"),
         ("ports: ['80-90:80-81']", "ports[0]", "ranges differ"),
-        ("ports: [70000]", "ports[0]", "is no port"), ("network_mode: service:db", "network_mode", "cannot be kept"),
+        ("ports: [70000]", "ports[0]", "is no port"), ("network_mode: container:db", "network_mode", "cannot be kept"),
+        ("network_mode: service:vpn", "network_mode", "no active service"),
+        ("network_mode: service:web", "network_mode", "no other component"),
         ("depends_on: [cache]", "depends_on[0]", "no service"), ("env_file: a.env", "env_file", "no file a.env"),
         ("environment: [A: b]", "environment[0]", "without the dash"), ("user: ${A", "user", "write $$"),
         // The reader of our own form finds these, and they still name the compose file's place.
@@ -188,6 +190,32 @@ private let shopFiles = [
             "volumes: {data: }\nservices:\n  db: {image: db, volumes: [data:/d]}\n  web:\n    image: a\n    \(line)\n"
         let error = try #require(throws: AssemblyFileError.self) { try translate(text).specification() }
         #expect(error.line == 6 && error.field == "services.web.\(key)" && error.text.contains(fix), "\(error)")
+    }
+
+    @Test(arguments: ["service:The_VPN", "container:tunnel"])
+    func aServiceSharesANetworkOrHasNone(mode: String) throws {
+        let file = try translate(
+            """
+            services:
+              app: {image: a, network_mode: "\(mode)", container_name: application}
+              The_VPN: {image: b, container_name: tunnel, ports: ["8080:80"]}
+              batch: {image: c, network_mode: none, ports: ["80"]}
+            """)
+        let specification = try file.specification()
+        let networks = specification.components.map { $0.container?.writtenNetwork }
+        #expect(networks == ["component:the-vpn", "bridge", "none"] && specification.component("batch")?.ports == nil)
+        #expect(try file.specificationOfConversion().components == specification.components)
+    }
+
+    @Test(arguments: [
+        ("ports: ['80']", "ports", "belongs to vpn"), ("expose: [80]", "expose", "belongs to vpn"),
+        ("networks: [default]", "networks", "remove one"), ("dns: [192.0.2.1]", "dns", "belongs to vpn"),
+        ("hostname: own", "hostname", "belongs to vpn"), ("scale: 2", "network_mode", "the same count"),
+    ])
+    func aSharerHasNoNetworkSettingsOfItsOwn(keys: String, key: String, fix: String) throws {
+        let text = "services:\n  vpn: {image: a}\n  app: {image: a, network_mode: 'service:vpn', \(keys)}\n"
+        let error = try #require(throws: AssemblyFileError.self) { try translate(text).specification() }
+        #expect(error.field == "services.app.\(key)" && error.text.contains(fix), "\(error)")
     }
 
     @Test func allRefusalsComeTogether() throws {

@@ -53,6 +53,7 @@ extension Cause {
     package static func nodeDrained(node: String) -> Cause { Cause(.nodeDrained, node: node) }
     package static let replacedByPolicy = Cause(.replacedByPolicy)
     package static func ruledOut(node: String) -> Cause { Cause(.ruledOut, node: node) }
+    package static let networkElsewhere = Cause(.networkElsewhere)
     package static let moveOrdered = Cause(.moveOrdered)
     package static let moveOrderedWithoutData = Cause(.moveOrderedWithoutData)
     package static let moveOrderedWithData = Cause(.moveOrderedWithData)
