@@ -105,7 +105,8 @@ extension LaunchStore {
             let dryRun = inventory.dryRun
             try assembly.refuseReplaying(instance, dryRun)
             let route = try await find(assembly, inventory, dryRun)
-            let isGroup = route.members.contains { $0.component.sharesVolumes } && route.changesRuns
+            let isTied = route.members.count > 1 || route.members.contains { $0.component.sharesVolumes }
+            let isGroup = isTied && route.changesRuns
             var orders: [InstanceID: MoveOrder] = [:]
             for member in route.members {
                 var order = route.order
@@ -116,7 +117,8 @@ extension LaunchStore {
             else { continue }
             let others = route.members.map(\.instance).filter { $0 != instance }.map(\.description)
             let note =
-                others.isEmpty ? [] : ["these share its volumes, and go with it: \(others.joined(separator: ", "))"]
+                others.isEmpty
+                ? [] : ["these share its \(route.shared), and go with it: \(others.joined(separator: ", "))"]
             return Moving(
                 instance: instance, from: route.from, to: route.to, request: request, warnings: route.warnings + note)
         }
@@ -152,7 +154,8 @@ extension LaunchStore {
     }
 }
 
-/// An instance that a move, a restore or an import concerns: the one that was named, or one that shares its volumes.
+/// An instance that a move, a restore or an import concerns: the one that was named, or one that shares its volumes
+/// or its network.
 package struct Member {
     var instance: InstanceID
     var component: ComponentSpecification
@@ -172,6 +175,8 @@ private struct Route {
     var warnings: [String] = []
     /// False for an order that only waits, or that takes such an order back.
     var changesRuns = true
+    /// The things that tie the members together, in words.
+    var shared = "volumes"
 
     init(staying holding: Holding, as component: ComponentSpecification) {
         (from, to, changesRuns) = (holding.node, holding.node, false)
@@ -260,6 +265,19 @@ private struct Route {
                     + "empty elsewhere",
                 cause: .init(.inUse, .volume))
         }
+        // A restore or an import must leave the partners' data alone.
+        let partners = mayStay ? [] : members.networkPartners(on: origin.node, in: assembly.steered, dryRun)
+        for partner in partners where partner.component.hasVolumes {
+            let places = dryRun.view.assemblies[assembly.name]?.volumes(of: partner.instance, partner.component) ?? []
+            if component.hasVolumes, withoutData || places.contains(where: { $0.node == node }) { continue }
+            throw OperationError(
+                .refused,
+                "\(instance) must run beside \(partner.instance), whose volumes are on \(from); "
+                    + "megam move \(partner.instance) --with-data moves both",
+                cause: .init(.inUse, .volume))
+        }
+        if !partners.isEmpty { shared = members.count > 1 ? "volumes or its network" : "network" }
+        members += partners
         let placement = dryRun.placement
         let barred: Set<String> = mayStay && node == from ? [] : [from]
         var found = placement.place(instance, component, in: assembly.steered, only: node, excluding: barred)

@@ -8,6 +8,8 @@ extension AssemblyPlanning {
         case drain
         /// A rule `together` or `apart` does not hold where the instance is.
         case misplaced
+        /// The network that it shares is on another node.
+        case networkElsewhere
         /// The run cannot start on a node whose disk is full.
         case noSpace(FullDisk)
 
@@ -21,6 +23,7 @@ extension AssemblyPlanning {
             case .remedy: Cause.replacedByPolicy
             case .drain: Cause.nodeDrained(node: node)
             case .misplaced: Cause.ruledOut(node: node)
+            case .networkElsewhere: Cause.networkElsewhere
             case .noSpace(let disk): disk.cause(on: node)
             }
         }
@@ -34,6 +37,7 @@ extension AssemblyPlanning {
         if remedy(for: holding)?.replace == true { return .remedy }
         if nodes.draining.contains(holding.node) { return .drain }
         if let disk = fullDisk(blocking: holding) { return .noSpace(disk) }
+        if isApartFromNetwork(holding) { return .networkElsewhere }
         return isMisplaced(holding) ? .misplaced : nil
     }
 
@@ -85,6 +89,15 @@ extension AssemblyPlanning {
             progress.waits[instance] = Cause.waitsToMove(instance: instance, node: old.node, component: other)
             return false
         }
+        if only == nil, let other = networkPartner(keeping: old) {
+            let wait = Cause.waitsToMove(instance: instance, node: old.node, component: other.name)
+            progress.waits[instance] = wait
+            // A drain would otherwise wait for ever beside a partner that stays.
+            if case .drain = departure, other.hasVolumes || progress.blockers[instance.sibling(in: other.name)] != nil {
+                progress.blockers[instance] = wait
+            }
+            return false
+        }
         // Two instances that break one rule would both move, and might break it again.
         if case .misplaced = departure, !old.wasWithdrawn, isAnotherOnItsWay(than: instance) {
             progress.waits[instance] = Cause.waitsForOtherMove(of: old)
@@ -110,9 +123,11 @@ extension AssemblyPlanning {
             return volumesStay(of: old.instance, on: pin)
         }
         if let node = departure.order?.node, nodes.draining.contains(node) { return Cause.nodeDrained(node: node) }
+        // Without its network even a job cannot finish where it is.
+        if isApartFromNetwork(old) { return nil }
         switch departure {
         case .drain, .misplaced, .noSpace: return component.isService ? nil : old.runsOnlyOnce
-        case .ordered, .remedy: return nil
+        case .ordered, .remedy, .networkElsewhere: return nil
         }
     }
 

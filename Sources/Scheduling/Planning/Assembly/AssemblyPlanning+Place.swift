@@ -51,9 +51,10 @@ extension AssemblyPlanning {
 
     /// The instances without an assignment. Instances with data come first, because they have no choice.
     private var unassigned: [(InstanceID, ComponentSpecification)] {
-        let all = goal.specification.components.flatMap { component in
+        let listed = goal.specification.components.flatMap { component in
             component.instances(of: name).filter(roster.isUnassigned).map { ($0, component) }
         }
+        let all = networksFirst(listed)
         return all.filter { view.newestVolume(of: $0, $1) != nil } + all.filter { view.newestVolume(of: $0, $1) == nil }
     }
 
@@ -82,7 +83,8 @@ extension AssemblyPlanning {
         let left = order != nil && order?.node == nil && order?.seed == nil ? volume?.node : nil
         // A replay needs no data, so it does not wait for a node that was lost after the order.
         let named = order?.node.flatMap { order?.seed?.replay != nil && nodes.lost.contains($0) ? nil : $0 }
-        switch findNode(for: instance, component, only: pin ?? named ?? preferred, leaving: left) {
+        let wished = named ?? networkNode(of: instance) ?? preferred
+        switch findNode(for: instance, component, only: pin ?? wished, leaving: left) {
         case .failure(let refusal):
             progress.refusals[instance] = pin.map { refusal.pinned(instance, to: $0) } ?? refusal.cause
             return false
@@ -109,6 +111,7 @@ extension AssemblyPlanning {
         -> Result<String, Placement.Refusal>
     {
         if let refusal = refusalByRules(instance, component) { return .failure(Placement.Refusal(refusal)) }
+        let only = only ?? networkNode(of: instance)
         var taken = Set(view.assignments[instance]?.map(\.key) ?? [])
         if let leaving { taken.insert(leaving) }
         let found = placement.place(instance, component, in: goal.specification, only: only, excluding: taken)

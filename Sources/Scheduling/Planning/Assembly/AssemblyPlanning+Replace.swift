@@ -137,6 +137,7 @@ extension AssemblyPlanning {
             return Cause.replacedByRevision(revision: goal.number)
         }
         if nodes.draining.contains(new.node) { return Cause.nodeDrained(node: new.node) }
+        if isApartFromNetwork(new) { return Cause.networkElsewhere }
         if let disk = fullDisk(blocking: new) { return disk.cause(on: new.node) }
         if !isOldThere, !new.isAtWork, remedy(for: new)?.replace == true { return Cause.replacedByPolicy }
         guard old.isAtWork, !new.isAtWork, new.component.runsLike(old.component), departure(of: old) == nil else {

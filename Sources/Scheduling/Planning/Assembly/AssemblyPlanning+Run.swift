@@ -93,6 +93,7 @@ extension AssemblyPlanning {
         }
         turn.missing = needed.first { !progress.running.contains($0) }
         turn.awaited = turn.missing ?? needed.first { !progress.updated.contains($0) }
+        awaitNetworkOwner(of: instances, &turn)
         for instance in instances {
             timeTrial(of: instance)
             let held = roster[instance]

@@ -84,6 +84,8 @@ extension AssemblyPlanning {
             draft.clocks.hasHeld(.running(instance, token: holding.token), for: limit)
         {
             endRun(of: instance, as: .timedOut, &book)
+        } else if isApartFromNetwork(holding) {
+            endRun(of: instance, as: .stopped, &book)
         } else if nodes.draining.contains(holding.node) {
             progress.blockers[instance] = holding.runsOnlyOnce
         }
@@ -105,7 +107,7 @@ extension AssemblyPlanning {
             progress.waits[instance] = Cause.waitsForFormerRun(instance: instance, node: node)
             return
         }
-        if let other = job.prerequisites.first(where: { !isReady($0) }) {
+        if let other = job.predecessors.first(where: { !isReady($0) }) {
             progress.blockers[instance] = Cause.waitsForComponent(instance: instance, component: other)
             return
         }

@@ -64,7 +64,7 @@ extension AssemblyView {
         for (instance, stored) in assignments {
             for (node, stored) in stored where alive.contains(node) && stored.value?.run == true {
                 active.insert(instance.component)
-                prerequisites[instance.component, default: []] += stored.value?.component.prerequisites ?? []
+                prerequisites[instance.component, default: []] += stored.value?.component.predecessors ?? []
             }
         }
         var ending: Set<String> = []
@@ -75,7 +75,7 @@ extension AssemblyView {
         let listed = specification?.value?.components ?? []
         // A removed component leaves no trace of its prerequisites once its assignments are gone, so all may be needed.
         for name in ending { prerequisites[name] = Array(active) }
-        for component in listed { prerequisites[component.name] = component.prerequisites }
+        for component in listed { prerequisites[component.name] = component.predecessors }
         let all = active.union(ending).filter(isEnding)
         let needed = all.intersection(all.flatMap { prerequisites[$0] ?? [] })
         // Runs of different revisions may wait for each other in a ring.

@@ -39,7 +39,7 @@ extension AssemblyPlanning {
         if let objection = objectionToJoining(instance, component) { return refuseUpdate(of: old, objection, turn) }
         let pin = pin(of: old, component)
         let obstacle = obstacleInPlace(old, component)
-        let mayStay = obstacle == nil && pin ?? old.node == old.node
+        let mayStay = obstacle == nil && pin ?? networkNode(of: instance) ?? old.node == old.node
         // The new run would probably fail on a full disk, and the update with it.
         if pin == nil, let disk = nodes.fullDisk(of: old.node),
             case .success(let node) = findNode(for: instance, component)
@@ -54,6 +54,10 @@ extension AssemblyPlanning {
         let keepsImageData = old.latest?.hasImageData == true && turn.rule.maxUnavailable > 0
         if mayStay, let reason = reasonAgainstOverlap(old, component) ?? (keepsImageData ? Cause.hasImageData : nil) {
             return updateInPlace(old, &turn, because: reason)
+        }
+        // A run on another node would be alone there.
+        if mayStay, networkGroups[component.name] != nil {
+            return updateInPlace(old, &turn, because: Cause.noSecondNode)
         }
         if pin == old.node, let obstacle { return refuseUpdate(of: old, obstacle.pinned(instance, to: old.node), turn) }
         let unfit = obstacle?.obstacles[old.node].map { Cause.unfitNode(node: old.node, because: $0) }

@@ -17,6 +17,8 @@ struct AssemblyPlanning {
     var progress = Progress()
     /// By component.
     private(set) var volumeGroups: [String: VolumeGroup] = [:]
+    /// By component.
+    private(set) var networkGroups: [String: [ComponentSpecification]] = [:]
 
     /// The findings of one pass over the components.
     struct Progress {
@@ -73,6 +75,7 @@ struct AssemblyPlanning {
         roster = Roster(view, alive: nodes.alive)
         directory = Directory(roster, nodes: nodes, goal: goal, partners: partners)
         volumeGroups = findVolumeGroups()
+        networkGroups = findNetworkGroups()
     }
 
     /// Adds the edits to the draft, and returns the state that follows.

@@ -78,12 +78,12 @@ struct Goal {
         return rule
     }
 
-    /// The components, each after its prerequisites.
+    /// The components, each after its predecessors.
     var startOrder: [ComponentSpecification] {
-        var missing = components.mapValues(\.prerequisites.count)
+        var missing = components.mapValues(\.predecessors.count)
         var dependants: [String: [ComponentSpecification]] = [:]
         for component in specification.components {
-            for name in component.prerequisites { dependants[name, default: []].append(component) }
+            for name in component.predecessors { dependants[name, default: []].append(component) }
         }
         var order = specification.components.filter { missing[$0.name] == 0 }
         var index = 0

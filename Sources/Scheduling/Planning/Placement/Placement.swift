@@ -124,7 +124,12 @@ public struct Placement: Sendable {
         let partners =
             component.requirements.machine == nil
             ? neighbours.followers : sharers(of: instance, component, specification)
-        let needs = Needs([component] + (only == nil ? partners + volumePartners(of: component, specification) : []))
+        var group = [component]
+        if only == nil {
+            group += partners + volumePartners(of: component, specification)
+            group += networkPartners(of: instance, beside: group, specification)
+        }
+        let needs = Needs(group)
         let reservation = Reservation(of: instance, component)
         func obstacle(at node: Node) -> Obstacle? {
             guard node.isAlive, let record = node.record else { return node.isAlive ? .isUnreadable : .isLost }
@@ -209,6 +214,20 @@ public struct Placement: Sendable {
         (specification?.volumeGroup(of: component) ?? []).flatMap { other in
             repeatElement(other, count: max(0, other.count - (other.name == component.name ? 1 : 0)))
         }
+    }
+
+    /// Returns the components that must follow into an instance's network, with those that share their volumes.
+    ///
+    /// - Parameter counted: the instance's component first, and those whose room is asked for already.
+    private func networkPartners(
+        of instance: InstanceID, beside counted: [ComponentSpecification], _ specification: AssemblySpecification?
+    ) -> [ComponentSpecification] {
+        var all: [ComponentSpecification] = []
+        for other in specification?.networkGroup(of: counted[0]) ?? [] where other.count > instance.index {
+            let known = Set((counted + all).map(\.name))
+            all += ([other] + volumePartners(of: other, specification)).filter { !known.contains($0.name) }
+        }
+        return all
     }
 
     /// Whether a `together` or `apart` policy forbids a node for the instance.

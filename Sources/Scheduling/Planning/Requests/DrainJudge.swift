@@ -27,7 +27,11 @@ struct DrainJudge {
                     isMoving = true
                     continue
                 }
-                if holding.component.hasVolumes, holding.assignment.run, view.drainsWithData.contains(node) {
+                let isInNetwork = assembly.specification?.value?.networkGroup(of: holding.component).isEmpty == false
+                if isInNetwork, blocker.kind == .waitsToMove {
+                    // It leaves when its partner does, and that one decides the verdict.
+                    tied.append(blocker)
+                } else if holding.component.hasVolumes, holding.assignment.run, view.drainsWithData.contains(node) {
                     // The engine's carrier is about to order the move, unless no node fits.
                     if blocker.isForLackOfNode {
                         blocked.append(Cause.blocked(instance: instance, because: blocker))

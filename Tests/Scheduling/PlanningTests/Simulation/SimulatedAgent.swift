@@ -84,6 +84,8 @@ struct SimulatedAgent {
         lease = "\(name)-0"
     }
 
+    mutating func addContainerEngine() { record.features?.append(Feature.containers.rawValue) }
+
     mutating func cut(at now: Int64) { if link == .up { link = .cut(since: now) } }
 
     mutating func die(at now: Int64) {

@@ -1,0 +1,70 @@
+import LaunchModel
+
+/// Keeps the instances that share a network on one node.
+///
+/// Data leads: an instance with volumes goes where they are, an owner follows such a sharer, and the sharers follow their
+/// owner. The node's agent starts a sharer after its owner, and again for each new run of that.
+extension AssemblyPlanning {
+    /// Returns the group of each component that owns or shares a network. The owner is its first member.
+    func findNetworkGroups() -> [String: [ComponentSpecification]] {
+        var groups: [String: [ComponentSpecification]] = [:]
+        for component in goal.specification.components
+        where component.container?.networkOwner != nil && groups[component.name] == nil {
+            let group = goal.specification.networkGroup(of: component)
+            for member in group { groups[member.name] = group }
+        }
+        return groups
+    }
+
+    /// Returns the node to which its network ties an instance; nil if it is free, or has data of its own.
+    func networkNode(of instance: InstanceID) -> String? {
+        guard let group = networkGroups[instance.component], let owner = group.first,
+            let own = goal.components[instance.component], view.newestVolume(of: instance, own) == nil
+        else { return nil }
+        if owner.name != own.name, let held = roster[instance.sibling(in: owner.name)].last {
+            // In a move of both, the sharer may arrive first.
+            return (owner.hasVolumes ? nil : goal.wanted.moveOrder(for: held)?.node) ?? held.node
+        }
+        for other in group where other.name != own.name && other.hasVolumes {
+            let partner = instance.sibling(in: other.name)
+            guard goal.wants(partner) || (other.schedule != nil && instance.index == 0) else { continue }
+            if let node = roster[partner].last?.node ?? home(of: partner, other) { return node }
+        }
+        return nil
+    }
+
+    /// Whether an assignment is on another node than its network.
+    func isApartFromNetwork(_ holding: Holding) -> Bool {
+        networkNode(of: holding.instance).map { $0 != holding.node } ?? false
+    }
+
+    /// Returns the component that must leave a node before this assignment can.
+    func networkPartner(keeping holding: Holding) -> ComponentSpecification? {
+        guard networkNode(of: holding.instance) == holding.node, let group = networkGroups[holding.instance.component]
+        else { return nil }
+        let isOwner = group[0].name == holding.instance.component
+        return isOwner ? group.dropFirst().first(where: \.hasVolumes) : group[0]
+    }
+
+    /// Puts the members of networks first, each owner just before its sharers, so that nothing else takes their room.
+    func networksFirst(_ all: [(InstanceID, ComponentSpecification)]) -> [(InstanceID, ComponentSpecification)] {
+        guard !networkGroups.isEmpty else { return all }
+        func rank(_ instance: InstanceID) -> (String, Int, Int, String) {
+            let owner = networkGroups[instance.component]?.first?.name ?? ""
+            return (owner, instance.index, owner == instance.component ? 0 : 1, instance.component)
+        }
+        let members = all.filter { networkGroups[$0.1.name] != nil }.sorted { rank($0.0) < rank($1.0) }
+        return members + all.filter { networkGroups[$0.1.name] == nil }
+    }
+
+    /// Lets a sharer wait until its owner has been told to run. It does not wait for the owner's health, because the
+    /// owner's check or route may lead to the sharer's port.
+    func awaitNetworkOwner(of instances: [InstanceID], _ turn: inout Turn) {
+        guard let owner = turn.component.container?.networkOwner else { return }
+        let runs = instances.map { $0.sibling(in: owner) }.filter(goal.wants).map {
+            roster[$0].filter(\.assignment.run)
+        }
+        if runs.contains(where: \.isEmpty) { turn.missing = turn.missing ?? owner }
+        if runs.contains(where: { $0.allSatisfy(goal.isOutdated) }) { turn.awaited = turn.awaited ?? owner }
+    }
+}
