@@ -26,7 +26,7 @@ package struct InstanceRecord: Record {
     var state: Report.State?
     var since: Timestamp
     var pid: Int32?
-    var startedAt: Timestamp?
+    package var startedAt: Timestamp?
     var lastEnd: Report.End?
     var reason: String?
     var refusals: [LaunchModel.Cause]?

@@ -23,6 +23,7 @@ actor Attendant {
     private var isAnnounced = false
     private var failedHook: HookRunner.Failure?
     private var isAskedToEnd = false
+    private var networkOwner: SpecialNetwork.Owner?
 
     private static let pauses = BackOff(first: .milliseconds(20), longest: .milliseconds(500))
 
@@ -37,7 +38,7 @@ actor Attendant {
         plan.notices.forEach(RunLog.say)
         let end: End
         do { end = try await runContainer() } catch DockerError.refused(_, let message) {
-            end = End(refusal: "the container engine says: \(message)")
+            end = End(refusal: "the container engine says: \(message)", isTransient: networkOwner?.hasEnded)
         } catch {
             // The component may put a file back in place of its link, so that is tried again too.
             end = End(refusal: "\(error)", isTransient: true)
@@ -83,7 +84,9 @@ actor Attendant {
         warnOfUnkeptData(at: image?.volumes?.keys.sorted() ?? [])
         var pins = MountPins(for: plan)
         defer { pins.remove() }
-        let settings = try await pins.pin(plan.settings, in: plan.pinFolder, for: engine)
+        var settings = try await pins.pin(plan.settings, in: plan.pinFolder, for: engine)
+        networkOwner = try await plan.specialNetwork?.connect(
+            &settings, on: engine, reachesMetadata: plan.settings.macPrefix ?? .metadata == .metadata)
         let id = try await engine.create(settings, named: plan.name)
         self.id = id
         if let user = settings.user ?? image?.user, !user.isEmpty { await handOverMounts(to: user, of: id, pins) }
@@ -100,6 +103,10 @@ actor Attendant {
             pins.remove()
         } catch DockerError.noAnswer {}
         isStarted = true
+        let ownerWatch = networkOwner.map { [path = run.path] owner in
+            Task.detached { await SpecialNetwork.stopRun(at: path, after: owner) }
+        }
+        defer { ownerWatch?.cancel() }
         return await follow(id, output)
     }
 

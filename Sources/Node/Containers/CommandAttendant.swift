@@ -83,6 +83,7 @@ actor CommandAttendant {
         }
         let pinned = try await pins.pin(runPlan.settings, in: plan.pinFolder, for: engine)
         var settings = plan.settings(like: pinned, words: words, marker: marker)
+        _ = try await runPlan.specialNetwork?.connect(&settings, on: engine, reachesMetadata: plan.reachesMetadata)
         let name = "megam-run-\(randomHexName())"
         // A container's first process ignores Ctrl-C unless it has a handler. podman may lack its program for an init.
         settings.hostConfig.`init` = true

@@ -41,6 +41,8 @@ struct ContainerPlan: Codable, Sendable {
     var holdsInput: Bool?
     /// The node's files that the container's user must own, because their mode keeps other users out.
     var userFiles: [String]?
+    /// Set if the container has no network, or that of another one.
+    var specialNetwork: SpecialNetwork?
 
     static let filesInside = "/megam/files"
     static let credentialsInside = "/megam/credentials"

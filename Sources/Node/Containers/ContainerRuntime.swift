@@ -71,13 +71,14 @@ package final class ContainerRuntime: Runtime {
         engineTraits.withLock { $0 = traits }
         if container.network == .bridge { try await bridge.prepare(&run) }
         let image = try await engine.settings(of: container.build) ?? ImageSettings()
-        if container.network == .bridge, run.component.hasNames == true {
+        if container.hasOwnBridge, run.component.hasNames == true {
             run.exposedPorts = Self.exposedPorts(of: run.component, image: Array((image.exposedPorts ?? [:]).keys))
         } else {
             run.exposedPorts = run.component.portsOpenedByRoutes
         }
         run.imageVariables = Set((image.env ?? []).map { String($0.prefix { $0 != "=" }) })
         try await inherit(from: image, container, &run)
+        try await SpecialNetwork(container, of: run.key.instance, runs: data.runs)?.awaitOwner(progress: progress)
         guard run.component.volumes?.contains(where: { $0.isFilledFromImage == true }) == true || !run.imageData.isEmpty
         else { return }
         let fill = VolumeFill(
@@ -142,6 +143,10 @@ package final class ContainerRuntime: Runtime {
         plan.apply(
             container.options ?? ContainerOptions(), to: run, nodeAddress: context.configuration.advertiseHost,
             engine: engineTraits.withLock { $0 })
+        let isPodman = engineTraits.withLock { $0.isPodman }
+        plan.use(
+            SpecialNetwork(container, of: key.instance, runs: data.runs, isPodman: isPodman), options: container.options
+        )
         plan.settings.labels = leftovers.labels(for: key)
         // With the marker, the sweep after a guard's death also finds the container's processes.
         plan.settings.env.append("GULP_RUN=\(data.runID(key))")
