@@ -166,12 +166,10 @@ FAULTS = [
         "a container's name, such as `shop-db-1`", "resolves", "is unknown",
         {"name-of-container": ["output known: 1 -> none", "output unknown: none -> 1"]},
     ),
-    Listed("`network_mode: service:NAME`", "shares that network", "is refused", {"network-of-service": REFUSED}),
     Listed(
         "going from two replicas with a volume to one", "leaves that one running", "restarts it",
         {"hook-pre-stop": [r"update app\.0 starts: 0 -> 1"]},
     ),
-    Listed("`network_mode: none`", "gives no network", "is refused", {"network-none": REFUSED}),
     Listed(
         "a service with `volumes_from`", "starts after the other", "may start first; add `depends_on`",
         {"volumes-from": ["order start and owner started: after -> before"]}, is_sporadic=True,
