@@ -161,7 +161,4 @@ ACCEPTED = [
 ]  # fmt: skip
 
 # These should behave as on Docker, and do not yet.
-FAULTS = [
-    Listed("`network_mode: service:NAME`", "shares that network", "is refused", {"network-of-service": REFUSED}),
-    Listed("`network_mode: none`", "gives no network", "is refused", {"network-none": REFUSED}),
-]  # fmt: skip
+FAULTS: list[Listed] = []

@@ -8,6 +8,8 @@ extension Translator {
         var taken = Set(active.map(\.component) + aliases.values.joined().map { $0.name.lowercased() })
         // An alias leads to all replicas, while such a name must lead to one.
         for service in active where service.keys["container_name"] == nil && replicas(of: service) == 1 {
+            // A service in another one's network, or in none, has no names.
+            guard aliases[service.name] != nil else { continue }
             let name = "\(project)-\(service.name)-1"
             guard Names.isHostName(name), taken.insert(name.lowercased()).inserted else { continue }
             // An error about the aliases names the line of the last one, which should be one that the file has.

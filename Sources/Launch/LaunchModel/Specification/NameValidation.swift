@@ -10,7 +10,7 @@ extension ComponentSpecification {
                 "\"\(alias)\" must be a host name of letters, digits, hyphens, underscores and dots, and not localhost")
         }
         try require(networks == nil || hasNames == true, "networks", remedy)
-        try require(networks == nil || container?.network == .bridge, "networks", "needs `network: bridge`")
+        try require(networks == nil || container?.hasOwnBridge == true, "networks", "needs `network: bridge`")
         try requireDistinct(networks ?? [], "networks")
         try require(
             (networks ?? []).allSatisfy { (1...128).contains($0.utf8.count) }, "networks",

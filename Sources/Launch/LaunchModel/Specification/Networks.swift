@@ -4,7 +4,10 @@ extension ComponentSpecification {
     public static let usualNetworks = ["default"]
 
     /// Whether it can be on networks.
-    public var isNamedContainer: Bool { hasNames == true && container?.network == .bridge }
+    public var isNamedContainer: Bool { hasNames == true && container?.hasOwnBridge == true }
+
+    /// Whether it has a name and a hosts file of its own. A container in another one's network, or in none, has neither.
+    public var hasOwnNames: Bool { hasNames == true && (container?.network != .bridge || isNamedContainer) }
 }
 
 extension AssemblySpecification {

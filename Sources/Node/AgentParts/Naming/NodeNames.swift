@@ -60,7 +60,7 @@ package final class NodeNames: AgentPart {
 
     /// Gives a run its names, and closes its exposed ports to strangers. It is the last step of a preparation.
     package func admit(_ run: inout PreparedRun) async throws {
-        guard run.component.hasNames == true else { return }
+        guard run.component.hasOwnNames else { return }
         let instance = run.key.instance
         if run.component.kind != .container {
             let path = "\(context.data.folder(of: instance))/hosts"
@@ -118,7 +118,7 @@ package final class NodeNames: AgentPart {
     /// Any run may get the ports or the container's address of one that has ended, so the rules must be checked.
     package func amend(_ run: inout PreparedRun) throws(AgentError) {
         let instance = run.key.instance
-        let member = run.component.hasNames == true ? NameState.Member(run) : nil
+        let member = run.component.hasOwnNames ? NameState.Member(run) : nil
         let ports = Set(run.ports.values)
         knowledge.withLock { known in
             guard member != nil || !known.state.members.isEmpty else { return }

@@ -27,7 +27,8 @@ extension AssemblyPlanning {
         let crosses = wanted.contains { $0.crossesNetworks == true }
         let isSeparated = !crosses && goal.specification.separatedPair != nil
         let instances = Dictionary(grouping: roster.holdings.keys.sorted(), by: \.component)
-        let components = Set(instances.keys).union(wanted.map(\.name)).sorted().flatMap { name in
+        let nameless = wanted.filter { $0.hasNames == true && !$0.hasOwnNames }.map(\.name)
+        let components = Set(instances.keys).union(wanted.map(\.name)).subtracting(nameless).sorted().flatMap { name in
             let runs = instances[name, default: []].map { roster[$0].filter(\.assignment.run) }
             let roles = Roles(runs)
             var names = [
