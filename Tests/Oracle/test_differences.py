@@ -22,6 +22,9 @@ def row(entry: Listed) -> str:
 def test_the_manual_shows_the_list(heading: str, entries: list[Listed]) -> None:
     table = re.compile(rf"(## {heading}\n[^|]*\| subject \| Docker \| megam \|\n\| --- \| --- \| --- \|\n)((?:\|.*\n)*)")
     rows = "".join(map(row, entries))
+    if not entries:
+        assert f"## {heading}" not in MANUAL.read_text(), "remove the section of an empty list"
+        return
     if os.environ.get("GULP_REWRITE_DOCS"):
         MANUAL.write_text(table.sub(lambda found: found[1] + rows, MANUAL.read_text()))
     assert [shown for _, shown in table.findall(MANUAL.read_text())] == [rows], "run this test with GULP_REWRITE_DOCS=1"

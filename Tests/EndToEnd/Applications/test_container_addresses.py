@@ -201,8 +201,9 @@ def test_the_overlay_takes_packets_only_from_a_peers_kernel(fleet: AddressFleet)
     assert [line for line in log.read_text().splitlines() if "xxx" not in line] == ["got marked"]
 
 
-@pytest.mark.parametrize("rule", ["input priority 0; udp dport 2392 drop", 'forward priority 0; iifname "gulpv*" drop'])
+@pytest.mark.parametrize("rule", ["input priority 0; udp dport 2392 drop", 'forward priority 0; iifname "gulpv*" ip protocol != icmp drop'])
 def test_status_names_a_closed_way_and_declared_ports_go_on(fleet: AddressFleet, rule: str) -> None:
+    """The second rule lets pings pass, as ufw does."""
     inside(fleet.server, "nft", f"table inet own {{ chain closed {{ type filter hook {rule}; }}; }}")
     try:
         wait_until(lambda: "vm2 reaches only the declared ports of the containers on vm3" in fleet.problems(), "the report", seconds=180)

@@ -47,6 +47,25 @@ struct SharedNetworkTests {
         #expect(cluster.places == before)
     }
 
+    @Test(arguments: [[], ["vpn"]]) func anUpdateMovesARunningServiceAndItsPortIntoANewOwner(dependsOn: [String]) {
+        var cluster = SimulatedCluster(seed: 1, nodes: 1)
+        cluster.isCalm = true
+        cluster.agents[0].addContainerEngine()
+        var app = part("app", count: 1)
+        (app.kind, app.container) = (.container, ContainerSpecification(image: "app"))
+        app.container?.network = .bridge
+        app.ports?[0].number = 8_080
+        cluster.launch("a", [app])
+        cluster.expect(.done)
+        var vpn = app
+        vpn.name = "vpn"
+        (app.ports, app.dependsOn) = (nil, dependsOn)
+        _ = app.container?.setNetwork(written: "component:vpn")
+        cluster.revise("a") { $0.components = [app, vpn] }
+        cluster.expect(.done)
+        #expect(isTogether(cluster) && cluster.oracle.complaints.isEmpty)
+    }
+
     @Test(arguments: ["drain", "loss", "move"]) func theSharerFollowsItsOwner(event: String) throws {
         var cluster = launch()
         let (owner, node, run) = try #require(cluster.runs("a").last)

@@ -157,6 +157,8 @@ extension Translator {
         // A lender starts first. Before the third reading only one did whose image fills a volume without a name.
         for name in lenderNames(of: service) where around.isThirdReading || ownersOfUnnamed.contains(name) {
             guard name != service.name, services[name] != nil, let list = service.keys["volumes_from"] else { continue }
+            // Nothing can wait for a service with a schedule.
+            if services[name]?.keys["x-megam"]?["schedule"] != nil, !ownersOfUnnamed.contains(name) { continue }
             attempt { try depend(on: name, list, [:]) }
         }
         let origin = service.keys["depends_on"] ?? service.keys["links"] ?? service.keys["volumes_from"]

@@ -91,6 +91,9 @@ extension AssemblySpecification {
     /// would replace that instance's run.
     public mutating func keepSharing(of current: AssemblySpecification) {
         for (index, component) in components.enumerated() where component.count <= 1 {
+            // These do not go with a shared volume.
+            let isScaled = policies?.contains { $0.scale != nil && $0.components.contains(component.name) } == true
+            guard component.archive == nil, component.primary == nil, !isScaled else { continue }
             let former = current.component(component.name)?.volumes ?? []
             for (position, volume) in (component.volumes ?? []).enumerated() {
                 guard volume.isNamed == true, !volume.isShared,

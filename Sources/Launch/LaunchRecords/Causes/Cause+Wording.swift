@@ -198,7 +198,7 @@ extension Cause {
         case .waitsForStandIn: "\(who) serves on until its stand-in \(other) has proven healthy"
         case .waitsForVolume: "\(who) waits until \(other) has left their shared volume"
         case .volumesApart:
-            "\(who) shares volumes on \(place), but has newer data elsewhere; move it first, or delete that"
+            "\(who) shares volumes or a network on \(place), but has newer data elsewhere; move it first, or delete that"
         case .waitsForPort: "\(who) waits for \(other) to end"
         case .waitsForNode: "\(subject) waits for its node"
         case .waitsForVolumes: "\(subject) waits for its lost node, which has its volumes"

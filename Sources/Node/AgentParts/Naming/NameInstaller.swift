@@ -15,6 +15,8 @@ struct NameInstaller: Sendable {
     private var script: String?
     /// The script for the bridges; nil while the kernel may have any.
     private var bridgeScript: String?
+    /// The reason why the kernel lacks that script's rules.
+    private(set) var bridgeProblem: String?
     /// The plan whose rules the kernel has.
     private(set) var overlay: OverlayPlan?
     /// Whether a container of the last installation had not started yet.
@@ -71,7 +73,7 @@ struct NameInstaller: Sendable {
             script = wanted
         }
         overlay = node.overlay
-        try loadForBridges(rules.bridgeScript(table: table), again: again)
+        loadForBridges(rules.bridgeScript(table: table), again: again)
         formerPrimaries.note(rules, among: Set(state.addresses.values), containers: onBridge)
         try writeHostsFiles(of: state, places)
         guard state != saved else { return }
@@ -79,12 +81,14 @@ struct NameInstaller: Sendable {
         saved = state
     }
 
-    /// A kernel may lack the filter for bridges, which matters only if there are rules for it.
-    private mutating func loadForBridges(_ rules: String?, again: Bool) throws(AgentError) {
+    /// A kernel may lack the filter for bridges, which matters only to the assemblies that have rules for it.
+    private mutating func loadForBridges(_ rules: String?, again: Bool) {
         let wanted = rules ?? NameRules.removal(of: table, family: "bridge")
-        guard wanted != bridgeScript || (again && rules != nil) else { return }
-        do { try PacketFilter.load(wanted, keepingAt: statePath + "-bridge") } catch { if rules != nil { throw error } }
-        bridgeScript = wanted
+        guard wanted != bridgeScript || (again && rules != nil) || bridgeProblem != nil else { return }
+        (bridgeScript, bridgeProblem) = (wanted, nil)
+        do { try PacketFilter.load(wanted, keepingAt: statePath + "-bridge") } catch {
+            if rules != nil { bridgeProblem = error.description }
+        }
     }
 
     /// The route stays, because another agent of the machine may need it. The records stay for a restart without the store.
@@ -93,7 +97,7 @@ struct NameInstaller: Sendable {
         guard script != nil || !saved.members.isEmpty else { return }
         try PacketFilter.load(NameRules.removal(of: table), keepingAt: statePath)
         (script, overlay) = (nil, nil)
-        try loadForBridges(nil, again: false)
+        loadForBridges(nil, again: false)
         saved.members = [:]
         try replaceFile(statePath, saved.json)
     }

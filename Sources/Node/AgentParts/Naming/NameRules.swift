@@ -33,9 +33,12 @@ struct NameRules: Hashable {
     private(set) var fences: [String: Fence] = [:]
     private(set) var gates = Gates()
     private let overlay: OverlayPlan?
+    /// Whether a container is in a subnet, which need not be the node's present one.
+    private let usesSubnet: Bool
 
     init(_ state: NameState, on node: Node) {
         overlay = node.overlay
+        usesSubnet = state.usesSubnet
         for (instance, member) in state.members where !member.privatePorts.isEmpty {
             let organisation = state.records[instance.assembly]?.organisation ?? ""
             fences[organisation, default: Fence()].ports.formUnion(member.privatePorts)
@@ -123,6 +126,7 @@ struct NameRules: Hashable {
         let fenceRules = fences.sorted { $0.key < $1.key }.flatMap(\.value.rules)
         if !fenceRules.isEmpty { chain("fences", hook: "filter hook prerouting priority -150", fenceRules) }
         if !gates.routed.isEmpty { chain("networks", hook: "filter hook forward priority -25", gates.routed) }
+        if usesSubnet { chains.append(OverlayPlan.closingSubnets) }
         return chains + (overlay?.chains(gates: gates.leaving) ?? [])
     }
 }

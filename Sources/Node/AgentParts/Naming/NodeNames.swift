@@ -82,6 +82,13 @@ package final class NodeNames: AgentPart {
         try await awaitRecord(of: instance.assembly)
         if run.component.isNamedContainer { try await seat(&run, keepsAddress: !wasRefused) }
         try await install()
+        let isSeparated = knowledge.withLock { Circle.all(of: instance.assembly, in: $0.state) }.values.contains {
+            !$0.excluded.isEmpty
+        }
+        if isSeparated, let problem = installer.withLock({ $0.bridgeProblem }) {
+            throw AgentError(
+                "this node cannot keep networks apart (\(problem)); write `cross-networks: true` if they need not be")
+        }
         if let path = run.hostsFile, try readSmallFile(path)?.isEmpty != false {
             throw AgentError("cannot write \(path)")
         }
@@ -94,6 +101,12 @@ package final class NodeNames: AgentPart {
     /// Gives a container its addresses. Without a subnet that works, it starts on the engine's own bridge.
     private func seat(_ run: inout PreparedRun, keepsAddress: Bool) async throws {
         var subnet = try await awaitSubnet(for: run.key.instance.assembly)
+        if subnet != nil, try await !bridge.takes(hostname: run.component.container?.options?.hostname) {
+            run.notices.append(
+                "on Docker, other nodes reach only the declared ports of a container with a `hostname`; "
+                    + "list the others in `expose`, or remove it")
+            subnet = nil
+        }
         if let wanted = subnet, try await !bridge.prepare(wanted) { subnet = nil }
         knowledge.withLock { known in
             var random = SystemRandomNumberGenerator()
@@ -186,7 +199,7 @@ package final class NodeNames: AgentPart {
         async let reading: Void = NameFollower(context: context).run { self.receive($0) }
         while (try? await Task.sleep(for: Self.checkInterval)) != nil {
             dropAbsentMembers()
-            if knowledge.withLock({ $0.state.members.values.contains { $0.seat?.address != nil } }) {
+            if knowledge.withLock({ $0.state.usesSubnet }) {
                 await bridge.passDocker()
             }
             knowledge.withLock { $0.isReloadDue = true }

@@ -25,18 +25,22 @@ extension ContainerEngine {
 
     /// Makes the network unless it is there. A `prune` by the machine's owner removes it while no container is on it.
     ///
-    /// - Parameter mtu: is asked only for a new network.
-    package func provideNetwork(for subnet: ContainerSubnet, mtu: () async throws -> Int) async throws {
+    /// - Parameters:
+    ///   - hasOwnersChain: whether Docker uses iptables, in which the caller can let routed packets pass.
+    ///   - mtu: is asked only for a new network.
+    package func provideNetwork(for subnet: ContainerSubnet, hasOwnersChain: Bool, mtu: () async throws -> Int)
+        async throws
+    {
         func exists() async throws -> Bool {
             try await unlessMissing { try await send(Request(path: "/networks/\(subnet.bridge)")) } != nil
         }
         guard try await !exists() else { return }
-        do { try await createNetwork(for: subnet, mtu: "\(try await mtu())") } catch {
+        do { try await createNetwork(for: subnet, hasOwnersChain: hasOwnersChain, mtu: "\(try await mtu())") } catch {
             guard try await exists() else { throw error }
         }
     }
 
-    private func createNetwork(for subnet: ContainerSubnet, mtu: String) async throws {
+    private func createNetwork(for subnet: ContainerSubnet, hasOwnersChain: Bool, mtu: String) async throws {
         let (name, addresses) = (subnet.bridge, [["Subnet": "\(subnet)", "Gateway": "\(subnet.gateway)"]])
         func create(_ body: any Encodable, at path: String, version: String? = nil) async throws {
             try await send(Request(method: .POST, path: path, body: body, patience: .minutes(1), version: version))
@@ -49,7 +53,8 @@ extension ContainerEngine {
         let usual = DockerNetwork(
             name: name, iPAM: .init(config: addresses),
             options: ["com.docker.network.bridge.name": name, "com.docker.network.driver.mtu": mtu])
-        // Docker 28 drops packets that are routed to a container, unless it has this option. Docker 27 refuses the value.
+        if hasOwnersChain { return try await create(usual, at: "/networks/create") }
+        // With nftables, Docker drops packets that are routed to a container unless it has this option. Docker 27 refuses it.
         var routable = usual
         routable.options["com.docker.network.bridge.gateway_mode_ipv4"] = "nat-unprotected"
         do { try await create(routable, at: "/networks/create") } catch DockerError.refused {

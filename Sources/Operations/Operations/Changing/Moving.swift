@@ -266,7 +266,11 @@ private struct Route {
                 cause: .init(.inUse, .volume))
         }
         // A restore or an import must leave the partners' data alone.
-        let partners = mayStay ? [] : members.networkPartners(on: origin.node, in: assembly.steered, dryRun)
+        let tied = members.networkPartners(on: origin.node, in: assembly.steered, dryRun)
+        // Beside data, the engine lets the partners without volumes follow by themselves, so they need no order.
+        let followers =
+            (members + tied).contains(where: \.component.hasVolumes) ? tied.filter { !$0.component.hasVolumes } : []
+        let partners = mayStay ? [] : tied.filter { $0.component.hasVolumes || followers.isEmpty }
         for partner in partners where partner.component.hasVolumes {
             let places = dryRun.view.assemblies[assembly.name]?.volumes(of: partner.instance, partner.component) ?? []
             if component.hasVolumes, withoutData || places.contains(where: { $0.node == node }) { continue }
@@ -303,7 +307,7 @@ private struct Route {
         }
         // The engine would move those that fit, and none of them could start.
         var trial = placement
-        for member in members where members.count > 1 && to != from {
+        for member in members + followers where members.count + followers.count > 1 && to != from {
             let own = member.component
             if case .failure(let refusal) = trial.place(member.instance, own, in: assembly.steered, only: to) {
                 let cause = refusal.cause.map { if $0.holder?.assembly != instance.assembly { $0.holder = nil } }

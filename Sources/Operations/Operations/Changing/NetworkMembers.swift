@@ -2,9 +2,7 @@ import LaunchModel
 import Planning
 
 extension [Member] {
-    /// Returns the further instances that need an order when these leave a node, because of a shared network.
-    ///
-    /// If any has volumes, the engine lets those without volumes follow by themselves.
+    /// Returns the further instances that go along when these leave a node, because of a shared network.
     func networkPartners(on node: String, in specification: AssemblySpecification, _ dryRun: DryRun) -> [Member] {
         var all = self
         var seen = Set(map(\.instance))
@@ -23,7 +21,6 @@ extension [Member] {
                 all.append(Member(instance: id, component: other, token: held.token))
             }
         }
-        let hasData = all.contains(where: \.component.hasVolumes)
-        return all.dropFirst(count).filter { $0.component.hasVolumes || !hasData }
+        return Array(all.dropFirst(count))
     }
 }

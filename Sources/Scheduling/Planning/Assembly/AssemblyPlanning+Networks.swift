@@ -28,9 +28,19 @@ extension AssemblyPlanning {
         for other in group where other.name != own.name && other.hasVolumes {
             let partner = instance.sibling(in: other.name)
             guard goal.wants(partner) || (other.schedule != nil && instance.index == 0) else { continue }
-            if let node = roster[partner].last?.node ?? home(of: partner, other) { return node }
+            guard let node = roster[partner].last?.node ?? home(of: partner, other) else { continue }
+            // A job's data chooses the node for a new group, but must not keep services from moving or being rescued.
+            if other.isService || (roster[instance].isEmpty && !nodes.lost.contains(node)) { return node }
         }
         return nil
+    }
+
+    /// Returns why an update must not put an instance into a network: its data is on another node than the owner's.
+    func objectionToSharing(_ instance: InstanceID, _ component: ComponentSpecification) -> Cause? {
+        guard let owner = component.container?.networkOwner.flatMap({ goal.components[$0] }),
+            let theirs = home(of: instance.sibling(in: owner.name), owner), let own = home(of: instance, component)
+        else { return nil }
+        return own == theirs ? nil : Cause.volumesApart(instance: instance, node: theirs)
     }
 
     /// Whether an assignment is on another node than its network.
@@ -61,6 +71,13 @@ extension AssemblyPlanning {
     /// owner's check or route may lead to the sharer's port.
     func awaitNetworkOwner(of instances: [InstanceID], _ turn: inout Turn) {
         guard let owner = turn.component.container?.networkOwner else { return }
+        // The ports of a service that moves into a network go to the owner, which cannot start before they are free.
+        let ports = Set(goal.components[owner]?.fixedPorts ?? [])
+        if instances.flatMap({ roster[$0] }).contains(where: { !ports.isDisjoint(with: $0.component.fixedPorts) }) {
+            if turn.missing == owner { turn.missing = nil }
+            if turn.awaited == owner { turn.awaited = nil }
+            return
+        }
         let runs = instances.map { $0.sibling(in: owner) }.filter(goal.wants).map {
             roster[$0].filter(\.assignment.run)
         }

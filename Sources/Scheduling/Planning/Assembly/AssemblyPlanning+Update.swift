@@ -36,7 +36,9 @@ extension AssemblyPlanning {
         if let lack = lackOfSecondRun(beside: old, component, turn) {
             return turn.hasExtraOverlap ? waitForTurn(old, turn) : refuseUpdate(of: old, lack, turn)
         }
-        if let objection = objectionToJoining(instance, component) { return refuseUpdate(of: old, objection, turn) }
+        if let objection = objectionToJoining(instance, component) ?? objectionToSharing(instance, component) {
+            return refuseUpdate(of: old, objection, turn)
+        }
         let pin = pin(of: old, component)
         let obstacle = obstacleInPlace(old, component)
         let mayStay = obstacle == nil && pin ?? networkNode(of: instance) ?? old.node == old.node

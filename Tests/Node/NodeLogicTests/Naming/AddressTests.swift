@@ -181,17 +181,30 @@ private struct Scene {
         #expect(proofs.silent(at: start + .seconds(22)).isEmpty)
     }
 
-    @Test func onlyANodesOwnAddressWithTheTokenCountsAsAnAnswer() {
-        var random = SplitMix64(seed: 792)
-        let token = [UInt8](1...16)
-        func packet(from last: UInt8) -> [UInt8] {
-            [UInt8](repeating: 0, count: 12) + [10, 72, 2, last, 0, 0, 0, 0] + MirrorProbe.message(with: token)
-        }
-        #expect(MirrorProbe.sender(of: packet(from: 254)[...], token: token) == Scene.subnet(2))
-        #expect(MirrorProbe.sender(of: packet(from: 9)[...], token: token) == nil)
-        for count in 0..<128 {
-            let noise = (0..<count).map { _ in UInt8.random(in: .min ... .max, using: &random) }
-            #expect(MirrorProbe.sender(of: noise[...], token: token) == nil)
+    @Test(arguments: [
+        ("FORWARD", "type filter hook forward priority filter; policy accept;", false),
+        ("FORWARD", "type filter hook forward priority filter; policy drop;", true),
+        ("own", "type filter hook forward priority 0; policy drop;\n\t\tiifname \"gulpb*\" accept", false),
+        ("own", "type filter hook forward priority 0; policy accept;\n\t\tiifname \"podman0\" accept\n\t\tdrop", true),
+        ("ufw-user-input", "ip saddr 172.17.0.0/16 counter packets 0 bytes 0 accept", true),
+        ("ufw-user-input", "iifname \"docker0\" accept\n\t\tiifname \"gulpb*\" accept", false),
+        ("INPUT", "type filter hook input priority filter; policy drop;", false),
+        ("NETAVARK_FORWARD", "ip saddr 10.88.0.0/16 accept", false),
+    ])
+    func aFirewallThatWouldTreatOurBridgeWorseKeepsContainersOffIt(chain: String, rules: String, isObstacle: Bool) {
+        func ruleset(_ table: String) -> String { "table \(table) {\n\tchain \(chain) {\n\t\t\(rules)\n\t}\n}\n" }
+        #expect((FirewallSurvey.obstacle(in: ruleset("ip filter")) != nil) == isObstacle)
+        #expect(FirewallSurvey.obstacle(in: ruleset("ip6 filter") + ruleset("inet gulp_names_1")) == nil)
+    }
+
+    @Test func anyTextSurvivesTheSurvey() {
+        var random = SplitMix64(seed: 122)
+        let pieces = ["table ", "ip ", "\tchain ", "\t}", "\n", "hook forward ", "policy drop;", "gulpb", "\"", "é"]
+        for _ in 0..<2_000 {
+            let text = (0..<Int.random(in: 0...16, using: &random)).compactMap { _ in
+                pieces.randomElement(using: &random)
+            }.joined()
+            #expect(FirewallSurvey.obstacle(in: text) == nil || text.contains("policy drop"))
         }
     }
 

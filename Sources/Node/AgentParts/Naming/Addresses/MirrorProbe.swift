@@ -2,66 +2,55 @@ import Glibc
 import LaunchModel
 import NodeKit
 
-/// Pings the mirrors of other nodes. Each sends the ping back through its chains for forwarded packets, so one that arrives
-/// here shows that containers' packets pass that machine's firewall. It needs no gulpd there.
+/// Sends a datagram to the mirrors of other nodes. Each forwards it back, so one that arrives here shows that containers'
+/// packets pass that machine's firewall. A ping would not, since ufw lets those through. It needs no gulpd there.
 enum MirrorProbe {
     private static let patience = Duration.seconds(1)
-    private static let echoRequest: UInt8 = 8
 
-    /// Returns the subnets from which the ping has come back. It blocks.
+    /// Returns the subnets from which the datagram has come back. It blocks.
     static func answering(among subnets: Set<ContainerSubnet>) throws(AgentError) -> Set<ContainerSubnet> {
         guard !subnets.isEmpty else { return [] }
-        let raw = socket(
-            AF_INET, CInt(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), CInt(IPPROTO_ICMP))
-        guard raw >= 0 else { throw AgentError(cannot: "open a socket for", "pings") }
-        defer { close(raw) }
+        let probe = socket(AF_INET, CInt(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue | SOCK_NONBLOCK.rawValue), 0)
+        defer { close(probe) }
+        // A mirror leaves the ports alone, so the datagram goes to the number that it comes from.
+        var own = sockaddr_in()
+        own.sin_family = sa_family_t(AF_INET)
+        guard probe >= 0, use(&own, { bind(probe, $0, $1) == 0 && getsockname(probe, $0, &$1) == 0 }) else {
+            throw AgentError(cannot: "open a socket for", "probes")
+        }
         let token = (0..<16).map { _ in UInt8.random(in: .min ... .max) }
-        let ping = message(with: token)
         var answered: Set<ContainerSubnet> = []
         func receive() {
-            var packet = [UInt8](repeating: 0, count: 128)
-            while case let count = recv(raw, &packet, packet.count, 0), count >= 0 {
-                if let subnet = sender(of: packet.prefix(count), token: token), subnets.contains(subnet) {
-                    answered.insert(subnet)
-                }
+            var (bytes, sender) = ([UInt8](repeating: 0, count: token.count), sockaddr_in())
+            while use(&sender, { recvfrom(probe, &bytes, token.count, 0, $0, &$1) >= 0 }) {
+                let source = IPAddress(bits: UInt32(bigEndian: sender.sin_addr.s_addr))
+                let subnet = ContainerSubnet(around: source)
+                if bytes == token, source == subnet.mirror, subnets.contains(subnet) { answered.insert(subnet) }
             }
         }
         for subnet in subnets {
-            var address = sockaddr_in()
-            (address.sin_family, address.sin_addr.s_addr) = (sa_family_t(AF_INET), subnet.mirror.bits.bigEndian)
-            // A ping that cannot be sent gets no answer, which says the same.
-            _ = withUnsafeBytes(of: address) {
-                sendto(
-                    raw, ping, ping.count, 0, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self),
-                    socklen_t($0.count))
-            }
+            var mirror = own
+            mirror.sin_addr.s_addr = subnet.mirror.bits.bigEndian
+            // A datagram that cannot be sent gets no answer, which says the same.
+            _ = use(&mirror) { sendto(probe, token, token.count, 0, $0, $1) > 0 }
             // The socket's buffer would not hold the answers of a large fleet.
             receive()
         }
         let deadline = ContinuousClock.now + patience
         while answered.count < subnets.count, .now < deadline {
-            var waiting = pollfd(fd: raw, events: Int16(POLLIN), revents: 0)
+            var waiting = pollfd(fd: probe, events: Int16(POLLIN), revents: 0)
             if poll(&waiting, 1, 100) > 0 { receive() }
         }
         return answered
     }
 
-    /// An echo request (RFC 792) with a token that is also its identifier, so that each round is a new connection.
-    static func message(with token: [UInt8]) -> [UInt8] {
-        var bytes = [echoRequest, 0, 0, 0] + token.prefix(4) + token
-        var sum = bytes.enumerated().reduce(UInt32(0)) {
-            $0 + UInt32($1.element) << ($1.offset.isMultiple(of: 2) ? 8 : 0)
+    /// Passes an address and its size to a call of the socket API.
+    private static func use(
+        _ address: inout sockaddr_in, _ call: (UnsafeMutablePointer<sockaddr>?, inout socklen_t) -> Bool
+    ) -> Bool {
+        withUnsafeMutableBytes(of: &address) { bytes in
+            var size = socklen_t(bytes.count)
+            return call(bytes.baseAddress?.assumingMemoryBound(to: sockaddr.self), &size)
         }
-        while sum > 0xFFFF { sum = sum & 0xFFFF + sum >> 16 }
-        bytes.replaceSubrange(2..<4, with: [UInt8(truncatingIfNeeded: ~sum >> 8), UInt8(truncatingIfNeeded: ~sum)])
-        return bytes
-    }
-
-    /// Returns the subnet of the node that has sent an IPv4 packet with the token.
-    static func sender(of packet: ArraySlice<UInt8>, token: [UInt8]) -> ContainerSubnet? {
-        guard packet.count >= 28 + token.count, packet.suffix(token.count).elementsEqual(token) else { return nil }
-        let source = IPAddress(bits: packet.dropFirst(12).prefix(4).reduce(0) { $0 << 8 | UInt32($1) })
-        let subnet = ContainerSubnet(around: source)
-        return source == subnet.link ? subnet : nil
     }
 }

@@ -3,6 +3,9 @@ import NodeKit
 
 /// Gives containers their places on the node's network.
 extension NameState {
+    /// Whether a container of the node has an address in a subnet.
+    var usesSubnet: Bool { members.values.contains { $0.seat?.address != nil } }
+
     /// Returns the seat for an instance's next run: its last one, as far as that still fits.
     ///
     /// New ones are random, so that a node with an old record hardly finds another container at an address.

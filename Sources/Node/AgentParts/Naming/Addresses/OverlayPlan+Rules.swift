@@ -9,36 +9,42 @@ extension OverlayPlan {
     private static let known = "ct state established,related accept"
 
     private var name: String { "\"\(interface.name)\"" }
+    private var isMirrored: String { "oifname \(name) ct state untracked" }
     private var hosts: [String] { peers.values.map(\.host.description) }
     private var subnets: [String] { peers.values.map(\.subnet.description) }
 
+    /// Keeps strangers from the containers in a subnet. A neighbour in the provider's network could route to them.
+    static var closingSubnets: FilterChain {
+        let ours = [ContainerSubnet.bridgePrefix, ContainerSubnet.overlayPrefix]
+        return FilterChain(
+            "subnets", hook: "filter hook forward priority -15",
+            ["oifname != \"\(ContainerSubnet.bridgePrefix)*\" accept", known, "ct status dnat accept"]
+                + (ours + FirewallSurvey.engineBridges).map { "iifname \"\($0)*\" accept" } + ["drop"])
+    }
+
     /// - Parameter gates: the rules that let callers of this node use containers' addresses.
     func chains(gates: [String]) -> [FilterChain] {
-        // A neighbour in the provider's network could route to the subnet.
-        let closed = FilterChain(
-            "subnet", hook: "filter hook forward priority -15",
-            ["ip daddr != \(own) accept", Self.known, "iifname \(name) accept", "meta iifkind \"bridge\" accept"]
-                + ["ct status dnat accept", "drop"])
-        guard !peers.isEmpty else { return [closed] }
+        guard !peers.isEmpty else { return [] }
         let toPeers = rule(over: subnets) { "ip daddr \($0) jump leaving" }
         // Only a caller that reaches all ports has got an address in the overlay for a name.
         // Root may only probe, because it also pulls images and reaches buckets for organisations.
-        let isProbe = "icmp type echo-request"
-        let leaving =
-            [Self.known, "ct original ip daddr \(Naming.range) accept", "meta skuid 0 \(isProbe) accept"] + gates
+        let probing = rule(over: peers.values.map(\.subnet.mirror.description)) { "meta skuid 0 ip daddr \($0) accept" }
+        let leaving = [Self.known, "ct original ip daddr \(Naming.range) accept"] + probing + gates
         let arriving = admissions.sorted { $0.key < $1.key }.flatMap { _, one in
             rule(over: one.containers.map(\.description)) { $0 }.flatMap { containers in
                 rule(over: one.callers.map(\.description)) { "ip daddr \(containers) ip saddr \($0) accept" }
             }
         }
-        return [closed] + outerChains + [
+        return outerChains + [
             .init("leaving", leaving + ["drop"]),
+            .init("arriving", [Self.known, "\(isMirrored) accept"] + arriving + ["drop"]),
+            .init("for_node", [Self.known, "drop"]),
+            // The probe's node sees the mirrored datagram as the answer to its own, so its firewall lets it in.
             .init(
-                "arriving", [Self.known, "\(isProbe) ct original ip daddr \(own.mirror) accept"] + arriving + ["drop"]),
-            .init("for_node", [Self.known, "\(isProbe) ip daddr \(own.link) accept", "drop"]),
-            .init(
-                "overlay_mirror", hook: "nat hook prerouting priority -111",
-                ["iifname \(name) ip daddr \(own.mirror) \(isProbe) dnat ip to ip saddr"]),
+                "overlay_mirror", hook: "filter hook prerouting priority -310",
+                rule(over: peers.values.map(\.subnet.link.description)) {
+                    "iifname \(name) ip saddr \($0) ip daddr \(own.mirror) meta l4proto udp notrack ip daddr set ip saddr"
+                }),
             .init(
                 "overlay_input", hook: "filter hook input priority -20",
                 ["\(Self.isVXLAN) goto from_peer", "iifname \(name) goto for_node"]),
@@ -61,7 +67,8 @@ extension OverlayPlan {
             // Before the routes are there, a packet would take the default route.
             .init(
                 "overlay_out", hook: "filter hook postrouting priority 180",
-                ["oifname \(name) meta mark set \(Self.mark) accept"] + rule(over: subnets) { "ip daddr \($0) drop" }),
+                ["\(isMirrored) ip saddr set \(own.mirror)", "oifname \(name) meta mark set \(Self.mark) accept"]
+                    + rule(over: subnets) { "ip daddr \($0) drop" }),
         ]
     }
 

@@ -1,5 +1,4 @@
 import Containers
-import Foundation
 import LaunchModel
 import NodeKit
 import Synchronization
@@ -7,22 +6,14 @@ import Waiting
 
 /// Makes the engine's network for the node's subnet, and finds out whether containers can work on it.
 final class SubnetBridge: Sendable {
-    private struct Listing: Decodable {
-        struct Chain: Decodable {
-            var family, table, name: String
-            var hook, policy: String?
-        }
-        struct Entry: Decodable { var chain: Chain? }
-
-        var nftables: [Entry]
-    }
-
     /// Docker drops what is forwarded to its bridges or between them, unless its chain for the owner's rules accepts it.
-    /// Our own table has decided about these packets by then.
-    private static let pastDocker = [
-        ["-i", ContainerSubnet.overlayPrefix + "+"], ["-o", ContainerSubnet.overlayPrefix + "+"],
-        ["-m", "conntrack", "--ctorigdst", Naming.range],
-    ].map { ["DOCKER-USER"] + $0 + ["-m", "comment", "--comment", "gulp", "-j", "ACCEPT"] }
+    /// Docker 28 also drops what is routed to a container before that. Our own table decides about these packets.
+    private static let pastDocker: [(table: String, rule: [String])] = [
+        ("filter", ["DOCKER-USER", "-i", ContainerSubnet.overlayPrefix + "+"]),
+        ("filter", ["DOCKER-USER", "-o", ContainerSubnet.overlayPrefix + "+"]),
+        ("filter", ["DOCKER-USER", "-m", "conntrack", "--ctorigdst", Naming.range]),
+        ("raw", ["PREROUTING", "-i", ContainerSubnet.overlayPrefix + "+"]),
+    ]
 
     private let engine: ContainerEngine?
     private let turns = KeyedLock<Int>()
@@ -52,28 +43,34 @@ final class SubnetBridge: Sendable {
         return problem == nil
     }
 
-    /// Puts the rules into Docker's chain again. A machine without Docker has no such chain.
-    func passDocker() async {
-        guard let listed = try? await NetworkTool.iptables("--wait", "--list-rules", "DOCKER-USER"),
-            String(decoding: listed, as: UTF8.self).ranges(of: "--comment gulp ").count < Self.pastDocker.count
-        else { return }
-        for rule in Self.pastDocker where (try? await NetworkTool.iptables.run(["--wait", "--check"] + rule)) == nil {
-            // The other nodes' probes show a failure.
-            _ = try? await NetworkTool.iptables.run(["--wait", "--insert"] + rule)
+    /// Puts the rules for Docker back if they are gone. Returns false if the machine has no chains of Docker's.
+    @discardableResult
+    func passDocker() async -> Bool {
+        guard (try? await NetworkTool.iptables("--wait", "--list-rules", "DOCKER-USER")) != nil else { return false }
+        for (table, match) in Self.pastDocker {
+            let (start, rule) = (
+                ["--wait", "--table", table], match + ["-m", "comment", "--comment", "gulp", "-j", "ACCEPT"]
+            )
+            guard (try? await NetworkTool.iptables.run(start + ["--check"] + rule)) == nil else { continue }
+            // A kernel without the table `raw` has no rule of Docker's there. The other nodes' probes show other failures.
+            _ = try? await NetworkTool.iptables.run(start + ["--insert"] + rule)
         }
+        return true
     }
+
+    /// Whether a container with this host name can be on the bridge. Docker would give the name to the DNS of all
+    /// containers there, so one organisation could take a name that another looks up.
+    func takes(hostname: String?) async throws -> Bool { try await hostname == nil ? true : engine?.isPodman() == true }
 
     private func provide(_ subnet: ContainerSubnet) async throws {
         guard let engine, engine.address.hasPrefix("unix://"), try await isRoots(engine) else {
             throw AgentError("its container engine is not root's on a local socket; use that one")
         }
-        try await engine.provideNetwork(for: subnet, mtu: Self.uplinkMTU)
-        await passDocker()
-        guard let table = try await Self.tableThatDrops() else { return }
-        let (bridge, overlay) = (ContainerSubnet.bridgePrefix, ContainerSubnet.overlayPrefix)
-        throw AgentError(
-            "its firewall drops forwarded packets (\(table)); let it forward from and to the interfaces "
-                + "\(bridge)* and \(overlay)*, and restart its assemblies")
+        try await engine.provideNetwork(for: subnet, hasOwnersChain: await passDocker(), mtu: Self.uplinkMTU)
+        let ruleset = try await NetworkTool.nft("--terse", "list", "ruleset")
+        if let obstacle = FirewallSurvey.obstacle(in: String(decoding: ruleset, as: UTF8.self)) {
+            throw AgentError("\(obstacle), and restart its assemblies")
+        }
     }
 
     private func isRoots(_ engine: ContainerEngine) async throws -> Bool {
@@ -91,20 +88,5 @@ final class SubnetBridge: Sendable {
         guard let device = routes.listed(as: NetworkTool.Device.self).compactMap(\.dev).first else { return usual }
         let link = try await NetworkTool.ip("--json", "link", "show", "dev", device).listed(as: Link.self).first
         return min(link?.mtu ?? usual, usual)
-    }
-
-    /// Finds a firewall that forwards only what it names, and does not name our bridge. Its owner may have named the
-    /// engine's, so a container would lose on ours what works today.
-    private static func tableThatDrops() async throws(AgentError) -> String? {
-        let listed = try await NetworkTool.nft("--json", "list", "chains")
-        let chains = ((try? JSONDecoder().decode(Listing.self, from: Data(listed)))?.nftables ?? []).compactMap(\.chain)
-        for chain in chains
-        where chain.hook == "forward" && chain.policy == "drop" && ["ip", "inet"].contains(chain.family) {
-            let rules = try await NetworkTool.nft("list", "table", chain.family, chain.table)
-            if !String(decoding: rules, as: UTF8.self).contains(ContainerSubnet.bridgePrefix) {
-                return "table \(chain.family) \(chain.table)"
-            }
-        }
-        return nil
     }
 }
