@@ -131,11 +131,16 @@ bench-nodes: deps-test optimised
 	$(OPTIMISED) --product simulated-nodes
 	$(PYTHON) bench/nodes.py $(NODES:%=--nodes %) $(LEASE:%=--lease %)
 
-# As root: one node beside Nomad, a changed image beside podman, and the creation of a cluster.
-.PHONY: bench-platform
-bench-platform: deps-packages deps-platform deb
+# As root: one node beside Nomad, a changed image beside podman, the creation of a cluster, and the rows of bench-docker.
+.PHONY: bench-platform bench-docker
+bench-platform: deps-oracle deps-platform deb
 	$(PYTHON) bench/beside_nomad.py
 	$(PYTHON) bench/creation.py
+	$(PYTHON) bench/beside_docker.py
+
+# As root: a one-line release, and TCP between containers, beside Docker.
+bench-docker: deps-oracle optimised
+	$(PYTHON) bench/beside_docker.py
 
 # `make bench-NAME` runs bench/NAME.py, whose first lines say what it measures.
 SCRIPTED = $(addprefix bench-,analytics catch-up door fleet gateway h2load launches pains policies proxies)

@@ -1,8 +1,6 @@
 """Starts Docker once, and one cluster for each version of podman. oracle.py describes the suite."""
 
 import os
-import shutil
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -12,25 +10,17 @@ os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"
 import pytest
 from container_harness import require_containers
 from identity import is_root
-from oracle import Oracle, start_oracle
+from oracle import Oracle, hosts_folder, start_oracle
 
 
 @pytest.fixture(scope="session")
 def directory() -> Iterator[Path]:
-    """The folder of all hosts. GULP_KEEP=1 keeps it, with the logs."""
+    """The folder of all hosts."""
     if not is_root():
         pytest.skip("needs root: Docker, podman and the nodes run in namespaces")
     require_containers()
-    # Both sides compare modes, and no request may go to the developer's proxy.
-    os.umask(0o022)
-    for name in [name for name in os.environ if name.lower().endswith("_proxy") or name.startswith(("MEGAM_", "DOCKER_"))]:
-        del os.environ[name]
-    folder = Path(tempfile.mkdtemp(prefix="gulp-oracle-"))
-    folder.chmod(0o755)
-    os.environ.update(HOME=str(folder), XDG_CONFIG_HOME=str(folder))
-    yield folder
-    if not os.environ.get("GULP_KEEP"):
-        shutil.rmtree(folder, ignore_errors=True)
+    with hosts_folder() as folder:
+        yield folder
 
 
 @pytest.fixture(scope="session")

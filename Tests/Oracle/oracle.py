@@ -12,6 +12,8 @@ import contextlib
 import gzip
 import json
 import os
+import shutil
+import tempfile
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -42,6 +44,23 @@ class Reference:
     model: Model
     deploys: list[Facts]
     log: str
+
+
+@contextlib.contextmanager
+def hosts_folder() -> Iterator[Path]:
+    """Makes the folder of all hosts, which becomes this process's home. GULP_KEEP=1 keeps it, with the logs."""
+    # Both sides compare modes, and no request may go to the developer's proxy.
+    os.umask(0o022)
+    for name in [name for name in os.environ if name.lower().endswith("_proxy") or name.startswith(("MEGAM_", "DOCKER_"))]:
+        del os.environ[name]
+    folder = Path(tempfile.mkdtemp(prefix="gulp-oracle-"))
+    folder.chmod(0o755)
+    os.environ.update(HOME=str(folder), XDG_CONFIG_HOME=str(folder))
+    try:
+        yield folder
+    finally:
+        if not os.environ.get("GULP_KEEP"):
+            shutil.rmtree(folder, ignore_errors=True)
 
 
 @contextlib.contextmanager
