@@ -96,7 +96,7 @@ final class PortOwnership: Sendable {
     func hasContainer() async -> Bool {
         switch ContainerRuntime.locate(key, in: context.data) {
         case .running: return true
-        case .ended: return false
+        case .ended, .refused: return false
         case .notStarted: return await processes() != nil
         }
     }

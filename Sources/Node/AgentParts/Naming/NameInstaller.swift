@@ -153,7 +153,8 @@ extension IPAddress {
         guard getaddrinfo(host, nil, &hints, &found) == 0 else { return nil }
         defer { freeaddrinfo(found) }
         guard let address = found?.pointee.ai_addr else { return nil }
-        bits = UInt32(bigEndian: UnsafeRawPointer(address).loadUnaligned(as: sockaddr_in.self).sin_addr.s_addr)
+        self.init(
+            bits: UInt32(bigEndian: UnsafeRawPointer(address).loadUnaligned(as: sockaddr_in.self).sin_addr.s_addr))
     }
 
     /// Whether the address is one of this machine's. The kernel then chooses it as the source for itself.

@@ -46,7 +46,7 @@ final class Overlay: Sendable {
 
     /// nil until the agent knows its cluster.
     var interface: OverlayPlan.Interface? {
-        context.data.readCluster().map {
+        (try? context.data.readCluster()).map {
             .init(name: name, identifier: "overlay \($0.id)".stableHash % 0xFF_FFFF + 1, otherNetworks: otherNetworks)
         }
     }
