@@ -44,7 +44,7 @@ ACCEPTED = [
         "the default host name",
         "is the container's id",
         "is like `web-0`, which stays when the container is replaced",
-        {"plain": [r"variable HOSTNAME: ID -> [\w-]+-\d+"]},
+        {"plain": [r"variable HOSTNAME: ID -> [\w-]+-\d+"], "network-of-service": ["variable HOSTNAME: [0-9a-f]{12} -> owner-0"]},
         is_general=True,
     ),
     Listed(

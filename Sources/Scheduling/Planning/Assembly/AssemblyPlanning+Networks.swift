@@ -30,7 +30,8 @@ extension AssemblyPlanning {
             guard goal.wants(partner) || (other.schedule != nil && instance.index == 0) else { continue }
             guard let node = roster[partner].last?.node ?? home(of: partner, other) else { continue }
             // A job's data chooses the node for a new group, but must not keep services from moving or being rescued.
-            if other.isService || (roster[instance].isEmpty && !nodes.lost.contains(node)) { return node }
+            let isJob = other.isJob == true || other.schedule != nil || roster[partner].last?.isCompleted == true
+            if !isJob || (roster[instance].isEmpty && !nodes.lost.contains(node)) { return node }
         }
         return nil
     }

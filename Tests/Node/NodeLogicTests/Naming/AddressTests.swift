@@ -117,7 +117,8 @@ private struct Scene {
 
     @Test func aConnectionToALostNodesContainerIsReset() {
         var scene = Scene()
-        (scene.record.lostHosts, scene.record.nodes?["n3"]) = (["10.0.0.3"], "10.0.0.3")
+        scene.record.lostHosts = ["10.0.0.3"]
+        scene.record.nodes?["n3"] = "10.0.0.3"
         #expect(Array(scene.rules.abandoned.values) == [["10.0.0.3", "10.72.3.0/24"]])
     }
 
