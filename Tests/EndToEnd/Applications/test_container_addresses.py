@@ -206,8 +206,8 @@ def test_status_names_a_closed_way_and_declared_ports_go_on(fleet: AddressFleet,
     """The second rule lets pings pass, as ufw does."""
     inside(fleet.server, "nft", f"table inet own {{ chain closed {{ type filter hook {rule}; }}; }}")
     try:
-        wait_until(lambda: "vm2 reaches only the declared ports of the containers on vm3" in fleet.problems(), "the report", seconds=180)
-        assert "UDP port 2392" in fleet.megam("status") and "UDP port 2392" in fleet.megam("why", "shop", check=False)
+        wait_until(lambda: "vm2 reaches only the declared ports of the containers on vm3" in fleet.problems(), "the report")
+        assert fleet.megam("status").count("UDP port 2392") == 1 and "UDP port 2392" in fleet.megam("why", "shop", check=False)
         assert fleet.reached("shop.far", BY_NAME) == {"declared"}
     finally:
         inside(fleet.server, "nft", "delete table inet own")
@@ -238,6 +238,6 @@ def test_a_deleted_interface_comes_back_and_an_address_outlasts_a_restart_withou
     inside(fleet.near, "ip", "link", "delete", overlay(fleet.near)["ifname"])
     fleet.start_agent(fleet.server)
     engine.call("POST", f"/containers/{container}/kill")
-    wait_until(lambda: (fleet.container("shop.db.0") or (None, container))[1] != container, "the next run", seconds=180)
-    wait_until(lambda: page() == MARKER, "the page", seconds=180)
+    wait_until(lambda: (fleet.container("shop.db.0") or (None, container))[1] != container, "the next run")
+    wait_until(lambda: page() == MARKER, "the page")
     assert fleet.address("shop.db.0") == address

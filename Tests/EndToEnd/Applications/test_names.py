@@ -151,8 +151,8 @@ def test_names_follow_a_move_and_need_neither_the_store_nor_gulpd(fleet: Fleet, 
     for name in "tools", "shop":
         fleet.megam("destroy", name, "--wait")
     wait_until(lambda: not nft("list", "tables"), "the table to go")
-    keys = fleet.first.run(built("gulpctl"), "--endpoints", fleet.url, "get", "--prefix", "/megam/names/")
-    assert (keys.returncode, keys.stdout) == (0, "")
+    keys = fleet.first.run(built("gulpctl"), "--endpoints", fleet.url, "get", "--prefix", "--keys-only", "/megam/names/")
+    assert (keys.returncode, keys.stdout.split()) == (0, [f"/megam/names/_subnets/{host.name}" for host in fleet.nodes])
 
 
 def start_engines(fleet: Fleet) -> None:

@@ -103,11 +103,7 @@ extension Inventory {
         let causes = nodes.keys.sorted().filter { presences[$0] != nil }.compactMap { node in
             nodes[node]?.value.addresses?.cause(on: node) { presences[$0] != nil }
         }
-        let sentences = causes.map { cause in
-            ([cause.sentence] + (cause.kind == .noContainerPath ? cause.nextSteps.map(\.text) : [])).joined(
-                separator: "; ")
-        }
-        return sentences.isEmpty ? nil : sentences
+        return causes.isEmpty ? nil : causes.map(\.sentence)
     }
 
     /// The instance at each port, by node.
