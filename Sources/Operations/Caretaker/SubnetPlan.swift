@@ -37,7 +37,7 @@ struct SubnetPlan: Equatable {
         released = present.keys.filter { kept[$0] == nil && given[$0] == nil }.sorted()
     }
 
-    /// Those after the last one that is taken come first, so that a new node seldom gets a forgotten node's.
+    /// The subnets after the last taken one come first, so that a new node seldom gets a forgotten node's.
     private static func candidates(in ranges: [IPRange], besides taken: Set<ContainerSubnet>) -> [ContainerSubnet] {
         var seen: Set<ContainerSubnet> = []
         let all = ranges.flatMap { stride(from: $0.first.bits, through: $0.last.bits, by: 256) }
