@@ -58,13 +58,13 @@ class Shop:
     deployment: Deployment
     releases: int = 0
 
-    def get(self, path: str) -> str:
+    def get(self, path: str, seconds: float = 60) -> str:
         """Asks from another host. The text is empty if there is no answer."""
         connection = http.client.HTTPConnection(self.side.nodes[0].address, PORT, timeout=CONNECT_SECONDS)
         with contextlib.closing(connection), contextlib.suppress(OSError, http.client.HTTPException):
             with network_of(self.side.outsider.holder.pid):
                 connection.connect()
-            connection.sock.settimeout(60)
+            connection.sock.settimeout(seconds)
             connection.request("GET", path)
             return connection.getresponse().read().decode()
         return ""
@@ -86,7 +86,8 @@ class Shop:
             def is_served() -> bool:
                 if deploy.done():
                     check_deploy()
-                return self.get("/") == text
+                # On podman, a request that arrives while the container is replaced may never be answered or reset.
+                return self.get("/", seconds=0.3) == text
 
             wait_until(is_served, text, seconds=1800)
             served = time.time()

@@ -5,6 +5,7 @@ import contextlib
 import http.server
 import json
 import os
+import re
 import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -241,8 +242,9 @@ def test_a_refusal_is_shown_while_the_engine_still_tries(app: App) -> None:
         try:
             assert "HTTP 429" in app.site.megam("launch", app.file(f"{app.spare}/a:1")).err
             wait_until(lambda: "HTTP 429 (too many requests)" in app.site.megam("why", app.name, expect=None).out, "the refusal")
-            waited = app.site.megam("start", app.name, "--wait", "--wait-timeout", "6s", expect=None)
-            assert f"{app.name}." in next(line for line in waited.err.splitlines() if "HTTP 429" in line and "within" not in line)
+            _, output = app.site.start_megam("start", app.name, "--wait")
+            news = re.compile(rf"(?m)^{app.name}\.\S+: .*HTTP 429")
+            wait_until(lambda: news.search(output.read_text()), "--wait to show the refusal")
         finally:
             is_over.set()
             registry.shutdown()
