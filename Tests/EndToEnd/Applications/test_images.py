@@ -240,11 +240,10 @@ def test_a_refusal_is_shown_while_the_engine_still_tries(app: App) -> None:
     with http.server.ThreadingHTTPServer(("127.0.0.1", int(app.spare.split(":")[1])), Limited) as registry:
         threading.Thread(target=registry.serve_forever, daemon=True).start()
         try:
-            assert "HTTP 429" in app.site.megam("launch", app.file(f"{app.spare}/a:1")).err
-            wait_until(lambda: "HTTP 429 (too many requests)" in app.site.megam("why", app.name, expect=None).out, "the refusal")
-            _, output = app.site.start_megam("start", app.name, "--wait")
-            news = re.compile(rf"(?m)^{app.name}\.\S+: .*HTTP 429")
-            wait_until(lambda: news.search(output.read_text()), "--wait to show the refusal")
+            _, output = app.site.start_megam("launch", app.file(f"{app.spare}/a:1"), "--wait")
+            for line in "megam: warning: ", rf"{app.name}\.web\.0: ":
+                wait_until(lambda line=line: re.search(f"(?m)^{line}.*HTTP 429", output.read_text()), f"the refusal after {line}")
+            assert "HTTP 429 (too many requests)" in app.site.megam("why", app.name, expect=None).out
         finally:
             is_over.set()
             registry.shutdown()
