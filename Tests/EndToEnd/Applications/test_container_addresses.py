@@ -207,7 +207,9 @@ def test_status_names_a_closed_way_and_declared_ports_go_on(fleet: AddressFleet,
     inside(fleet.server, "nft", f"table inet own {{ chain closed {{ type filter hook {rule}; }}; }}")
     try:
         wait_until(lambda: "vm2 reaches only the declared ports of the containers on vm3" in fleet.problems(), "the report")
-        assert fleet.megam("status").count("UDP port 2392") == 1 and "UDP port 2392" in fleet.megam("why", "shop", check=False)
+        # Both nodes may report it, each on a line of its own.
+        assert max(line.count("UDP port 2392") for line in fleet.megam("status").splitlines()) == 1
+        assert "UDP port 2392" in fleet.megam("why", "shop", check=False)
         assert fleet.reached("shop.far", BY_NAME) == {"declared"}
     finally:
         inside(fleet.server, "nft", "delete table inet own")
