@@ -11,6 +11,17 @@ import Synchronization
 /// A damaged copy is emptied. The empty file reminds the node, also after a restart, to fetch the bundle again.
 /// The methods block on the disk.
 final class BundleShelf: Sendable {
+    /// Differs after any write to a file.
+    private struct Version: Equatable {
+        private let marks: [Int]
+
+        init(_ status: stat) {
+            marks = [
+                Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec,
+            ]
+        }
+    }
+
     /// Bundles leave this much of the disk free, because the store's member may need it.
     private static let reserveBytes = 128 << 20
     private static let partSuffix = ".part"
@@ -21,6 +32,8 @@ final class BundleShelf: Sendable {
     private let logger: Logger
     /// The lock also keeps a bundle from being dropped while it is promised to an uploader.
     private let retention = Mutex(Retention())
+    /// The copies that were intact when they were last read, by digest.
+    private let checked = Mutex<[String: Version]>([:])
 
     init(_ data: DataDirectory, logger: Logger) {
         self.data = data
@@ -49,15 +62,26 @@ final class BundleShelf: Sendable {
     /// Reads a copy and returns it if it is intact.
     func verified(_ digest: String) throws -> PackedBundle? {
         let folder = try folder(for: digest)
+        checked.withLock { $0[digest] = nil }
         guard let status = try folder.status(of: digest), status.st_size > 0 else { return nil }
         let file = try OpenFile(digest, in: folder, flags: O_RDWR)
         // After an error of reading, the copy may still be good, so it stays.
         guard let packed = try? PackedBundle(file: file) else { return nil }
-        if packed.bundle.digest == digest { return packed }
+        if packed.bundle.digest == digest {
+            checked.withLock { $0[digest] = Version(status) }
+            return packed
+        }
         logger.warning(
             "a copy of packed files is damaged, and will be fetched again", metadata: ["file": "\(file.name)"])
         try folder.check(ftruncate(file.descriptor, 0), "empty", digest)
         return nil
+    }
+
+    /// Like ``verified(_:)``, but it does not read a copy again that nothing has written to. A release would otherwise read
+    /// all layers of its image on three nodes. Each use and the daily scrub still find what a disk has damaged.
+    func holdsIntact(_ digest: String) throws -> Bool {
+        guard let status = try folder(for: digest).status(of: digest) else { return false }
+        return try checked.withLock { $0[digest] } == Version(status) || verified(digest) != nil
     }
 
     func read(_ digest: String, at offset: Int) throws -> Megam_FileChunk {
@@ -65,6 +89,8 @@ final class BundleShelf: Sendable {
         guard let size = try folder.status(of: digest)?.st_size else { throw RPCError(.notFound, "it has no copy") }
         guard size > 0 else { throw RPCError(.dataLoss, "its copy is damaged") }
         guard (0..<size).contains(offset) else { throw RPCError(.outOfRange, "the offset is outside the bundle") }
+        // After the last chunk, a peer that has got wrong bytes asks for a check.
+        if size - offset <= OpenFile.chunkBytes { checked.withLock { $0[digest] = nil } }
         var chunk = Megam_FileChunk()
         chunk.total = Int64(size)
         chunk.data = Data(try OpenFile(digest, in: folder).read(offset..<min(size, offset + OpenFile.chunkBytes)))
@@ -90,6 +116,8 @@ final class BundleShelf: Sendable {
             try file.sync()
             try folder.check(renameat(folder.descriptor, name, folder.descriptor, chunk.digest), "rename", name)
             try folder.sync()
+            let version = Version(try file.status())
+            checked.withLock { $0[chunk.digest] = version }
             return packed
         } catch {
             unlinkat(folder.descriptor, name, 0)
@@ -110,6 +138,7 @@ final class BundleShelf: Sendable {
         try retention.withLock { retention in
             for digest in retention.review(held, used: used, at: start, grace: grace) {
                 try folder.check(unlinkat(folder.descriptor, digest, 0), "delete", digest)
+                checked.withLock { $0[digest] = nil }
                 logger.info("dropped packed files that no revision names", metadata: ["digest": "\(digest)"])
             }
         }

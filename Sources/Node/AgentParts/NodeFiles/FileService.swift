@@ -85,7 +85,7 @@ final class FileService: RPCLoopService {
         case .verify:
             let digests = Set(try Megam_Digests(serializedBytes: request).digests)
             answer.digests = try await blocking {
-                try digests.filter { try shelf.verified($0) != nil && shelf.promise($0) }
+                try digests.filter { try shelf.holdsIntact($0) && shelf.promise($0) }
             }
         case .keep:
             let digests = try Megam_Digests(serializedBytes: request).digests.filter(BundleShelf.isDigest)
