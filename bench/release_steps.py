@@ -57,7 +57,7 @@ def watching(cluster: MegamSide) -> Iterator[Sightings]:
                     words = command_of(int(pid)).split(" ")
                     if words[-2:-1] == ["session"]:
                         seen.session.append(time.time())
-                    elif words[1:3] == ["buildx", "bake"]:
+                    elif words[:2] == ["docker-buildx", "bake"]:
                         seen.bake.append(time.time())
 
     def follow_store() -> None:

@@ -11,12 +11,13 @@
 #
 # The end of the input ends the build, so nothing runs on for an agent that is gone.
 set -u -o pipefail
-export PATH=/usr/sbin:/usr/bin HOME=/run/builder BUILDX_NO_DEFAULT_ATTESTATIONS=1 BUILDX_GIT_INFO=0
+export PATH=/usr/sbin:/usr/bin:/usr/libexec/docker/cli-plugins HOME=/run/builder BUILDX_NO_DEFAULT_ATTESTATIONS=1 BUILDX_GIT_INFO=0
 cache=/var/lib/docker
 session=$1
 
 answer() { printf 'ok %d\n%s' "${#1}" "$1"; }
-content() { ctr --address /run/docker/containerd/containerd.sock --namespace moby content get "$1"; }
+# Each start of a client such as ctr or docker adds about a twentieth of a second to every release.
+content() { cat "$cache/containerd/daemon/io.containerd.content.v1.content/blobs/${1/://}"; }
 killed_for_memory() { grep -hs '^oom_kill ' /sys/fs/cgroup/memory.events /sys/fs/cgroup/memory/memory.oom_control; }
 
 # Passes the next bytes of the input to a command. All are read, also if the command ends early.
@@ -56,7 +57,7 @@ unpack() {
 build() {
     local before ended status manifest
     before=$(killed_for_memory)
-    docker buildx bake --progress=plain --file="$1" result </dev/null >&2 &
+    docker-buildx bake --progress=plain --file="$1" result </dev/null >&2 &
     local building=$!
     read -r <&0 &
     local listening=$!
@@ -85,13 +86,14 @@ finish() {
     touch /run/builder/busy
 }
 
-until [ -S /run/docker.sock ] && docker version >/dev/null 2>&1; do
+until [ -e /run/builder/ready ] || { [ -S /run/docker.sock ] && docker version >/dev/null 2>&1; }; do
     if [ -e /run/builder/failed ] || [ $SECONDS -gt 300 ]; then
         tail -n 3 /run/builder/log >&2
         exit 1
     fi
     sleep 0.1
 done
+: >/run/builder/ready
 exec 9</run/builder/busy
 flock --shared 9
 mkdir -p "/run/builder/sessions/$session" && cd "$_" || exit
