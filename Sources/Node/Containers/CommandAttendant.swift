@@ -70,7 +70,11 @@ actor CommandAttendant {
         try await output
         var pauses = BackOff(first: .milliseconds(5), longest: .milliseconds(500))
         while let state = try await state() {
-            if state.hasEnded || !state.running && plan.container != nil, let code = state.exitCode { return code }
+            if state.hasEnded || !state.running && plan.container != nil, let code = state.exitCode {
+                // podman's init ends with 1 if it does not find the program.
+                guard code == 1, case .container(let id) = target, let program = words.first else { return code }
+                return (try? await engine.lacks(program: program, in: id)) == true ? 127 : code
+            }
             try await pauses.sleep()
         }
         throw AgentError("the command has ended with its container")

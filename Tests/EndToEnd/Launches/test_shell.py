@@ -14,6 +14,7 @@ import subprocess
 import termios
 import threading
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -260,6 +261,12 @@ def test_run_outlives_the_instances_run_and_exec_does_not(world: World, kind: st
         assert one_off.wait(90) == 137 and b"the instance is gone" in one_off.stderr.read()
 
 
+@long
+def test_run_tells_a_missing_program_of_a_container_from_a_failing_one(world: World) -> None:
+    for program, code in {"no-such-program": 127, "/bin/no-such-program": 127, "false": 1, "/bin/false": 1}.items():
+        world.direct(f"run {world.name}.container -- {program}", code)
+
+
 @pytest.mark.parametrize("path", ["direct", pytest.param("gateway", marks=long)])
 def test_mistakes_name_their_fix(world: World, path: str) -> None:
     megam, name = getattr(world, path), world.name
@@ -328,6 +335,20 @@ def test_the_agents_port_alone_runs_nothing_in_an_open_cluster(world: World) -> 
         earlier = order.replace(f": {token},".encode(), b": 1,")
         write_ticket(earlier)
         assert start(earlier) == grpc.StatusCode.ABORTED
+
+
+def test_input_that_is_under_way_at_a_commands_end_is_no_fault(world: World) -> None:
+    """megam would give the connection up, and with it the last output."""
+    path = f"/v2/assemblies/{world.name}/commands"
+    admin, piece = world.platform.admin, base64.b64encode(bytes(200_000)).decode()
+    # The command reads nothing, so a piece soon waits at the agent.
+    with admin.post(path, json={"instance": "process", "command": ["sleep", "2"], "input": True}, stream=True) as answer:
+        events = Events(answer)
+        command = events.next().data["id"]
+        with ThreadPoolExecutor(4) as pool:
+            codes = set(pool.map(lambda _: admin.post(f"{path}/input", json={"id": command, "data": piece}).status_code, range(12)))
+        assert [each.name for each in events if each.name != "heartbeat"] == ["exit"]
+    assert codes <= {200, 404} and 404 in codes
 
 
 @pytest.mark.parametrize(("kind", "path"), [("process", "direct"), ("bridge", "gateway")])

@@ -93,6 +93,26 @@ extension ContainerEngine {
         }
     }
 
+    /// Whether a container has no file by which a program of this name could start. It need not run.
+    func lacks(program: String, in id: String) async throws -> Bool {
+        struct Settings: Decodable {
+            var env: [String]?
+            var workingDir: String?
+        }
+        struct Container: Decodable { var config: Settings }
+        let settings = try await decode(Container.self, from: Request(path: "/containers/\(id)/json")).config
+        guard let search = settings.env?.last(where: { $0.hasPrefix("PATH=") })?.dropFirst("PATH=".count) else {
+            return false
+        }
+        let paths = program.contains("/") ? [program] : search.split(separator: ":").map { "\($0)/\(program)" }
+        for path in paths {
+            let whole = path.hasPrefix("/") ? path : "\(settings.workingDir ?? "")/\(path)"
+            let request = Request(method: .HEAD, path: "/containers/\(id)/archive", query: ["path": whole])
+            if try await unlessMissing({ try await send(request) }) != nil { return false }
+        }
+        return true
+    }
+
     /// Returns a tar archive of one of the container's files.
     package func archive(of path: String, in id: String) async throws -> Data {
         try await send(Request(path: "/containers/\(id)/archive", query: ["path": path], patience: .minutes(1)))

@@ -51,8 +51,13 @@ public final class CommandClient: Sendable {
             let own = connections.withLock { $0[order.input.id] }
             let connection = if let own { own } else { try await connect(to: node, in: inventory) }
             defer { if own == nil { Task { await connection.close() } } }
-            return try InputReceipt(
-                json: await connection.unary(path: CommandMethod.input, message: order.json, timeout: .seconds(20)))
+            do {
+                return try InputReceipt(
+                    json: await connection.unary(path: CommandMethod.input, message: order.json, timeout: .seconds(20)))
+            } catch is RPCError where own != nil && connections.withLock({ $0[order.input.id] == nil }) {
+                // The command's end has closed the connection. A caller that took this for a fault would drop the last output.
+                throw RPCError(.notFound, "there is no such command")
+            }
         }
     }
 
