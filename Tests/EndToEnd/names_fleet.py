@@ -135,9 +135,13 @@ class Fleet:
                     return engine, found["Id"]
         return None
 
+    def container_pid(self, instance: str) -> int:
+        """Waits until the container runs."""
+        engine, container = wait_until(lambda: self.container(instance), f"the container of {instance}")
+        return int(json.loads(engine.call("GET", f"/containers/{container}/json"))["State"]["Pid"])
+
     def shell(self, instance: str, script: str) -> str:
         """Runs a script in a container."""
-        engine, container = wait_until(lambda: self.container(instance), f"the container of {instance}")
-        pid = json.loads(engine.call("GET", f"/containers/{container}/json"))["State"]["Pid"]
+        pid = self.container_pid(instance)
         argv = ["nsenter", f"--target={pid}", "--mount", "--net", "--root", "--wd", "/bin/sh", "-c", f"PATH=/bin; {script}"]
         return subprocess.run(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=90).stdout.strip()

@@ -161,7 +161,7 @@ delete_table() {
 remove_agent_rules() {
     local identity table
     for identity in $(agent_identities); do
-        for table in gulp gulp_names gulp_net; do delete_table "${table}_$identity"; done
+        for table in gulp gulp_names gulp_net gulp_vxlan; do delete_table "${table}_$identity"; done
     done
     # All agents of a computer share the route of the names.
     [[ -e $run_dir/m1/agent/names || -e $run_dir/m2/agent/names || -e $run_dir/m3/agent/names ]] || return 0

@@ -19,8 +19,13 @@ package struct FilterChain: Hashable, Sendable {
 
 /// Returns the rule that `make` builds around a set, or none if the set is empty, which nftables refuses.
 package func rule(over elements: some Sequence<String>, _ make: (String) -> String) -> [String] {
+    rules(over: elements) { [make($0)] }
+}
+
+/// Like ``rule(over:_:)``, for any number of rules around one set.
+package func rules(over elements: some Sequence<String>, _ make: (String) -> [String]) -> [String] {
     let list = Set(elements).sorted()
-    return list.isEmpty ? [] : [make("{ \(list.joined(separator: ", ")) }")]
+    return list.isEmpty ? [] : make("{ \(list.joined(separator: ", ")) }")
 }
 
 extension NetworkPort {

@@ -9,6 +9,13 @@ package enum NetworkTool: String {
     /// An address or a route in the output of `ip --json`.
     package struct Device: Decodable { package var ifname, ifalias, dev, dst: String? }
 
+    /// Returns the devices of the default routes, the preferred one first.
+    ///
+    /// - Parameter family: `-4` or `-6`.
+    package static func uplinks(ofFamily family: String) async throws(AgentError) -> [String] {
+        try await ip(family, "--json", "route", "show", "default").listed(as: Device.self).compactMap(\.dev)
+    }
+
     private var debianPackage: String {
         switch self {
         case .ip, .bridge: "iproute2"

@@ -39,10 +39,7 @@ struct NetworkInstaller {
         let listed = try? await NetworkTool.ip("--json", "address", "show", "to", address.description)
         guard let own = listed?.listed(as: NetworkTool.Device.self).compactMap(\.ifname).first else { return nil }
         var others: Set<String> = []
-        for family in ["-4", "-6"] {
-            let routes = try? await NetworkTool.ip(family, "--json", "route", "show", "default")
-            others.formUnion(routes?.listed(as: NetworkTool.Device.self).compactMap(\.dev) ?? [])
-        }
+        for family in ["-4", "-6"] { others.formUnion((try? await NetworkTool.uplinks(ofFamily: family)) ?? []) }
         let uplinks = [own] + others.subtracting([own]).sorted()
         return FilterRules.Place(address: address, uplinks: uplinks.filter { !$0.contains("\"") })
     }

@@ -43,6 +43,15 @@ peer.settimeout(2)
 peer.sendto(b"x" * 4000, (sys.argv[1], {DATAGRAMS}))
 print(peer.recv(99).decode())
 """
+# Takes the port from an interface, as a program does that was there first. It prints the length of each datagram.
+HOLD = """
+import socket, subprocess, sys
+port = socket.socket(type=socket.SOCK_DGRAM)
+subprocess.run(["ip", "link", "delete", sys.argv[1]], check=True)
+port.bind(("", 2392))
+while True:
+    print(len(port.recv(9000)), flush=True)
+"""
 # Wraps a datagram in VXLAN, as a node would. The arguments are the node, the identifier, both inner addresses, the inner MAC and a text.
 WRAP = f"""
 import socket, struct, sys
@@ -81,9 +90,7 @@ class AddressFleet(NetworkFleet):
 
     def python(self, instance: str, script: str, *arguments: str) -> list[str]:
         """The command of a script in a container's network. The image has no Python."""
-        engine, container = wait_until(lambda: self.container(instance), f"the container of {instance}")
-        pid = json.loads(engine.call("GET", f"/containers/{container}/json"))["State"]["Pid"]
-        return ["nsenter", f"--target={pid}", "--net", sys.executable, "-c", script, *arguments]
+        return ["nsenter", f"--target={self.container_pid(instance)}", "--net", sys.executable, "-c", script, *arguments]
 
     def virtual_address(self, name: str) -> str:
         words = self.hosts_file("shop.process.0")
@@ -193,6 +200,10 @@ def test_the_overlay_takes_packets_only_from_a_peers_kernel(fleet: AddressFleet)
     inside(fleet.outsider, sys.executable, "-c", WRAP, *wrapped(far, "outsider"))
     inside(fleet.near, sys.executable, "-c", WRAP, *wrapped(far, "process"), check=False)
     subprocess.run(fleet.python("theirs.box.0", WRAP, *wrapped(far, "container")), check=True)
+    # The names' table follows the node's own runs, so a node that others trust may lack it.
+    forget = "nft list tables | grep gulp_names | sed 's/^/delete /' | nft -f -"
+    inside(fleet.near, "sh", "-c", f'{forget}; "$@"', "sh", sys.executable, "-c", WRAP, *wrapped(far, "early"), check=False)
+    wait_until(lambda: "gulp_names" in inside(fleet.near, "nft", "list", "tables"), "the names' table")
     # Root on a peer can set the kernel's mark, but not speak for another subnet.
     inside(fleet.near, sys.executable, "-c", WRAP, *wrapped("10.74.200.9", "marked"))
     inside(fleet.near, sys.executable, "-c", WRAP, *wrapped(far, "marked"))
@@ -226,6 +237,32 @@ def test_the_overlay_runs_inside_wireguard_and_between_walls(fleet: AddressFleet
     assert MARKER.encode() not in capture.read_bytes()
     assert not subprocess.check_output(["tcpdump", "-nr", capture, "udp port 2392"])
     assert fleet.problems() == ""
+
+    # A neighbour takes a peer's address, and speaks beside the tunnel.
+    link, own, far = overlay(fleet.server), fleet.address("shop.db.0"), fleet.address("shop.far.0")
+    words = [fleet.server.address, str(link["linkinfo"]["info_data"]["id"]), far, own, link["address"]]
+    inside(fleet.outsider, "nft", f"table ip forged {{ chain out {{ type filter hook output priority 0; udp dport 2392 ip saddr set {fleet.near.address}; }}; }}")
+    inside(fleet.outsider, sys.executable, "-c", WRAP, *words, "forged")
+    log = fleet.processes.directory / "echo.log"
+    before = log.read_text().count("got marked")
+    inside(fleet.near, sys.executable, "-c", WRAP, *words, "marked")
+    wait_until(lambda: log.read_text().count("got marked") > before, "the peer's own datagram")
+    assert "forged" not in log.read_text()
+
+
+def test_a_program_that_holds_the_overlays_port_is_reported_and_gets_no_packets(fleet: AddressFleet) -> None:
+    command = ["nsenter", f"--target={fleet.near.holder.pid}", "--net", sys.executable, "-c", HOLD, overlay(fleet.near)["ifname"]]
+    holder = fleet.processes.start(command, "holder")
+    try:
+        wait_until(lambda: "no other program may use UDP port 2392" in fleet.problems(), "the report")
+        log = fleet.processes.directory / "holder.log"
+        before = log.read_text()
+        assert not fleet.shell("shop.db.0", "ping -c 3 -W 1 far | grep 'bytes from'")
+        assert log.read_text() == before
+    finally:
+        holder.kill()
+    fleet.await_all_ports()
+    wait_until(lambda: fleet.problems() == "", "the report to go")
 
 
 def test_a_deleted_interface_comes_back_and_an_address_outlasts_a_restart_without_the_store(fleet: AddressFleet) -> None:

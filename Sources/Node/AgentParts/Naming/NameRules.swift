@@ -87,7 +87,8 @@ struct NameRules: Hashable {
         return gates.bridged.isEmpty ? nil : Self.replacing(table, family: "bridge", [chain])
     }
 
-    private static func replacing(_ table: String, family: String, _ chains: [FilterChain]) -> String {
+    /// The input of `nft -f` that gives a table exactly these chains.
+    static func replacing(_ table: String, family: String, _ chains: [FilterChain]) -> String {
         removal(of: table, family: family)
             + (["table \(family) \(table) {"] + chains.flatMap(\.lines) + ["}\n"]).joined(separator: "\n")
     }

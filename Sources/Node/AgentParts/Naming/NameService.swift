@@ -56,11 +56,19 @@ struct NameService: Hashable {
     /// - Parameter circle: nil if no caller of this node reaches more than the declared ports.
     init?(_ component: NameRecord.Component, circle: Circle?, in state: NameState, on node: NameRules.Node) {
         self.circle = circle
-        for target in component.targets { add(target, in: state, on: node) }
+        // The probes do not pass this node's own rules for forwarding, which may be why a container has no address.
+        let assembly = component.targets.first?.instance.assembly
+        let hasOutsider = state.members.contains {
+            $0.key.assembly == assembly && $0.value.seat != nil && $0.value.seat?.address == nil
+        }
+        let proved = hasOutsider ? [] : state.proved ?? []
+        for target in component.targets { add(target, in: state, on: node, proved: proved) }
         if declared == Ways(), whole == Ways() { return nil }
     }
 
-    private mutating func add(_ target: NameRecord.Target, in state: NameState, on node: NameRules.Node) {
+    private mutating func add(
+        _ target: NameRecord.Target, in state: NameState, on node: NameRules.Node, proved: Set<ContainerSubnet>
+    ) {
         let host = state.address(ofHost: target.host)
         // The kernel translates a connection only once, so the engine's published port does not lead to a container
         // of this machine. If that is another agent's, the table of that agent has it.
@@ -72,7 +80,7 @@ struct NameService: Hashable {
         let direct = own.map { Destination(address: $0) }
         // The other ports have no second way, so they need not wait for the proof.
         if let direct { whole.otherPorts.append(direct) }
-        let isProved = isDirect || own.map { state.proved?.contains(ContainerSubnet(around: $0)) } == true
+        let isProved = isDirect || own.map { proved.contains(ContainerSubnet(around: $0)) } == true
         for (text, number) in numbers.sorted(by: { $0.key < $1.key }) {
             guard let port = NetworkPort(text), (1...65_535).contains(number) else { continue }
             let mapped = Destination(address: address, port: isDirect ? port.number : number)

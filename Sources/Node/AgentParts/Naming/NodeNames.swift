@@ -85,10 +85,7 @@ package final class NodeNames: AgentPart {
         let isSeparated = knowledge.withLock { Circle.all(of: instance.assembly, in: $0.state) }.values.contains {
             !$0.excluded.isEmpty
         }
-        if isSeparated, let problem = installer.withLock({ $0.bridgeProblem }) {
-            throw AgentError(
-                "this node cannot keep networks apart (\(problem)); write `cross-networks: true` if they need not be")
-        }
+        if isSeparated { try requireSeparation() }
         if let path = run.hostsFile, try readSmallFile(path)?.isEmpty != false {
             throw AgentError("cannot write \(path)")
         }
@@ -96,6 +93,12 @@ package final class NodeNames: AgentPart {
             .flatMap { entry in
                 entry.names.map { ($0, entry.address.description) }
             }
+    }
+
+    private func requireSeparation() throws(AgentError) {
+        guard let problem = installer.withLock({ $0.bridgeProblem }) else { return }
+        throw AgentError(
+            "this node cannot keep networks apart (\(problem)); write `cross-networks: true` if they need not be")
     }
 
     /// Gives a container its addresses. Without a subnet that works, it starts on the engine's own bridge.
@@ -184,6 +187,8 @@ package final class NodeNames: AgentPart {
             let awaitsContainer = try await install(again: reloads)
             if reloads { knowledge.withLock { $0.isReloadDue = false } }
             if awaitsContainer, knowledge.withLock({ $0.expectsStartUntil > .now }) { changes.signal() }
+            // A change of `networks` restarts nothing, so no run would report this.
+            try requireSeparation()
             // Changes that come meanwhile are installed together.
             return .after(nil, gap: .milliseconds(100))
         }
@@ -199,8 +204,9 @@ package final class NodeNames: AgentPart {
         async let reading: Void = NameFollower(context: context).run { self.receive($0) }
         while (try? await Task.sleep(for: Self.checkInterval)) != nil {
             dropAbsentMembers()
-            if knowledge.withLock({ $0.state.usesSubnet }) {
-                await bridge.passDocker()
+            // With peers, the overlay sees to this.
+            if knowledge.withLock({ $0.state.usesSubnet }), overlay?.hasPeers != true {
+                await SubnetBridge.passDocker()
             }
             knowledge.withLock { $0.isReloadDue = true }
             changes.signal()

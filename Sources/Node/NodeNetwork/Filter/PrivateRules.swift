@@ -37,6 +37,8 @@ struct PrivateRules {
     private var arriving: [String] {
         ["iifname \(Self.tunnel) ct mark set ct mark | \(Self.tunnelled) accept"] + answersAtOtherAddresses
             + ["iif lo accept", "\(all.isBridge("iif")) accept"]
+            // VXLAN trusts its sender's address, which only the tunnel proves.
+            + ["udp dport \(ContainerSubnet.port) fib daddr type local drop"]
             + rule(over: all.residents.flatMap(\.unpublished).map(\.element)) {
                 "ct direction original meta l4proto . th dport \($0) fib daddr type local drop"
             }

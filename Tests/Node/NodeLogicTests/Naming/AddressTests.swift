@@ -71,6 +71,13 @@ private struct Scene {
         #expect(scene.ways.whole == [toAll] && scene.ways.first.last == toDeclared)
     }
 
+    @Test func aDeclaredPortAvoidsTheOverlayWhileACallerIsOnTheEnginesBridge() {
+        var scene = Scene()
+        scene.state.proved = [Scene.subnet(2)]
+        scene.state.members[Scene.id("web")]?.seat = BridgeSeat(number: 1, address: nil)
+        #expect(scene.ways.whole == [toDeclared, toAll])
+    }
+
     @Test func networksDecideWhoKnowsAndReachesAName() {
         var scene = Scene()
         #expect(scene.ways.first.first == "\(Circle.source) { \(Scene.proxyMAC) } return")

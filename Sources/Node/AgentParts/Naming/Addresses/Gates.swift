@@ -16,20 +16,21 @@ struct Gates: Hashable {
     ) {
         let places = (component.places ?? []).filter { $0.node != node.name }
         let remote = places.compactMap { node.overlay?.address($0.address, on: $0.node)?.description }
-        leaving += rule(over: remote) { $0 }.flatMap { circle.admitting("ip daddr \($0) accept") }
+        leaving += rules(over: remote) { circle.admitting("ip daddr \($0) accept") }
         guard !circle.excluded.isEmpty else { return }
         let members = state.members.filter { $0.key.assembly == assembly && $0.key.component == component.name }
         let local = members.compactMap { ($1.seat?.address ?? node.containers[$0])?.description }
         // A published port is open to everybody.
-        routed += rule(over: local) { $0 }.flatMap { circle.excluding("ip daddr \($0) ct status & dnat == 0 drop") }
+        routed += rules(over: local) { circle.excluding("ip daddr \($0) ct status & dnat == 0 drop") }
         let exposed = places.flatMap { place -> [String] in
             guard let host = (state.records[assembly]?.nodes?[place.node]).flatMap(state.address) else { return [] }
             return (place.exposed ?? []).compactMap { NetworkPort($0) }.map { "\(host) . \($0.element)" }
         }
-        routed += rule(over: exposed) { $0 }.flatMap {
+        routed += rules(over: exposed) {
             circle.excluding("ip daddr . meta l4proto . th dport \($0) drop")
         }
-        bridged += rule(over: members.values.compactMap(\.macAddress)) { $0 }
-            .flatMap { circle.excluding("\(Circle.destination) \($0) drop") }
+        bridged += rules(over: members.values.compactMap(\.macAddress)) {
+            circle.excluding("\(Circle.destination) \($0) drop")
+        }
     }
 }

@@ -11,6 +11,7 @@ final class Overlay: Sendable {
         /// The plan whose rules the kernel has.
         var plan: OverlayPlan?
         var isKnown = false
+        var isDown = false
         var silent: [String] = []
         var problem: String?
     }
@@ -33,7 +34,12 @@ final class Overlay: Sendable {
         self.context = context
         name = ContainerSubnet.overlayPrefix + context.data.identity.prefix(6)
         otherNetworks = Self.networks(of: routes.listed(as: NetworkTool.Device.self))
+        // No run starts before this. `keepPortClosed` reports a failure that lasts.
+        try? await closePort()
     }
+
+    /// Whether the kernel has rules for another node.
+    var hasPeers: Bool { shared.withLock { $0.plan?.peers.isEmpty == false } }
 
     /// Leaves out our own routes, and those that stand for the default route, as a VPN's two halves do.
     static func networks(of routes: [NetworkTool.Device]) -> [IPRange] {
@@ -47,7 +53,9 @@ final class Overlay: Sendable {
     /// nil until the agent knows its cluster.
     var interface: OverlayPlan.Interface? {
         (try? context.data.readCluster()).map {
-            .init(name: name, identifier: "overlay \($0.id)".stableHash % 0xFF_FFFF + 1, otherNetworks: otherNetworks)
+            .init(
+                name: name, identifier: "overlay \($0.id)".stableHash % 0xFF_FFFF + 1, otherNetworks: otherNetworks,
+                isDown: shared.withLock { $0.isDown })
         }
     }
 
@@ -65,15 +73,18 @@ final class Overlay: Sendable {
 
     /// Takes the plan whose rules have been loaded. The interface must never be there without them.
     func follow(_ plan: OverlayPlan?) {
-        let isNews = shared.withLock { !exchange(&$0.isKnown, with: true) || $0.plan != plan }
-        shared.withLock { $0.plan = plan }
+        let isNews = shared.withLock { known in
+            defer { (known.isKnown, known.plan) = (true, plan) }
+            return !known.isKnown || known.plan != plan
+        }
         if isNews { changes.signal() }
     }
 
     /// Works until its task is cancelled.
     ///
-    /// - Parameter tell: gets the subnets to which probes get through, whenever they change.
+    /// - Parameter tell: gets the subnets to which probes get through, whenever they or the ``interface`` change.
     func run(proved: Set<ContainerSubnet>, tell: @Sendable (Set<ContainerSubnet>) -> Void) async {
+        async let _: Void = keepPortClosed()
         var proofs = PathProofs(proved: proved)
         var installed: (plan: OverlayPlan, at: ContinuousClock.Instant)?
         await context.controllers.loop(.names, wakeup: changes).run(first: .atChange) {
@@ -97,7 +108,10 @@ final class Overlay: Sendable {
             }
             let before = proofs.proved
             proofs.note(asked: asked, answered: answered, at: .now)
-            if proofs.proved != before { tell(proofs.proved) }
+            let isDown = plan != nil && installed == nil ? await !isUp : false
+            let wasDown = shared.withLock { exchange(&$0.isDown, with: isDown) }
+            if proofs.proved != before || isDown != wasDown { tell(proofs.proved) }
+            if isDown { problem = problem.map { "\($0); no other program may use UDP port \(ContainerSubnet.port)" } }
             let silent = proofs.silent(at: .now)
             let isNews = shared.withLock { known in
                 known.silent = (plan?.peers ?? [:]).filter { silent.contains($0.value.subnet) }.keys.sorted()
@@ -110,7 +124,31 @@ final class Overlay: Sendable {
         }
     }
 
+    private var isUp: Bool {
+        get async {
+            let listed = try? await NetworkTool.ip("--json", "link", "show", "dev", name, "up")
+            return listed?.listed(as: NetworkTool.Device.self).contains { $0.ifname == name } == true
+        }
+    }
+
+    /// The table stays when the agent ends, because the components do.
+    private func keepPortClosed() async {
+        await context.controllers.loop(.names).run(first: .after(Self.checkInterval)) {
+            try await closePort()
+            return .after(Self.checkInterval)
+        }
+    }
+
+    private func closePort() async throws {
+        let script = NameRules.replacing("gulp_vxlan_\(context.data.identity)", family: "inet", OverlayPlan.closingPort)
+        try await DispatchQueue.global().result { [context] in
+            try PacketFilter.load(script, keepingAt: "\(context.data.path)/vxlan")
+        }
+    }
+
     private func install(_ plan: OverlayPlan) async throws(AgentError) {
+        // Docker would drop the peers' probes, also while all containers here are on its own bridge.
+        await SubnetBridge.passDocker()
         // The alias keeps the settings, so that the next agent leaves a right interface and its connections alone.
         let settings = plan.device.joined(separator: " ")
         let listed = try? await NetworkTool.ip("--json", "link", "show", "dev", name)

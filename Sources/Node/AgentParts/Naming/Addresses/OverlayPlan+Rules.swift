@@ -10,7 +10,6 @@ extension OverlayPlan {
 
     private var name: String { "\"\(interface.name)\"" }
     private var isMirrored: String { "oifname \(name) ct state untracked" }
-    private var hosts: [String] { peers.values.map(\.host.description) }
     private var subnets: [String] { peers.values.map(\.subnet.description) }
 
     /// Keeps strangers from the containers in a subnet. A neighbour in the provider's network could route to them.
@@ -22,6 +21,15 @@ extension OverlayPlan {
                 + (ours + FirewallSurvey.engineBridges).map { "iifname \"\($0)*\" accept" } + ["drop"])
     }
 
+    /// Keeps a node's components from sending VXLAN in its name. Other nodes trust it as soon as it has an assignment, which
+    /// may be before it knows of them, so the port is closed towards all addresses.
+    static var closingPort: [FilterChain] {
+        [
+            .init("output", hook: "filter hook output priority -20", ["\(isVXLAN) meta mark != \(mark) drop"]),
+            .init("forward", hook: "filter hook forward priority -20", ["\(isVXLAN) drop"]),
+        ]
+    }
+
     /// - Parameter gates: the rules that let callers of this node use containers' addresses.
     func chains(gates: [String]) -> [FilterChain] {
         guard !peers.isEmpty else { return [] }
@@ -31,7 +39,7 @@ extension OverlayPlan {
         let probing = rule(over: peers.values.map(\.subnet.mirror.description)) { "meta skuid 0 ip daddr \($0) accept" }
         let leaving = [Self.known, "ct original ip daddr \(Naming.range) accept"] + probing + gates
         let arriving = admissions.sorted { $0.key < $1.key }.flatMap { _, one in
-            rule(over: one.containers.map(\.description)) { $0 }.flatMap { containers in
+            rules(over: one.containers.map(\.description)) { containers in
                 rule(over: one.callers.map(\.description)) { "ip daddr \(containers) ip saddr \($0) accept" }
             }
         }
@@ -48,14 +56,11 @@ extension OverlayPlan {
             .init(
                 "overlay_input", hook: "filter hook input priority -20",
                 ["\(Self.isVXLAN) goto from_peer", "iifname \(name) goto for_node"]),
-            .init(
-                "overlay_output", hook: "filter hook output priority -20",
-                rule(over: hosts) { "\(Self.isVXLAN) meta mark != \(Self.mark) ip daddr \($0) drop" } + toPeers),
+            .init("overlay_output", hook: "filter hook output priority -20", toPeers),
             .init(
                 "overlay_forward", hook: "filter hook forward priority -20",
-                rule(over: hosts) { "\(Self.isVXLAN) ip daddr \($0) drop" }
-                    // A container does not know the overlay's MTU.
-                    + ["oifname \(name) tcp flags & syn == syn tcp option maxseg size set rt mtu"]
+                // A container does not know the overlay's MTU.
+                ["oifname \(name) tcp flags & syn == syn tcp option maxseg size set rt mtu"]
                     + ["iifname \(name) goto arriving"] + toPeers),
             // The first rule comes before the engine's masquerading, and so keeps a container's address.
             .init(
@@ -82,11 +87,11 @@ extension OverlayPlan {
                 "peer_\(host.bits)",
                 peers.map(\.subnet).sorted().map { "\(innerSubnet) \($0.range.first.bits >> 8) accept" } + ["drop"])
         }
-        // A component of a peer could send to another address of this machine, which that node's rule does not know.
+        // Only this address is reached through the private network.
         let atOwn = source.map { "ip daddr \($0) " } ?? ""
         let dispatch = rule(over: byHost.map { "\($0.key) : goto peer_\($0.key.bits)" }) {
             "\(atOwn)\(innerType) 0x0800 ip saddr vmap \($0)"
         }
-        return checks + [.init("from_peer", dispatch + ["drop"])]
+        return checks + [.init("from_peer", (interface.isDown ? [] : dispatch) + ["drop"])]
     }
 }

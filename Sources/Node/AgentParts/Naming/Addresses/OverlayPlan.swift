@@ -10,6 +10,8 @@ struct OverlayPlan: Hashable, Sendable {
         var identifier: UInt32
         /// The machine's other networks, which no route of ours may hide.
         var otherNetworks: [IPRange] = []
+        /// Whether it could not be brought up. A component may hold its port, and must not get the peers' packets.
+        var isDown = false
     }
 
     struct Peer: Hashable, Sendable {

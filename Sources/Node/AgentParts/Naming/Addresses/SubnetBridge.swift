@@ -31,23 +31,22 @@ final class SubnetBridge: Sendable {
 
     /// Returns whether a container can start in the subnet. If not, it starts on the engine's own bridge.
     func prepare(_ subnet: ContainerSubnet) async throws -> Bool {
-        do {
-            try await turns.withLock([0]) { try await provide(subnet) }
-            problem = nil
-        } catch let error as AgentError {
-            problem = error.description
+        var found: String?
+        do { try await turns.withLock([0]) { try await provide(subnet) } } catch let error as AgentError {
+            found = error.description
         } catch DockerError.refused(_, let message) {
-            problem = "its container engine makes no network \(subnet): \(message)"
+            found = "its container engine makes no network \(subnet): \(message)"
         }
         try Task.checkCancellation()
-        return problem == nil
+        problem = found
+        return found == nil
     }
 
     /// Puts the rules for Docker back if they are gone. Returns false if the machine has no chains of Docker's.
     @discardableResult
-    func passDocker() async -> Bool {
+    static func passDocker() async -> Bool {
         guard (try? await NetworkTool.iptables("--wait", "--list-rules", "DOCKER-USER")) != nil else { return false }
-        for (table, match) in Self.pastDocker {
+        for (table, match) in pastDocker {
             let (start, rule) = (
                 ["--wait", "--table", table], match + ["-m", "comment", "--comment", "gulp", "-j", "ACCEPT"]
             )
@@ -66,7 +65,7 @@ final class SubnetBridge: Sendable {
         guard let engine, engine.address.hasPrefix("unix://"), try await isRoots(engine) else {
             throw AgentError("its container engine is not root's on a local socket; use that one")
         }
-        try await engine.provideNetwork(for: subnet, hasOwnersChain: await passDocker(), mtu: Self.uplinkMTU)
+        try await engine.provideNetwork(for: subnet, hasOwnersChain: await Self.passDocker(), mtu: Self.uplinkMTU)
         let ruleset = try await NetworkTool.nft("--terse", "list", "ruleset")
         if let obstacle = FirewallSurvey.obstacle(in: String(decoding: ruleset, as: UTF8.self)) {
             throw AgentError("\(obstacle), and restart its assemblies")
@@ -84,8 +83,7 @@ final class SubnetBridge: Sendable {
     private static func uplinkMTU() async throws -> Int {
         struct Link: Decodable { var mtu: Int }
         let usual = 1_500
-        let routes = try await NetworkTool.ip("-4", "--json", "route", "show", "default")
-        guard let device = routes.listed(as: NetworkTool.Device.self).compactMap(\.dev).first else { return usual }
+        guard let device = try await NetworkTool.uplinks(ofFamily: "-4").first else { return usual }
         let link = try await NetworkTool.ip("--json", "link", "show", "dev", device).listed(as: Link.self).first
         return min(link?.mtu ?? usual, usual)
     }
