@@ -24,6 +24,30 @@ struct SharedNetworkTests {
         return cluster
     }
 
+    private func container(_ name: String) -> ComponentSpecification {
+        var component = part(name)
+        (component.kind, component.container) = (.container, ContainerSpecification(image: name))
+        component.container?.network = .bridge
+        return component
+    }
+
+    /// Launches containers that have networks of their own.
+    private func launch(_ components: [ComponentSpecification], nodes: Int) -> SimulatedCluster {
+        var cluster = SimulatedCluster(seed: 1, nodes: nodes)
+        cluster.isCalm = true
+        for index in cluster.agents.indices { cluster.agents[index].addContainerEngine() }
+        cluster.launch("a", components)
+        cluster.expect(.done)
+        return cluster
+    }
+
+    private func behindVPN(_ component: ComponentSpecification) -> ComponentSpecification {
+        var sharer = component
+        sharer.ports = nil
+        _ = sharer.container?.setNetwork(written: "component:vpn")
+        return sharer
+    }
+
     private func nodes(of component: String, in cluster: SimulatedCluster) -> [String] {
         cluster.runs("a").filter { $0.instance.component == component }.map(\.node)
     }
@@ -48,22 +72,56 @@ struct SharedNetworkTests {
     }
 
     @Test(arguments: [[], ["vpn"]]) func anUpdateMovesARunningServiceAndItsPortIntoANewOwner(dependsOn: [String]) {
-        var cluster = SimulatedCluster(seed: 1, nodes: 1)
-        cluster.isCalm = true
-        cluster.agents[0].addContainerEngine()
-        var app = part("app", count: 1)
-        (app.kind, app.container) = (.container, ContainerSpecification(image: "app"))
-        app.container?.network = .bridge
+        var app = container("app")
         app.ports?[0].number = 8_080
-        cluster.launch("a", [app])
-        cluster.expect(.done)
+        var cluster = launch([app], nodes: 1)
         var vpn = app
-        vpn.name = "vpn"
-        (app.ports, app.dependsOn) = (nil, dependsOn)
-        _ = app.container?.setNetwork(written: "component:vpn")
-        cluster.revise("a") { $0.components = [app, vpn] }
+        (vpn.name, app.dependsOn) = ("vpn", dependsOn)
+        cluster.revise("a") { $0.components = [behindVPN(app), vpn] }
         cluster.expect(.done)
         #expect(isTogether(cluster) && cluster.oracle.complaints.isEmpty)
+    }
+
+    @Test func aServiceThatHandsItsPortOverStillWaitsForItsOtherPrerequisites() {
+        var (app, job) = (container("app"), part("job"))
+        app.ports?[0].number = 8_080
+        var cluster = launch([app], nodes: 1)
+        var vpn = app
+        vpn.name = "vpn"
+        (app.dependsOn, job.isJob, job.command) = (["vpn", "job"], true, "late")
+        cluster.revise("a") { $0.components = [behindVPN(app), vpn, job] }
+        cluster.run(atMost: 2_500)
+        #expect(cluster.starts == ["a.app.0 run", "a.job.0 late"])
+    }
+
+    @Test func aServiceKeepsItsNameUntilItHasMovedIntoAnotherNetwork() {
+        var (app, vpn, job) = (container("app"), container("vpn"), part("job"))
+        (app.hasNames, vpn.hasNames, job.isJob) = (true, true, true)
+        var cluster = launch([app], nodes: 1)
+        func targets(_ cluster: SimulatedCluster) -> Int? {
+            cluster.store.value(Keys.names("a"), NameRecord.self)?.components.first { $0.name == "app" }?.targets.count
+        }
+        app.dependsOn = ["job"]
+        cluster.revise("a") { $0.components = [behindVPN(app), vpn, job] }
+        let hasBegun = cluster.run { $0.starts.contains("a.job.0 run") }
+        #expect(hasBegun && targets(cluster) == 1)
+        cluster.expect(.done)
+        #expect(targets(cluster) == nil)
+    }
+
+    @Test func twoServicesWhoseDataIsApartAreNotStoppedToShareANetwork() {
+        let services = ["one", "two"].map { name in
+            var service = container(name)
+            (service.volumes, service.ports) = ([.init(name: "data")], [.init(name: "http", number: 8_080)])
+            return service
+        }
+        var cluster = launch(services, nodes: 2)
+        let second = cluster.runs("a").last?.run.token
+        cluster.revise("a") { $0.components = services.map(behindVPN) + [container("vpn")] }
+        let hasStopped = cluster.run(atMost: 4_000) { cluster in
+            !cluster.runs("a").contains { $0.run.token == second && $0.run.state == .running && !$0.run.isStopping }
+        }
+        #expect(!hasStopped)
     }
 
     @Test(arguments: ["drain", "loss", "move"]) func theSharerFollowsItsOwner(event: String) throws {

@@ -51,6 +51,16 @@ import Testing
         cluster.expect(.failed, "has not completed after 3600s")
     }
 
+    @Test func aServerThatOnceEndedWithZeroIsNotTakenForAJob() {
+        var server = job(isDeclared: false)
+        server.ports = [.init(name: "main", number: 8_000)]
+        var cluster = SimulatedCluster.calm([server])
+        cluster.revise("a") { $0.components[0].command = "late" }
+        cluster.run(atMost: 2_500)
+        #expect(cluster.starts == ["a.job.0 late", "a.job.0 run"])
+        #expect(cluster.state("a")?.rolloutCause?.causes?.first?.kind != .jobRunning)
+    }
+
     @Test func aJobThatBecameAServiceIsNotTakenForAJobLater() {
         var cluster = SimulatedCluster.calm([job(isDeclared: false)])
         for when in [RestartPolicy.When.always, .onFailure] {

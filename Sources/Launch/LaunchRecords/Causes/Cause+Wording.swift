@@ -104,7 +104,8 @@ extension Cause {
         case .onTrial: "\(subject) is healthy, and must stay so for \(duration)"
         case .jobRunning: "the job \(subject) has not completed yet\(aside)"
         case .jobNotDoneInTime: "the job \(subject) has not completed after \(duration)\(details)\(aside)"
-        case .presumedJob: "it counts as a job because it completed before, and its restart policy is not always"
+        case .presumedJob:
+            "it counts as a job because it completed before; if it is a service, give it `restart: always`"
         case .noHandshake: "\(node ?? "its node") has no WireGuard handshake with \(list)"
         case .noContainerPath: "\(node ?? "its node") reaches only the declared ports of the containers on \(list)"
         case .containerPathFault:

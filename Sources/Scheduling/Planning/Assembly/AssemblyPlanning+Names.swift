@@ -27,9 +27,13 @@ extension AssemblyPlanning {
         let crosses = wanted.contains { $0.crossesNetworks == true }
         let isSeparated = !crosses && goal.specification.separatedPair != nil
         let instances = Dictionary(grouping: roster.holdings.keys.sorted(), by: \.component)
-        let nameless = wanted.filter { $0.hasNames == true && !$0.hasOwnNames }.map(\.name)
+        // A service that moves into another one's network keeps its name while an old run serves.
+        let stillNamed = held.filter { $0.assignment.run && $0.component.hasOwnNames }.map(\.instance.component)
+        let nameless = Set(wanted.filter(\.givesUpNames).map(\.name)).subtracting(stillNamed)
         let components = Set(instances.keys).union(wanted.map(\.name)).subtracting(nameless).sorted().flatMap { name in
-            let runs = instances[name, default: []].map { roster[$0].filter(\.assignment.run) }
+            let runs = instances[name, default: []].map {
+                roster[$0].filter { $0.assignment.run && !$0.component.givesUpNames }
+            }
             let roles = Roles(runs)
             var names = [
                 NameRecord.Component(
@@ -39,7 +43,7 @@ extension AssemblyPlanning {
             if let replicas = roles.replicasName ?? goal.components[name]?.replicasName {
                 names.append(NameRecord.Component(name: replicas, targets: targets(among: roles.replicas)))
             }
-            let component = goal.components[name] ?? runs.joined().first?.component
+            let component = namedGoal(name) ?? runs.joined().first?.component
             for index in names.indices { names[index].networks = component?.networks }
             if component?.networks != nil {
                 names[0].places = runs.joined().compactMap { place(of: $0, isSeparated: isSeparated) }
@@ -60,6 +64,10 @@ extension AssemblyPlanning {
             record.nodes = lost.union(held.map(\.node)).reduce(into: [:]) { $0[$1] = nodes.address($1) }
         }
         return record.shortened(toBytes: Directory.maximumBytes)
+    }
+
+    private func namedGoal(_ component: String) -> ComponentSpecification? {
+        goal.components[component].flatMap { $0.givesUpNames ? nil : $0 }
     }
 
     private func place(of holding: Holding, isSeparated: Bool) -> NameRecord.Place? {
@@ -102,9 +110,14 @@ extension AssemblyPlanning {
         }
         target.ports = ports
         target.address = holding.address
-        let networks = (goal.components[holding.instance.component] ?? holding.component).networks
+        let networks = (namedGoal(holding.instance.component) ?? holding.component).networks
         return ports.isEmpty && networks == nil ? nil : target
     }
+}
+
+extension ComponentSpecification {
+    /// Whether it is in another container's network, or in none.
+    fileprivate var givesUpNames: Bool { hasNames == true && !hasOwnNames }
 }
 
 extension Holding {

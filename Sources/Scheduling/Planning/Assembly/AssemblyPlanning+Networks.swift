@@ -36,10 +36,11 @@ extension AssemblyPlanning {
         return nil
     }
 
-    /// Returns why an update must not put an instance into a network: its data is on another node than the owner's.
+    /// Returns why an update must not put an instance into a network: its data is on another node than the network's.
     func objectionToSharing(_ instance: InstanceID, _ component: ComponentSpecification) -> Cause? {
         guard let owner = component.container?.networkOwner.flatMap({ goal.components[$0] }),
-            let theirs = home(of: instance.sibling(in: owner.name), owner), let own = home(of: instance, component)
+            case let partner = instance.sibling(in: owner.name),
+            let theirs = home(of: partner, owner) ?? networkNode(of: partner), let own = home(of: instance, component)
         else { return nil }
         return own == theirs ? nil : Cause.volumesApart(instance: instance, node: theirs)
     }
@@ -68,17 +69,19 @@ extension AssemblyPlanning {
         return members + all.filter { networkGroups[$0.1.name] == nil }
     }
 
+    /// Returns the owner of a component's network if it takes over ports that these instances hold. It cannot start before
+    /// they are free, so they must not wait for it.
+    func heirToPorts(of instances: [InstanceID], _ component: ComponentSpecification) -> String? {
+        guard let owner = component.container?.networkOwner else { return nil }
+        let ports = Set(goal.components[owner]?.fixedPorts ?? [])
+        return instances.flatMap { roster[$0] }.contains { !ports.isDisjoint(with: $0.component.fixedPorts) }
+            ? owner : nil
+    }
+
     /// Lets a sharer wait until its owner has been told to run. It does not wait for the owner's health, because the
     /// owner's check or route may lead to the sharer's port.
     func awaitNetworkOwner(of instances: [InstanceID], _ turn: inout Turn) {
         guard let owner = turn.component.container?.networkOwner else { return }
-        // The ports of a service that moves into a network go to the owner, which cannot start before they are free.
-        let ports = Set(goal.components[owner]?.fixedPorts ?? [])
-        if instances.flatMap({ roster[$0] }).contains(where: { !ports.isDisjoint(with: $0.component.fixedPorts) }) {
-            if turn.missing == owner { turn.missing = nil }
-            if turn.awaited == owner { turn.awaited = nil }
-            return
-        }
         let runs = instances.map { $0.sibling(in: owner) }.filter(goal.wants).map {
             roster[$0].filter(\.assignment.run)
         }

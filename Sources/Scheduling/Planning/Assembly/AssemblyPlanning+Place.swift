@@ -96,7 +96,7 @@ extension AssemblyPlanning {
             let isExcused = goal.isRestoring && component.restart.when != .always
             roster.change(new) {
                 $0.notes.completion = Endpoints.Instance(instance: instance, host: "")
-                if component.restart.when != .always { $0.notes.isPresumedJob = true }
+                if component.mayBeJob { $0.notes.isPresumedJob = true }
                 if isExcused { $0.notes.isExcused = true }
             }
             roster.attach(to: instance) { $0.amendments.append(.removedJob(instance, isRemoved: false)) }

@@ -88,12 +88,13 @@ extension AssemblyPlanning {
     mutating func beginTurn(of component: ComponentSpecification, _ instances: [InstanceID]) -> Turn {
         var turn = Turn(
             component: component, rule: goal.rule(for: component), smallestBatch: configuration.smallestBatch)
+        let heir = heirToPorts(of: instances, component)
         let needed = component.prerequisites.filter {
-            !progress.started.contains($0) || component.awaitsStartOf?.contains($0) != true
+            $0 != heir && (!progress.started.contains($0) || component.awaitsStartOf?.contains($0) != true)
         }
         turn.missing = needed.first { !progress.running.contains($0) }
         turn.awaited = turn.missing ?? needed.first { !progress.updated.contains($0) }
-        awaitNetworkOwner(of: instances, &turn)
+        if heir == nil { awaitNetworkOwner(of: instances, &turn) }
         for instance in instances {
             timeTrial(of: instance)
             let held = roster[instance]

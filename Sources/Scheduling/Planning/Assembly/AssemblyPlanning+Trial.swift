@@ -97,6 +97,12 @@ extension Holding {
 
     /// Returns ``Assignment/Notes/isPresumedJob`` for the run of `component` that replaces this one.
     func presumesJob(for component: ComponentSpecification) -> Bool? {
-        component.restart.when != .always && (isCompleted || notes.isPresumedJob == true) ? true : nil
+        component.mayBeJob && (isCompleted || notes.isPresumedJob == true) ? true : nil
     }
+}
+
+extension ComponentSpecification {
+    /// Whether an exit with 0 suggests a job. A server may end so by a mistake in its command, and the update that mends
+    /// the command would wait for its end.
+    var mayBeJob: Bool { restart.when != .always && routes == nil && fixedPorts.isEmpty }
 }
