@@ -39,7 +39,7 @@ extension LaunchStore {
         try await claim(for: specification, organisation: organisation, replacing: nil).requireFree()
         let addresses = try await addresses(of: specification)
         let userWarnings = try await imageUserWarnings(about: specification, organisation: organisation, replacing: nil)
-        let portWarnings = try await doorPortWarnings(about: specification)
+        let portWarnings = try await doorPortWarnings(about: specification) + networkWarnings(about: specification)
         let bindingWarnings = try await providerWarnings(about: specification, organisation: organisation)
         try await prepare()
         if !newSecrets.isEmpty {

@@ -70,7 +70,7 @@ extension LaunchStore {
         if let warning = draft.specification.keepCrossingNetworks(after: current) { draft.warnings.append(warning) }
         draft.warnings += try await imageUserWarnings(
             about: file, organisation: assembly.organisation, replacing: current)
-        draft.warnings += try await doorPortWarnings(about: routed)
+        draft.warnings += try await doorPortWarnings(about: routed) + networkWarnings(about: routed)
         draft.warnings += try await providerWarnings(about: file, organisation: assembly.organisation)
         let changes = FieldChange.between(current, draft.specification)
         let hasNewValue = file.inputs.contains { name, value in current.inputs[name].map { $0 != value } ?? false }

@@ -42,6 +42,16 @@ extension LaunchStore {
         return taken + file.components.flatMap(\.unguardedPortWarnings)
     }
 
+    /// Warns while a part of the cluster drops `networks`. Release 0.4 launched such files, so they are not refused.
+    func networkWarnings(about file: AssemblySpecification) async throws -> [String] {
+        guard let (first, second) = file.separatedPair,
+            let complaint = try await capabilityComplaint(about: [
+                ("networks", .networkModesInEngine), ("networks", .networkModes),
+            ])
+        else { return [] }
+        return ["\(first) and \(second) share no network, but may reach each other: \(complaint)"]
+    }
+
     private func missingSecrets(of file: AssemblySpecification, below prefix: String) async throws -> [String] {
         let secrets = file.components.flatMap { component in
             (component.secrets ?? []).filter { $0.source == .key && $0.location.utf8.starts(with: prefix.utf8) }.map {

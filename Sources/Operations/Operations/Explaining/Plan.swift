@@ -85,7 +85,7 @@ extension LaunchStore {
             plan.warnings += try await keepVolumes(of: &goal, after: nil)
             plan.warnings += try await addBackups(to: &goal, after: nil)
             plan.warnings += try await imageUserWarnings(about: goal, organisation: owner, replacing: nil)
-            plan.warnings += try await doorPortWarnings(about: goal)
+            plan.warnings += try await doorPortWarnings(about: goal) + networkWarnings(about: goal)
             plan.warnings += try await providerWarnings(about: goal, organisation: owner)
         }
         if let novelty, let complaint = try await upgradeComplaint(about: novelty) { plan.warnings.append(complaint) }

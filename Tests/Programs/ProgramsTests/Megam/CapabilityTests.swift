@@ -19,4 +19,19 @@ extension WithStore {
             try await store.check("update FILE", headers, .failed, says: "health.headers needs a newer gulpd on n1")
         }
     }
+
+    @Test func aPlanWarnsOfNetworksThatAnOlderAgentWouldNotKeepApart() async throws {
+        try await withStore { store in
+            let file = """
+                names: true
+                components:
+                  db: {image: "sha256:\(String(repeating: "a", count: 64))", network: bridge, networks: [back]}
+                  web: {image: "sha256:\(String(repeating: "b", count: 64))", network: bridge, networks: [front]}
+                """
+            try await store.newNode("n1")
+            let outcome = await store.megam(["plan", try store.file("name: a\n" + file)])
+            let said = outcome.output + outcome.errors
+            #expect(said.contains("may reach each other: networks needs a newer gulpd on n1"), "\(said)")
+        }
+    }
 }
