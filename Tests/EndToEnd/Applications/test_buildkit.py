@@ -146,7 +146,15 @@ def test_a_build_that_exhausts_memory_fails_alone_and_says_so(project: Project) 
     project.write({"Dockerfile": f"{BASE}RUN exit 137\n"})
     said = project.deploy("update", check=False)
     assert "exit code: 137" in said and "out of memory" not in said
+    assert "load build definition from Dockerfile" in said
     assert (builders(project.scene), project.inside("hostname")) == before
+
+
+def test_a_dockerfiles_own_ignore_file_replaces_the_usual_one(project: Project) -> None:
+    ignoring = {".dockerignore": "first\n", "Dockerfile.dockerignore": "second\n"}
+    project.write({"Dockerfile": f"{BASE}COPY . /app\n", "first": "1", "second": "2"} | ignoring)
+    project.deploy("launch")
+    assert {"first", "second"} & set(project.inside("ls /app").split()) == {"first"}
 
 
 def test_a_cache_beyond_its_limit_is_trimmed_and_the_next_build_works(project: Project) -> None:

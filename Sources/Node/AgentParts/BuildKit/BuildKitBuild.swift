@@ -62,8 +62,11 @@ final class BuildKitBuild {
         guard source.dockerfile != nil else {
             throw AgentError("its dockerfile is a link, or lies below one; upgrade megam, or name the file itself")
         }
-        let dockerfile = add(try await dockerfile(of: source))
-        if let ignored = source.ownIgnoreFile { smallFiles += Tar.file("\(fileCount).dockerignore", ignored) }
+        // BuildKit's errors begin with the file's name.
+        let dockerfile = add(try await dockerfile(of: source), suffix: "/Dockerfile")
+        if let ignored = source.ownIgnoreFile {
+            smallFiles += Tar.file("\(fileCount)/Dockerfile.dockerignore", ignored)
+        }
         var build = BakeFile.Build(
             context: try await send(source.tar()), dockerfile: dockerfile, target: recipe.target,
             args: recipe.args ?? [:])

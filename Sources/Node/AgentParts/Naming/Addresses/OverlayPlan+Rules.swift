@@ -87,7 +87,7 @@ extension OverlayPlan {
                 "peer_\(host.bits)",
                 peers.map(\.subnet).sorted().map { "\(innerSubnet) \($0.range.first.bits >> 8) accept" } + ["drop"])
         }
-        // Only this address is reached through the private network.
+        // The peers know no other address of this machine.
         let atOwn = source.map { "ip daddr \($0) " } ?? ""
         let dispatch = rule(over: byHost.map { "\($0.key) : goto peer_\($0.key.bits)" }) {
             "\(atOwn)\(innerType) 0x0800 ip saddr vmap \($0)"
