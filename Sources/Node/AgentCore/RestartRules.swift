@@ -82,6 +82,7 @@ extension RunOutcome {
             case .exited(let code): "ended with exit code \(code)"
             case .signalled(let signal): "ended by signal \(signal)\(signalName(signal).map { " (\($0))" } ?? "")"
             case .notStarted(_, let message): "was not started: \(message)"
+            case .lost where cause == .stopRequested: "was stopped, and left no exit code"
             case .lost: "ended when its guard was killed or the machine restarted"
             }
         return (detail ?? text) + (cause == .deadlinePassed ? " at the deadline of its node's lease" : "")

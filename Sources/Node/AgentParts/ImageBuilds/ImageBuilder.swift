@@ -1,6 +1,8 @@
 import Containers
 import LaunchModel
 import NodeKit
+import Retry
+import Waiting
 
 /// Builds one image, and stores it on the cluster's holders of bundles. BuildKit builds if it can be had, else the engine.
 struct ImageBuilder: Sendable {
@@ -75,8 +77,15 @@ struct ImageBuilder: Sendable {
         -> BuilderSession?
     {
         do {
-            guard let image = try await builderImages.provide(log: log) else { return nil }
-            return try await builders.session(for: order.shareholder, image: image, network: network, log: log)
+            // An engine that is busy with other containers may miss a call, which says nothing about BuildKit.
+            return try await BackOff(first: .seconds(1), longest: .seconds(5)).retry {
+                guard let image = try await builderImages.provide(log: log) else { return nil }
+                return try await builders.session(for: order.shareholder, image: image, network: network, log: log)
+            } while: { error, failures in
+                guard case DockerError.noAnswer = error, failures < 4 else { return false }
+                log.add("the container engine has not answered; trying again\n")
+                return true
+            }
         } catch {
             try Task.checkCancellation()
             log.warn("\(error)")
