@@ -150,7 +150,7 @@ def test_names_follow_a_move_and_need_neither_the_store_nor_gulpd(fleet: Fleet, 
 
     for name in "tools", "shop":
         fleet.megam("destroy", name, "--wait")
-    wait_until(lambda: "gulp_names" not in nft("list", "tables"), "the table to go")
+    wait_until(lambda: all(" gulp_vxlan_" in table for table in nft("list", "tables").splitlines()), "all tables but the port's guard to go")
     keys = fleet.first.run(built("gulpctl"), "--endpoints", fleet.url, "get", "--prefix", "--keys-only", "/megam/names/")
     assert (keys.returncode, keys.stdout.split()) == (0, [f"/megam/names/_subnets/{host.name}" for host in fleet.nodes])
 
