@@ -5,23 +5,13 @@ import Testing
 /// `app` runs in the network of `vpn`.
 struct SharedNetworkTests {
     private func launch(count: Int = 1, withVolumes: [String] = []) -> SimulatedCluster {
-        var cluster = SimulatedCluster(seed: 1, nodes: 3)
-        cluster.isCalm = true
-        for index in cluster.agents.indices {
-            cluster.agents[index].addContainerEngine()
-        }
-        let components = [("app", "component:vpn"), ("vpn", "bridge")].map { name, network in
-            var component = part(name, count: count)
-            component.kind = .container
-            component.container = ContainerSpecification(image: name)
-            _ = component.container?.setNetwork(written: network)
-            if name == "app" { component.ports = nil }
-            if withVolumes.contains(name) { component.volumes = [.init(name: "data")] }
+        let components = [behindVPN(container("app")), container("vpn")].map { component in
+            var component = component
+            component.count = count
+            if withVolumes.contains(component.name) { component.volumes = [.init(name: "data")] }
             return component
         }
-        cluster.launch("a", components)
-        cluster.expect(.done)
-        return cluster
+        return launch(components, nodes: 3)
     }
 
     private func container(_ name: String) -> ComponentSpecification {
@@ -31,7 +21,6 @@ struct SharedNetworkTests {
         return component
     }
 
-    /// Launches containers that have networks of their own.
     private func launch(_ components: [ComponentSpecification], nodes: Int) -> SimulatedCluster {
         var cluster = SimulatedCluster(seed: 1, nodes: nodes)
         cluster.isCalm = true

@@ -82,8 +82,8 @@ final class Overlay: Sendable {
 
     /// Works until its task is cancelled.
     ///
-    /// - Parameter tell: gets the subnets to which probes get through, whenever they or the ``interface`` change.
-    func run(proved: Set<ContainerSubnet>, tell: @Sendable (Set<ContainerSubnet>) -> Void) async {
+    /// - Parameter emit: gets the subnets to which probes get through, whenever they or the ``interface`` change.
+    func run(proved: Set<ContainerSubnet>, emit: @Sendable (Set<ContainerSubnet>) -> Void) async {
         async let _: Void = keepPortClosed()
         var proofs = PathProofs(proved: proved)
         var installed: (plan: OverlayPlan, at: ContinuousClock.Instant)?
@@ -110,7 +110,7 @@ final class Overlay: Sendable {
             proofs.note(asked: asked, answered: answered, at: .now)
             let isDown = plan != nil && installed == nil ? await !isUp : false
             let wasDown = shared.withLock { exchange(&$0.isDown, with: isDown) }
-            if proofs.proved != before || isDown != wasDown { tell(proofs.proved) }
+            if proofs.proved != before || isDown != wasDown { emit(proofs.proved) }
             if isDown { problem = problem.map { "\($0); no other program may use UDP port \(ContainerSubnet.port)" } }
             let silent = proofs.silent(at: .now)
             let isNews = shared.withLock { known in
