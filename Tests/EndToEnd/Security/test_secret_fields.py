@@ -52,7 +52,7 @@ KEPT = {
     "routes.password.hash": {"command": SAY, "ports": ["http"], "routes": [{"host": "fields.example", "password": S}]},
     "container.image": {"image": f"localhost/{S}", "pull": "always"},
     "container.options.postStart.command": {**CONTAINER, "options": {"post-start": [{"command": SAY}]}},
-    "container.options.postStart.environment": {**CONTAINER, "options": {"post-start": [{"command": ["env"], "env": {"A": S}}]}},
+    "container.options.postStart.environment": {**CONTAINER, "options": {"post-start": [{"command": ["sh", "-c", "env; exit 1"], "env": {"A": S}}]}},
     "container.options.preStop.command": {**CONTAINER, "command": SAY, "options": {"pre-stop": [{"command": SAY}]}},
     "container.options.preStop.environment": {**CONTAINER, "command": SAY, "options": {"pre-stop": [{"command": ["env"], "env": {"A": S}}]}},
 }
