@@ -237,6 +237,28 @@ def test_backups_on_another_node_are_pruned_verified_and_restored(platform: Plat
 
 
 @pytest.mark.long("applications")
+def test_a_restore_takes_the_backup_that_it_names_although_another_was_under_way(site: Site) -> None:
+    set_secret(site, site.name("named"), "word", PASSWORD)
+    db = launch(site, "named", backup={"schedule": NEVER, "to": "node:n1", "password": {"secret": "word"}})
+    (folder(site, db) / "note").write_text("sound")
+    site.megam("backups", "run", db, "--wait")
+    [time] = backups(site, db)["backups"]
+    [repository] = paths_in(site.agent("n1").data, f"**/backups/**/{db}")
+
+    def restic(*arguments: str) -> str:
+        command = ["restic", "--no-cache", "--repo", str(repository), *arguments]
+        return subprocess.check_output(command, cwd=folder(site, db).parent, env=clean_environment(RESTIC_PASSWORD=PASSWORD), text=True)
+
+    # A backup has its snapshot in the repository well before its node has verified and reported it.
+    (folder(site, db) / "note").write_text("damaged")
+    [saved] = json.loads(restic("snapshots", "--json"))
+    restic("backup", "--host", saved["hostname"], "--tag", "data", "--time", "2100-01-01 00:00:00", "data")
+    said = site.megam("backups", "restore", db, "--wait")
+    assert f"goes back to {time[:19]}Z" in said.out + said.err
+    assert (folder(site, db) / "note").read_text() == "sound"
+
+
+@pytest.mark.long("applications")
 def test_a_restore_waits_until_the_node_has_read_the_repository(server: Server, programs: Programs, processes: Processes) -> None:
     with running_site(server, programs, processes, agents=2, engines=1, lease=120) as site:
         name = site.name("unread")

@@ -227,7 +227,9 @@ extension LaunchStore {
         {
             notes.append("this backup lacks files, and --from chooses an earlier one: \(failure.detail)")
         }
-        for index in sources.indices { sources[index].newest = .init(upTo: limit, volumes: volumes) }
+        // A backup that is under way may save the very damage that the restore is to undo, and must not replace the named one.
+        let bound = isStale || status?.listedAt == nil ? limit : known?.time
+        for index in sources.indices { sources[index].newest = .init(upTo: bound, volumes: volumes) }
         // Whichever sharer starts first fills the volume.
         for index in sources.indices where component.sharesVolumes {
             (sources[index].saver, sources[index].backup) = (instance, component.backup?.place)
