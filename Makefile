@@ -163,7 +163,7 @@ lint: deps-test
 	.venv/bin/mypy cluster/catalogue Tests/Catalogue
 	MYPYPATH=Tests/Packages .venv/bin/mypy $(addprefix Tests/Packages/,entry_scene.py test_entry.py test_restores.py)
 	MYPYPATH=Tests/Oracle:Tests/EndToEnd:Tests/Packages .venv/bin/mypy Tests/Oracle
-	grep -rIlE --exclude='*.py' '^#!.*[/ ](ba)?sh$$|^# shellcheck shell=' .ci chaos cluster Sources Tests | xargs shellcheck --external-sources --severity=warning
+	grep -rIlE --exclude='*.py' '^#!.*[/ ](ba)?sh( -[a-z]+)?$$|^# shellcheck shell=' .ci bench chaos cluster Sources Tests | xargs shellcheck --external-sources --severity=warning
 	tsc --project $(PAGE)/Lint
 	NODE_PATH=/usr/share/nodejs eslint --format unix --no-eslintrc --config $(PAGE)/Lint/eslint.json $(PAGE)/Files
 

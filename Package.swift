@@ -451,7 +451,8 @@ addWing(
             imports: """
                 Certificates CloudModel Digests EtcdClient GRPC HostPort LaunchModel Logging NIOCore NIOPosix
                 Release Trust WebClient
-                """),
+                """,
+            embedding: ["boot", "found", "hostkey", "join", "links", "setup"].map { "Files/\($0).sh" }),
         .library(
             "PoolManager",
             imports: """

@@ -24,6 +24,7 @@ print(*yaml.safe_load(open(user_data))["runcmd"])
 """
 STAND_INS = """
 curl() { :; }; sha256sum() { cat >/dev/null; }; apt-get() { :; }
+gulp-setup() { echo unix:///podman; }
 gulp-join() { echo "$@" "$(cat)"; }
 cloud-init() { /usr/bin/python3 -m cloudinit.cmd.query --instance-data instance-data.json --user-data /dev/null --vendor-data /dev/null "$2"; }
 """
@@ -51,4 +52,4 @@ def test_the_zone_is_the_clouds(tmp_path: Path, cloud: str, metadata: dict, opti
         return result.stdout
 
     script = run("/usr/bin/python3", "-c", PREPARE, tmp_path, cloud, json.dumps(metadata), ROOT / "cluster/cloud-init.yaml")
-    assert run("bash", "-c", STAND_INS + script) == f"{options}- DISCOVERY_URL\n"
+    assert run("bash", "-c", STAND_INS + script) == f"--container-engine unix:///podman {options}- DISCOVERY_URL\n"

@@ -130,7 +130,7 @@ def test_installing_starts_nothing(installed, packages):
 
 
 def test_there_are_manual_pages_and_completions(installed):
-    for page in ("man8/gulpd.8", "man8/gulp-join.8", "man8/gulp-guard.8", "man1/gulpctl.1", "man8/megamd.8", "man1/megam.1"):
+    for page in ("man8/gulpd.8", "man8/gulp-join.8", "man8/gulp-setup.8", "man8/gulp-guard.8", "man1/gulpctl.1", "man8/megamd.8", "man1/megam.1"):
         assert installed.path(f"/usr/share/man/{page}.gz").stat().st_size > 200
     for program in SERVICES:
         assert "endpoints" in output("zcat", installed.path(f"/usr/share/man/man8/{program}.8.gz"))

@@ -6,7 +6,7 @@ from pathlib import Path
 from parts import ROOT
 
 CREATION = "Clouds/ClusterBuilding Clouds/ClusterPlanning Clouds/MachineBoot Programs/MegamCommands/Clusters"
-PACKAGING = "/cluster/debian /cluster/*.service /cluster/gulp-join /cluster/gulpd-prepare /cluster/gulpd-upgrade"
+PACKAGING = "/cluster/debian /cluster/*.service /cluster/gulp-join /cluster/gulpd-prepare /cluster/gulpd-upgrade Clouds/MachineBoot/Files/setup.sh"
 DATABASE = "/cluster/catalogue /docs/guides/postgres.md Scheduling/Planning Node/AgentParts"
 # A path is below Sources, unless it begins with a slash. A star is git's: it also matches slashes.
 SUBJECTS = {

@@ -89,7 +89,7 @@ documents() {
 pack() {
     local package=$1 root=$work/$1 scripts=$source/${2:-$1} libraries file
     mkdir -p "$root/DEBIAN"
-    libraries=$(cd "$work" && find "$root/usr/bin" -type f ! -name gulp-join -exec dpkg-shlibdeps --warnings=0 -O {} + | sed 's/^shlibs:Depends=//')
+    libraries=$(cd "$work" && find "$root/usr/bin" -type f ! -name gulp-join ! -name gulp-setup -exec dpkg-shlibdeps --warnings=0 -O {} + | sed 's/^shlibs:Depends=//')
     fill() { sed "s|@VERSION@|$version|; s|@MAINTAINER@|$maintainer|; s|@ARCHITECTURE@|$architecture|; s|@LIBRARIES@|$libraries|; s|@SIZE@|$(du -k -s "$1" | cut -f 1)|"; }
     fill "$root" <"$source/$package/control" >"$root/DEBIAN/control"
     (cd "$root" && find etc -type f -printf '/%p\n' >DEBIAN/conffiles)
@@ -139,16 +139,19 @@ make_gulpd() {
     # shellcheck disable=SC2046 # each command is an argument
     program gulpd gulpctl 1 "command line of the store" $("$programs/gulpctl" --help | sed -n '/^Commands:/,/^$/s/^  \([a-z][a-z -]*[a-z]\)   .*/\1/p' | tr ' ' +)
     install -m 755 cluster/gulp-join "$work/gulpd/usr/bin/"
+    install -m 755 Sources/Clouds/MachineBoot/Files/setup.sh "$work/gulpd/usr/bin/gulp-setup"
     install -D -m 755 -t "$work/gulpd/usr/libexec" cluster/gulpd-prepare cluster/gulpd-upgrade
     install -D -m 644 -t "$work/gulpd/usr/share/gulpd" $source/gulpd/formats
     python3 $source/manual.py "$work/gulpd/usr/bin/gulp-join" 8 "$version" "joins this machine to a cluster" |
         gzip -9n >"$work/gulpd/usr/share/man/man8/gulp-join.8.gz"
+    python3 $source/manual.py "$work/gulpd/usr/bin/gulp-setup" 8 "$version" "gives this machine the tools and settings of a node" |
+        gzip -9n >"$work/gulpd/usr/share/man/man8/gulp-setup.8.gz"
     completion gulpd gulpctl "completion SHELL"
     unit gulpd gulpd.service
     unit gulpd gulpd-member.service
     unit gulpd gulp-door.service
     defaults gulpd gulpd 644
-    documents gulpd docs/operate/{connecting,discovery,monitoring,operating,recovery,self-repair,troubleshooting}.md \
+    documents gulpd docs/operate/{connecting,discovery,monitoring,operating,recovery,self-repair,setup,troubleshooting}.md \
         docs/reference/store.md docs/upgrading/*.md cluster/cloud-init.yaml
     install -D -m 644 cluster/prometheus-alerts.yaml "$work/gulpd/usr/share/gulpd/prometheus-alerts.yaml"
     # /etc/default/gulpd names this path. If that file changed, dpkg would stop every upgrade to ask about the machine's own settings in it.

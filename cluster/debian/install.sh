@@ -11,7 +11,7 @@ Installs the command megam from PLACE, the folder or URL of make dist's files.
 The default is the place of this script.
 
   --prefix FOLDER   default: /usr/local for root, and else ~/.local
-  --packages        on a server with Debian 12 or 13, as root: install gulpd,
+  --packages        on a server with Debian or Ubuntu, as root: install gulpd,
                     megam, megam-gateway and megam-analytics by apt
 END
 }
@@ -46,13 +46,13 @@ fetch() {
 
 install_packages() {
     [ "$(id -u)" = 0 ] || die "only root can install packages; use sudo"
-    command -v apt-get >/dev/null || die "the packages need Debian 12 or 13"
+    command -v apt-get >/dev/null || die "the packages need apt, as on Debian or Ubuntu"
     for name in $(sums | awk '/\.deb$/ { print $2 }'); do fetch "$name"; done
     # apt reads them as a user of its own.
     chmod -R a+rX "$work"
     apt-get -q update || true
     apt-get -q -y install "$work"/*.deb </dev/null
-    echo "The packages are installed, and nothing is started; gulp-join --help says how to go on."
+    echo "The packages are installed, and nothing is started; go on with gulp-setup and gulp-join, which have --help."
 }
 
 install_megam() {

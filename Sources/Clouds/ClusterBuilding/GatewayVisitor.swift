@@ -1,6 +1,7 @@
 import ClusterPlanning
 import Foundation
 import GatewayClient
+import MachineBoot
 
 /// Logs in to a cluster as its first admin, with the help of root on one voter.
 package struct GatewayVisitor: Sendable {
@@ -34,16 +35,7 @@ package struct GatewayVisitor: Sendable {
     ///
     /// - Parameter known: the authority of an earlier login. It alone counts if the machine's host key is not known.
     package func visit(trusting known: String? = nil) async throws(BuildProblem) -> Visit {
-        let script = """
-            [ -e \(Founder.gatewaySettings) ] || { echo only the first machine has a gateway, and it does not answer >&2; exit 255; }
-            set -a
-            . \(Founder.gatewaySettings)
-            cd /
-            [ -e "$MEGAM_GATEWAY_DATABASE" ] || [ "${MEGAM_GATEWAY_DATABASE#/}" = "$MEGAM_GATEWAY_DATABASE" ] ||
-                { echo the gateway has not started >&2; exit 255; }
-            for _ in 1 2; do runuser -u megam-gateway -- megam-gateway login-link || exit 255; done
-            cat /var/lib/gulpd/credentials/ca.crt
-            """
+        let script = ShellFile.loginLinks.text()
         let parts = try await remote.run("make a login link", script).split(separator: "\n", maxSplits: 2).map(
             String.init)
         let tokens = parts.prefix(2).compactMap { $0.components(separatedBy: Self.linkPath).dropFirst().first }

@@ -1,13 +1,14 @@
 // # MachineBoot: all that a machine needs to become a node
 //
 // ```
-//   PoolMachine ──▶ MachineBoot ──▶ user data ──▶ cloud-init ──▶ BootScript: fetch, check, install, gulp-join
+//   PoolMachine ──▶ MachineBoot ──▶ user data ──▶ cloud-init ──▶ boot.sh: fetch, check, gulp-setup, gulp-join
 //                    │       └────▶ a join URL for one use             │
 //               PackageFolder ────▶ PackageServer ◀────── HTTP ────────┘
 // ```
 //
-// `BootScript` and `UserData` are pure. The user data names each package's digest, so packages may travel by plain HTTP.
-// The manual is docs/operate/booting.md, and docs/decisions/069-booting.md gives the reasons.
+// All shell code is in `Files`, and setup.sh there is also the package's `gulp-setup`. `BootScript` and `UserData` are pure.
+// The user data names each package's digest, so packages may travel by plain HTTP.
+// The manual is docs/operate/booting.md and setup.md, and decisions 069 and 128 give the reasons.
 import Certificates
 import CloudModel
 import EtcdClient
@@ -146,13 +147,9 @@ package actor MachineBoot {
 extension MachineBoot {
     /// Returns the script by which one machine installs the packages of ``standardFolder``, and founds a secure cluster.
     /// Root runs it with `sh`, as often as it takes.
-    ///
-    /// - Parameters:
-    ///   - restoring: shell commands that fill gulpd's data directory, in place of the founding.
-    ///   - beforeServices: shell commands that run when the store serves, before the template's services start.
     package static func foundingScript(
-        name: String, pool: String, zone: String?, template: MachineTemplate, voters: Int, cloud: Cloud.Kind? = nil,
-        restoring: String? = nil, beforeServices: String = ""
+        name: String, pool: String, zone: String?, template: MachineTemplate, cloud: Cloud.Kind? = nil,
+        founding: Founding
     ) throws(CloudError) -> String {
         var labels = template.labels
         labels[NodeRecord.poolLabel] = pool
@@ -160,7 +157,7 @@ extension MachineBoot {
             name: name, zone: zone, labels: labels, services: template.services, patienceSeconds: 300, mayVote: true,
             cloud: cloud
         )
-        .founding(voters: voters, restoring: restoring, beforeServices: beforeServices)
+        .founding(founding)
     }
 
     /// Refuses the labels that `gulp-join --labels` would refuse.
@@ -176,7 +173,10 @@ extension MachineBoot {
     /// Returns the boot script's own lines in a console's output, or else its last lines. None has a join URL's secret.
     package static func findings(inConsole console: String) -> [String] {
         let lines = console.suffix(1 << 20).split(whereSeparator: \.isNewline)
-        let own = lines.compactMap { line in line.firstRange(of: BootScript.mark).map { line[$0.lowerBound...] } }
+        let own = lines.compactMap { line -> Substring? in
+            let starts = BootScript.marks.compactMap { line.firstRange(of: $0)?.lowerBound }
+            return starts.min().map { line[$0...] }
+        }
         return (own.isEmpty ? lines.suffix(10) : own.suffix(3)).map { line in
             let scalars = JoinURL.hidingSecrets(in: String(line)).unicodeScalars.prefix(600)
             return String(String.UnicodeScalarView(scalars.filter { $0.properties.generalCategory != .control }))

@@ -47,6 +47,9 @@ package struct PackageFile: Hashable, Sendable {
         return files.filter { $0.version == newest }
     }
 
+    /// Whether its build has `gulp-setup`, which came with release 0.5.
+    var hasSetupScript: Bool { version.compare("0.5", options: .numeric) != .orderedAscending }
+
     /// Whether it is a build of the release that this program belongs to.
     var isOfThisRelease: Bool { version.prefix { $0.isNumber || $0 == "." } == Release.version }
 }

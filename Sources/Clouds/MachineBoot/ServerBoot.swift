@@ -21,10 +21,8 @@ package struct ServerBoot {
             patienceSeconds: patienceSeconds, mayVote: isVoter, serverAddress: address)
     }
 
-    /// See ``MachineBoot/foundingScript(name:pool:zone:template:voters:cloud:restoring:beforeServices:)``.
-    package func founding(voters: Int, restoring: String?, beforeServices: String) throws(CloudError) -> String {
-        try script.founding(voters: voters, restoring: restoring, beforeServices: beforeServices)
-    }
+    /// Returns the script that founds or restores a cluster on this server.
+    package func founding(_ founding: Founding) throws(CloudError) -> String { try script.founding(founding) }
 
     package func joining(by url: String) throws(CloudError) -> String {
         var script = script

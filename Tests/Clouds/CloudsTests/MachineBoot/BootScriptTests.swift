@@ -49,7 +49,7 @@ import Testing
         try scene.write("unknown-" + unknown, "")
         let result = try await scene.run(script(from: .engines([serve()]), patience: 120))
         #expect(result.succeeded && result.lines.count == 2)
-        #expect(result.lines.first?.hasPrefix("megam-boot: cannot install " + unknown) == true)
+        #expect(result.lines.first?.hasPrefix("megam-warning: cannot install " + unknown) == true)
         #expect(tools.filter { !scene.read("absent-" + $0).isEmpty } == [unknown])
         #expect(scene.read("calls").contains(engineOption) == (unknown != "podman"))
     }
@@ -62,16 +62,62 @@ import Testing
         #expect(result.lines == ["megam-boot: joined the cluster"] && scene.read("calls").contains(engineOption))
     }
 
-    @Test func theContainersBridgeGetsTheNetworksSmallerMTU() async throws {
+    @Test func aWaitForTheLockIsAStepAndAnOldToolIsAWarning() async throws {
         try scene.add("gulpd")
-        let file = "etc/cni/net.d/87-podman-bridge.conflist"
-        let bridge = #""type": "bridge","#
-        try scene.write(file, bridge)
-        for (mtu, added) in [("9001", ""), ("1442", #" "mtu": 1442,"#), ("1442", #" "mtu": 1442,"#)] {
-            try scene.write("ens3/mtu", mtu)
-            #expect(try await scene.run(script(from: .engines([serve()]), patience: 120)).succeeded)
-            #expect(scene.read(file) == bridge + added)
+        try scene.write("locks", "/var/lib/dpkg/lock-frontend unattended-upgr 7\n")
+        try scene.write("version-haproxy", "1:2.4.22-1")
+        let result = try await scene.run(script(from: .engines([serve()]), patience: 120))
+        #expect(result.lines.first == "megam-warning: haproxy 1:2.4.22-1 is too old; install 2.6 or later")
+        #expect(result.succeeded && result.lines.count == 2)
+        #expect(scene.read("console").contains("\nmegam-step: waiting for unattended-upgr (process 7), which has"))
+    }
+
+    @Test func packagesOfTheFormerReleaseAreSetUpByACopyThatFitsTheUserData() async throws {
+        let services = MachineTemplate.Service.allCases
+        let engines = try await PackageSources.engines(Array(repeating: serve(), count: 6))
+        func userData(_ version: String) throws -> UserData {
+            for package in PackageFile.packages(for: services) {
+                for architecture in ["amd64", "arm64"] { try scene.add(package, version, for: architecture) }
+            }
+            try scene.write("packages/BUILD", version)
+            let keys = (0..<100).map { "ssh-ed25519 \(String(repeating: "A", count: 68)) person\($0)@example.org" }
+            return try UserData(hostName: "m", script: script(services, from: engines, patience: 120), sshKeys: keys)
         }
+        let today = try userData(Release.version + "+git20270101.120000.12345678")
+        let former = try userData("0.4.0+git20260101.120000.12345678")
+        #expect(today.omittedKeys <= 40 && former.omittedKeys <= 90)
+
+        try FileManager.default.removeItem(atPath: scene.root + "/content/usr/bin/gulp-setup")
+        try scene.write("etc/default/gulpd-join", "GULPD_AGENT_LISTEN_ADDRESS=10.0.0.7:2390\n")
+        #expect(try await scene.run(CloudConfig.read(today.text).script).lines.last?.contains("no gulp-setup") == true)
+        #expect(try await scene.run(CloudConfig.read(former.text).script).succeeded)
+        #expect(scene.read("calls").contains(engineOption))
+        #expect(scene.read("etc/containers/containers.conf.d/00-megam.conf").contains("service_timeout=0"))
+        #expect(scene.read("etc/default/megam-analytics").contains("--listen 10.0.0.7:9010"))
+    }
+
+    @Test func aServerRestoresABackupAndItsValuesStayText() async throws {
+        try FileManager.default.createSymbolicLink(atPath: scene.machineFolder, withDestinationPath: scene.packages)
+        try scene.add("gulpd")
+        let text = "a 'b' \"$(c)\" `d` \\e"
+        var founding = Founding(voters: 3)
+        founding.backup = Founding.Backup(
+            repository: "s3:x", snapshot: "abc", recoveryKey: text, accessKey: "a", secretKey: "s", region: nil)
+        founding.gatewaySettings = ["MEGAM_GATEWAY_PUBLIC_URL=https://a", "MEGAM_GATEWAY_BEHIND_DOORS=true"]
+        founding.handover = text
+        founding.onlyFetches = true
+        let server = ServerBoot(name: "s", address: "10.0.0.7", isVoter: false, patienceSeconds: 120)
+        #expect(try await scene.run(server.founding(founding)).succeeded)
+        #expect(scene.read("password") == "\(text)\n\(text)\n" && !scene.read("calls").contains("join-url"))
+        #expect(!scene.read("calls").contains("dpkg\n--install") && scene.read("calls").contains("restore\nabc\n"))
+
+        founding.onlyFetches = false
+        try scene.write("etc/default/megam-gateway", "OWN=1")
+        for _ in 1...2 { #expect(try await scene.run(server.founding(founding)).succeeded) }
+        let settings = ["OWN=1"] + founding.gatewaySettings + [""]
+        #expect(scene.read("etc/default/megam-gateway") == settings.joined(separator: "\n"))
+        #expect(scene.read("megam-input") == text + text && scene.read("calls").contains("revive\n--machine\ns\n"))
+        #expect(!scene.read("calls").contains("--size"))
     }
 
     @Test func aNodeWhosePodmanFailsClaimsNoContainers() async throws {
@@ -115,12 +161,12 @@ import Testing
         #expect(try kept.packages(for: [.engine]) == PackageFolder(scene.packages).packages(for: [.engine]))
 
         let founding = try MachineBoot.foundingScript(
-            name: "f", pool: "voters", zone: "no zone", template: MachineTemplate(size: "s", image: "i"), voters: 3,
-            beforeServices: "say hello")
-        #expect(try await scene.run(founding).lines.last == "megam-boot: hello")
+            name: "f", pool: "voters", zone: "no zone", template: MachineTemplate(size: "s", image: "i"),
+            founding: Founding(voters: 3))
+        #expect(try await scene.run(founding).lines.last == "megam-boot: founded the cluster")
         #expect(
             scene.read("calls").contains(
-                "--found\n--size\n3\n--name\nf\n--labels\nmegam.pool=voters\n\(engineOption)\n"))
+                "--name\nf\n--labels\nmegam.pool=voters\n\(engineOption)\n--found\n--size\n3\n"))
     }
 
     @Test func eachFailureIsOneLineWithTheNextStep() async throws {
@@ -134,7 +180,7 @@ import Testing
         #expect(try await failure(script(from: engine)).contains("no package gulpd for amd64; put one into"))
         let file = try scene.add("gulpd")
         let dead = PackageSources.url("http://127.0.0.1:\(try TestSupport.freePorts(1)[0])/")
-        #expect(try await failure(script(from: dead)).contains("refused); let this machine reach that address"))
+        #expect(try await failure(script(from: dead)).contains("refused)); let this machine reach that address"))
         let outdated = try script(from: engine)
         try scene.write("packages/" + file, "another")
         #expect(try await failure(outdated).contains("has the wrong digest"))

@@ -13,16 +13,39 @@ final class Scene {
     var machineFolder: String { root + "/machine" }
 
     init() throws {
-        for folder in ["packages", "bin", "etc/default", "etc/cni/net.d", "ens3"] {
+        for folder in ["packages", "bin", "etc/default", "var/lib", "content/usr/bin"] {
             try FileManager.default.createDirectory(atPath: "\(root)/\(folder)", withIntermediateDirectories: true)
         }
         let record = #"printf '%s\n' "${0##*/}" "$@" >>"$ROOT/calls""#
-        try program("dpkg", #"[ "$1" = --install ] || exec echo amd64; \#(record); [ ! -e "$ROOT/lacks" ]"#)
+        try program(
+            "dpkg",
+            #"""
+            case $1 in --print-architecture) exec echo amd64 ;; --compare-versions) exec /usr/bin/dpkg "$@" ;; esac
+            \#(record)
+            [ ! -e "$ROOT/lacks" ]
+            """#)
+        // Every package has the folder `content`.
+        try write("content/usr/bin/gulp-setup", moved(ShellFile.setup.text()))
+        try program("dpkg-deb", #"tar -C "$ROOT/content" -c ."#)
+        // The packed copy of gulp-setup must stay in the scene's folders too.
+        try program("gzip", #"PATH=/usr/bin:/bin gzip "$@" | sed -E "s,/(etc|var/lib|sys)/,$ROOT&,g""#)
         try program("gulp-join", #"\#(record); cat >"$ROOT/input"; [ -e "$ROOT/cut-off" ] || touch "$ROOT/joined""#)
         try program("journalctl", #"echo '{"level":"warn","msg":"not admitted yet","reason":"no route to host"}'"#)
         // The image has every package but those with a file `absent-NAME`. The mirror lacks those with `unknown-NAME`,
         // and one download fails for each line of `outages`.
-        try program("dpkg-query", #"[ -e "$ROOT/absent-$4" ] || echo installed"#)
+        try program(
+            "dpkg-query",
+            #"""
+            case $3 in
+            *Version*) cat "$ROOT/version-$4" 2>/dev/null || echo 9 ;;
+            *) [ -e "$ROOT/absent-$4" ] || echo installed ;;
+            esac
+            """#)
+        try program("apt-cache", "echo '  Candidate: 9'")
+        // Each line of `locks` is the answer to one look.
+        try program("lslocks", #"head -n 1 "$ROOT/locks" && sed -i 1d "$ROOT/locks""#)
+        try program("id", "echo 0")
+        try program("megam", #"\#(record); printenv RESTIC_PASSWORD >>"$ROOT/password"; cat >>"$ROOT/megam-input""#)
         try program(
             "apt-get",
             #"""
@@ -61,13 +84,18 @@ final class Scene {
         return name
     }
 
+    private func moved(_ script: String) -> String {
+        var script = script.replacingOccurrences(of: MachineBoot.standardFolder, with: machineFolder)
+            .replacingOccurrences(of: "/var/lib/gulpd/cluster.json", with: root + "/joined")
+        for folder in ["/etc/", "/var/lib/", "/sys/"] {
+            script = script.replacingOccurrences(of: folder, with: root + folder)
+        }
+        return script
+    }
+
     /// Runs a boot script in this scene's folders, and returns its own lines and whether it has succeeded.
     func run(_ script: String) async throws -> (lines: [String], succeeded: Bool) {
-        let moved = script.replacingOccurrences(of: MachineBoot.standardFolder, with: machineFolder)
-            .replacingOccurrences(of: "/var/lib/gulpd/cluster.json", with: root + "/joined")
-            .replacingOccurrences(of: "/etc/", with: root + "/etc/")
-            .replacingOccurrences(of: "/sys/class/net", with: root)
-        try write("script", moved)
+        try write("script", moved(script))
         let process = Process()
         process.executableURL = URL(fileURLWithPath: "/bin/sh")
         process.arguments = ["-c", #"cd "$ROOT" && sh -n script && sh -s <script >console 2>&1"#]
