@@ -59,7 +59,8 @@ package struct Founder: Sendable {
         let alone = [
             "LISTEN=\(entry.host.contains(":") ? "[::]" : "0.0.0.0"):443", "CLUSTER_CERTIFICATE=\(entry.host)",
         ]
-        let settings = ["PUBLIC_URL=\(entry.url)"] + (behindDoors ? ["BEHIND_DOORS=true", "SHARE_DATABASE=start"] : alone)
+        let settings =
+            ["PUBLIC_URL=\(entry.url)"] + (behindDoors ? ["BEHIND_DOORS=true", "SHARE_DATABASE=start"] : alone)
         founding.gatewaySettings = settings.map { "MEGAM_GATEWAY_\($0)" }
         return founding
     }

@@ -32,7 +32,8 @@ struct BootScript {
     var serverAddress: String?
 
     /// - Parameter cluster: a join URL, or the addresses of an open cluster's members.
-    func joining(_ cluster: String, packages: [PackageFile], from sources: PackageSources) throws(CloudError) -> String {
+    func joining(_ cluster: String, packages: [PackageFile], from sources: PackageSources) throws(CloudError) -> String
+    {
         // An engine passes the packages on, also those of other architectures.
         let (urls, keeps) =
             switch sources {
