@@ -127,9 +127,12 @@ extension VoterStatus {
 
 extension EtcdClient {
     /// Asks a member at each of its addresses; nil if it does not answer.
+    ///
+    /// A machine that was installed anew may answer there as a proxy, in another member's name.
     package func status(of member: ClusterMember) async -> MemberStatus? {
         for endpoint in member.clientURLs.compactMap({ try? EtcdEndpoint($0) }) {
-            if let status = try? await status(of: endpoint, timeout: .seconds(2)) { return status }
+            let status = try? await status(of: endpoint, timeout: .seconds(2))
+            if status?.header.memberID == member.id { return status }
         }
         return nil
     }

@@ -34,12 +34,15 @@ extension Inventory {
 }
 
 extension EtcdClient {
-    /// Lists the store's voters. A node's lease shows whether it is alive, so only the other voters are asked.
+    /// Lists the store's voters. A node's lease shows whether it is alive, so only the other voters are asked, and those whose
+    /// name a proxy has taken.
     package func voters(besides cluster: Inventory) async throws -> Surroundings.Store {
         var store = Surroundings.Store()
+        let proxies = Set((try? await RepairRecords(self).read())?.standbys.map(\.name) ?? [])
         for voter in try await members() where !voter.isLearner {
             store.voters.append(voter.label)
-            if cluster.nodes[voter.label] == nil, await status(of: voter) == nil { store.silent.append(voter.label) }
+            let isInDoubt = cluster.nodes[voter.label] == nil || proxies.contains(voter.label)
+            if isInDoubt, await status(of: voter) == nil { store.silent.append(voter.label) }
         }
         return store
     }

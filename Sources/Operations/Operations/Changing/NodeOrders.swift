@@ -78,7 +78,7 @@ extension LaunchStore {
     }
 
     /// Deletes the record and the drain of a node that is down. The records of its volumes stay.
-    /// In a secure cluster it also revokes the machine.
+    /// In a secure cluster it also revokes the machine, and frees its seat in the store.
     public func forget(node: String) async throws {
         if try await isAdmitted(node) { return try await forgetAdmitted(node) }
         let result = try await client.change(

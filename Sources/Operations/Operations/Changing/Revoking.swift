@@ -30,7 +30,7 @@ extension LaunchStore {
         }
     }
 
-    /// Revokes an admitted machine whose gulpd has ended, and deletes its node's records if it has any.
+    /// Revokes an admitted machine whose gulpd has ended, and deletes its seat and its node's records if it has any.
     func forgetAdmitted(_ node: String) async throws {
         guard try await !isRunning(node) else {
             throw OperationError(
@@ -38,17 +38,31 @@ extension LaunchStore {
                 "the gulpd of \(node) runs, and forgetting would revoke it; end it first, or run megam nodes retire \(node)",
                 cause: .init(.inUse, .node, node))
         }
+        try await vacateSeat(of: node)
         try await revoke(node)
         let keys = [Keys.alive(node), Keys.node(node), Keys.drain(node)]
         _ = try await client.change(Transaction().then(keys.map { .delete(.key($0)) }), mayRepeat: true)
     }
 
+    /// A revoked member can never vote again, so its seat would only count against the quorum.
+    private func vacateSeat(of node: String) async throws {
+        let members = try await client.members()
+        guard let member = members.first(where: { $0.name == node }) else { return }
+        // Without a number that is set, self-repair would not give the seat to the next machine.
+        let records = RepairRecords(client)
+        if !member.isLearner, case let contents = try await records.read(), contents.wantedVoters == nil {
+            try await records.setWantedVoters(VoterStatus(contents, members: members).wanted)
+        }
+        do { try await RoleChanges(client).dismiss(member, among: members) } catch let failure as RoleChanges.Failure {
+            throw OperationError(.refused, "\(failure); then repeat this", cause: .init(.inUse, .node, node))
+        }
+    }
+
     /// A gulpd whose agent was switched off may still be a member or a proxy of the store.
     private func isRunning(_ node: String) async throws -> Bool {
         if try await client.get(.key(Keys.alive(node))).first != nil { return true }
-        let urls = try await client.members().filter { $0.name == node }.flatMap(\.clientURLs)
-        for endpoint in urls.compactMap({ try? EtcdEndpoint($0) }) {
-            if (try? await client.status(of: endpoint, timeout: .seconds(2))) != nil { return true }
+        for member in try await client.members() where member.name == node {
+            if await client.status(of: member) != nil { return true }
         }
         return try await RepairRecords(client).read().standbys.contains { $0.name == node }
     }
