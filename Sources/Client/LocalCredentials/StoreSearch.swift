@@ -15,6 +15,8 @@ package struct StoreChoice: Sendable {
     package var ownTLS: EtcdTLS?
     /// Whether the choice differs from the program's flags.
     package var isLocal = false
+    /// The name of this machine in its secure cluster, which may differ from its host name.
+    package var machineName: String?
 }
 
 /// Completes a program's flags with the credentials that gulpd has written on this machine.
@@ -65,6 +67,7 @@ package struct StoreSearch: Sendable {
             let endpoints = await endpoints(of: cluster, hasLogin: hasLogin)
         else { return choice }
         choice.stage = cluster.stage
+        choice.machineName = cluster.machine.name
         // A certificate would lend its rights to a user whose login has failed.
         if !hasLogin {
             if let problem = problem(with: directory, cluster) {

@@ -21,8 +21,11 @@ package struct Megamd: ParsableCommand {
             """,
         version: "megamd \(Release.version)")
 
-    @Option(help: ArgumentHelp("Name of this engine.", valueName: "name"))
-    var name = ProcessInfo.processInfo.hostName
+    @Option(
+        help: ArgumentHelp(
+            "Name of this engine. (default: this machine's name in a secure cluster, or else its host name)",
+            valueName: "name"))
+    package var name: String?
 
     @Option(
         help: ArgumentHelp(
@@ -84,6 +87,7 @@ package struct Megamd: ParsableCommand {
     package init() {}
 
     package func engineConfiguration() throws -> EngineConfiguration {
+        let name = name ?? ProcessInfo.processInfo.hostName
         guard !name.isEmpty, !name.unicodeScalars.contains(where: { $0.properties.generalCategory == .control }) else {
             throw ValidationError("--name must be a name that can be printed")
         }

@@ -81,7 +81,7 @@ func reportCredentials(_ configuration: EngineConfiguration) async {
 /// Runs the engine until a signal.
 func run(
     _ given: EngineConfiguration, _ search: StoreSearch, _ level: Logger.Level, metricsAddress: EtcdEndpoint?,
-    packages: String
+    packages: String, isNamed: Bool
 ) async -> Int32 {
     let logger = StandardLog.logger(label: "megamd", level: level)
     let pools = PoolManager(
@@ -92,6 +92,8 @@ func run(
             var configuration = given
             configuration.endpoints = store.endpoints
             configuration.access = store.access
+            // Forecasts and upgrades find an engine's node by this name, and servers may share a host name.
+            if !isNamed, let name = store.machineName { configuration.name = name }
             let report = Task { [configuration] in
                 if store.isLocal, store.stage == .encrypted { await reportCredentials(configuration) }
             }
@@ -116,12 +118,14 @@ let search: StoreSearch
 let level: Logger.Level
 let metricsAddress: EtcdEndpoint?
 let packages: String
+let isNamed: Bool
 do {
     let command = try Megamd.parse()
     configuration = try command.engineConfiguration()
     search = command.storeSearch(for: configuration)
     metricsAddress = try command.metricsAddress()
     packages = command.packages
+    isNamed = command.name != nil
     level =
         switch command.logLevel {
         case .debug: .debug
@@ -136,4 +140,4 @@ do {
     StandardLog.print(text)
     exit(2)
 }
-exit(await run(configuration, search, level, metricsAddress: metricsAddress, packages: packages))
+exit(await run(configuration, search, level, metricsAddress: metricsAddress, packages: packages, isNamed: isNamed))
