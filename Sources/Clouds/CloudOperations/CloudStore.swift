@@ -97,6 +97,6 @@ extension CloudView {
         if let machine = machines[name] { return machine }
         throw OperationError.missing(
             "there is no machine", name, as: .machine, among: machines.keys.sorted(),
-            otherwise: "megam machines lists those that the engine has made")
+            otherwise: "megam machines lists those that the engine has made, and megam nodes your own")
     }
 }

@@ -5,7 +5,7 @@ import LaunchModel
 
 struct MachinesCommand: ParsableCommand {
     static let configuration = command(
-        "machines", "List the machines of all pools; delete or adopt one.",
+        "machines", "List the machines of all pools, or your own; delete or adopt one.",
         [List.self, Show.self, Remove.self, Adopt.self])
 
     /// The list shows this many lines of a failed machine's console.
@@ -31,10 +31,18 @@ struct MachinesCommand: ParsableCommand {
 
         func run(in session: Session) async throws {
             let rows = try await session.clouds.machines()
-            try session.print(rows) { table(rows).text(within: session.console.width) }
+            let pools = session.format == .table ? try await session.clouds.pools() : []
+            var table = MachinesCommand.table(rows)
+            if session.format == .table, rows.isEmpty, pools.isEmpty {
+                for node in try await session.cluster.nodes().nodes {
+                    table.add(
+                        node.record.name, "-", node.up ? "ready" : "down", "-", node.record.zone ?? "-",
+                        node.record.address, "\(node.instances)", "your own machine; see megam nodes")
+                }
+            }
+            try session.print(rows) { table.text(within: session.console.width) }
             // A failed machine's record is soon deleted, so only its pool can say why it is missing.
-            guard session.format == .table else { return }
-            for summary in try await session.clouds.pools() {
+            for summary in pools {
                 let last = summary.status.failures.last.flatMap { summary.isAffected(by: $0) ? $0 : nil }
                 let findings = [summary.problem, last?.description].compactMap(\.self)
                 session.warn(findings.map { "\(summary.pool.name): \($0)" })
