@@ -443,8 +443,10 @@ addWing(
             "ClusterBuilding",
             imports: """
                 AtomicFiles ChildProcess CloudModel ClusterPlanning Controllers Digests EtcdClient GatewayClient
-                HostPort LaunchModel Logging MachineBoot Offsite Provisioners Waiting
-                """),
+                HostPort LaunchModel Logging MachineBoot NIOCore NIOPosix Offsite Provisioners Waiting
+                """,
+            embedding: "claim close collect describe find forget listen ports probe remove root session store"
+                .split(separator: " ").map { "Scripts/\($0).sh" }),
         .library("ClusterPlanning", imports: "CloudModel HostModel HostPort LaunchRecords"),
         .library(
             "MachineBoot",
@@ -634,8 +636,8 @@ addWing(
             imports: """
                 AccountModel AgentCalls AnalyticsClient AnalyticsModel ArgumentParser AssemblyFile AssemblySources
                 AtomicFiles Bundles Certificates ChildProcess CloudModel CloudOperations ClusterBuilding
-                ClusterPlanning Digests EtcdClient EventStream Feedback GatewayClient HostModel IncidentOperations
-                Incidents LaunchModel LaunchRequests Lifecycle LocalCredentials MachineBoot MessageQueues NIOCore
+                ClusterPlanning Digests EtcdClient EventStream Feedback GatewayClient HostModel HostPort
+                IncidentOperations Incidents LaunchModel LaunchRequests Lifecycle LocalCredentials MachineBoot MessageQueues NIOCore
                 NIOPosix Offsite Operations Policy Provisioners REST Refusals Release RouteOperations SecretHiding
                 StoreFlags TextForms Trust Voters Waiting Yams
                 """),

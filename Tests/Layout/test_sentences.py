@@ -15,6 +15,7 @@ READERS = {
     "Launch/Offsite/BucketRefusal.swift",
     "Operations/Notifier/Sending/MailOutcome.swift",
     "Formats/AssemblyFile/Reading/YAMLDocument.swift",
+    "Clouds/ClusterPlanning/Servers/ShellFailure.swift",
     "Clouds/Provisioners/OpenStack/OpenStackError.swift",
     "Formats/TOSCA/Syntax/Composer.swift",
     "Node/AgentParts/Door/HAProxy.swift",

@@ -27,6 +27,9 @@ def test_the_script_installs_megam_alone_or_the_packages(dist: Path, network: Ne
     [host] = network.boot(1, [DEBIAN])
     script = host.mounted(dist / "install.sh")
     assert "--packages /mnt/dist" in host.run("sh", script).stdout
+    # The packages are read before any server is asked, and the default place has none.
+    said = host.run("env", "HOME=/root", "/usr/local/bin/megam", "clusters", "create", "shop", "--ssh", "127.0.0.1:9", check=False).stderr
+    assert "packages cannot be used" not in said and "127.0.0.1:9: " in said, said
     assert host.succeeds("/usr/local/bin/megam", "--version") and not host.path("/usr/bin/gulpd").exists()
     host.run("sh", script, "--packages")
     assert host.succeeds("gulpd", "--version") and host.succeeds("megam-gateway", "--version")

@@ -55,6 +55,21 @@ def roles(laptop: Laptop) -> dict[str, str]:
     return {node["record"]["name"]: node.get("storeRole", "none") for node in laptop.json("nodes")["nodes"] if node["up"]}
 
 
+def wipe(machine: LocalMachine) -> None:
+    """Leaves a server as a new installation of its system would: at its address, and without gulp's packages and data."""
+    script = (ROOT / "Sources/Clouds/ClusterBuilding/Scripts/remove.sh").read_text()
+    variables = {
+        "mark": machine.read("/var/lib/megam-server/cluster").strip(),
+        "mark_file": "/var/lib/megam-server/cluster",
+        "tools_file": "/var/lib/megam-server/tools",
+        "packages_folder": "/var/lib/megam/packages",
+        "data_folders": "/var/lib/gulpd /var/lib/megamd /var/lib/megam-gateway /var/lib/megam-analytics /var/backups/gulpd",
+        "deletes_data": "true",
+        "kept": "/unused",
+    }
+    machine.run("env", *(f"{name}={value}" for name, value in variables.items()), "sh", "-ec", script)
+
+
 def move_the_database(laptop: Laptop, application: Path) -> None:
     """Follows the guide from the file's own service `db` to the catalogue's PostgreSQL."""
     guide = Guide(laptop, "postgres", application, {"shop": "guestbook", "web=0": "web=0 worker=0"})
@@ -93,7 +108,7 @@ def test_all_that_is_wrong_is_named_before_anything_is_installed(laptop: Laptop)
     two.run("nft", "table inet own { chain in { type filter hook input priority 0; tcp dport { 2380, 61000-65535 } reject; udp dport 2390 drop; }; }")
     said = laptop.megam(*create(laptop, "root@one,root@two"), code=1).stderr
     assert f"root@two: root@one cannot reach it at {two.address}, TCP 2380, UDP 2390;" in said and "root@one: " not in said
-    assert "root@two: its firewall would close the private network" in said
+    assert "61000" not in said
     for machine in (one, two):
         assert not machine.path("/var/lib/megam-server").exists() and not machine.is_active("megam-probe")
     assert laptop.json("clusters", "list") == []
@@ -186,11 +201,20 @@ def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(l
     rack = Rack(laptop)
     one, two, three, hand = rack.rent("one", "two", "three", "hand")
     key = laptop.json(*create(laptop, "root@one"))["recoveryKey"]
+    assert one.run("journalctl", "--identifier=sshd", "--output=cat").stdout.count("Accepted publickey") == 1
+    assert re.search(r"(?m)^one .* ready ", laptop.megam("machines").stdout)
     assert "added as a voter" in laptop.megam("nodes", "add", "root@one", code=1).stderr
-    two.write("/root/.bashrc", "echo Welcome\n")
-    laptop.megam("nodes", "add", "root@one,root@two,root@three", "--voter")
+    two.write("/root/.bashrc", "printf Welcome; read -r answer; export PATH=/nowhere MEGAM_ENDPOINTS=127.0.0.1:9; trap 'echo Bye' EXIT\n")
+    two.run("nft", "table inet own { chain in { type filter hook input priority 0; tcp dport 443 reject; }; }")
+    said = laptop.megam("nodes", "add", "root@one,root@two", "--voter").stderr
+    assert "two: sending gulpd_" in said and "two: it gets no seat" in said
+    assert re.search(r"two: this computer cannot connect to \S+ at TCP port 443; .*nftables", said)
+    two.run("nft", "delete table inet own")
+    assert "no seat" not in laptop.megam("nodes", "add", "root@three", "--voter").stderr
+    wipe(two)
+    assert "takes the place of the voter two" in laptop.megam("nodes", "add", "root@two").stderr
+    assert roles(laptop) == dict.fromkeys(["one", "two", "three"], "voter")
     laptop.megam("nodes", "add", "root@hand")
-    wait_until(lambda: list(roles(laptop).values()).count("voter") == 3, "the new voters to have seats", seconds=PATIENCE)
     assert laptop.json("nodes")["security"]["admitted"]["hand"] == "worker" and "megam" not in installed(hand)
 
     laptop.environment |= BUCKET_KEYS
@@ -208,6 +232,7 @@ def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(l
     one.kill()
     wait_until(lambda: laptop.megam("clusters", "login", "shop", code=None).returncode == 0, "another server to let us in", seconds=PATIENCE)
     wait_until(lambda: laptop.megam("nodes", "forget", "one", code=None).returncode == 0, "one to be forgotten", seconds=PATIENCE)
+    assert laptop.json("nodes")["store"]["voters"] == ["three", "two"] and laptop.json("clusters", "list")[0]["machines"] == 2
     assert sorted(laptop.json("status")["addresses"]) == sorted(laptop.cloud.public_address(machine) for machine in (two, three))
 
     said = laptop.megam("clusters", "destroy", "shop", "--yes", "--delete-data", code=1).stderr

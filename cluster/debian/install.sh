@@ -46,7 +46,7 @@ fetch() {
 
 install_packages() {
     [ "$(id -u)" = 0 ] || die "only root can install packages; use sudo"
-    command -v apt-get >/dev/null || die "the packages need Debian 12 or 13"
+    command -v apt-get >/dev/null || die "the packages need apt, as on Debian or Ubuntu"
     for name in $(sums | awk '/\.deb$/ { print $2 }'); do fetch "$name"; done
     # apt reads them as a user of its own.
     chmod -R a+rX "$work"
@@ -69,8 +69,13 @@ install_megam() {
     fi
     cp -R "$work/tree/share/." "$prefix/share/"
     mv "$prefix/bin/.megam.new" "$prefix/bin/megam"
+    # megam clusters create finds the packages by this note. A URL may hold a password.
+    case $place in http://* | https://*) ;; *) place=$(cd "$place" && pwd) ;; esac
+    mkdir -p "$prefix/share/megam"
+    rm -f "$prefix/share/megam/packages-place"
+    (case $place in *://*@*) umask 077 ;; esac && echo "$place" >"$prefix/share/megam/packages-place")
     case :$PATH: in *":$prefix/bin:"*) ;; *) echo "Add $prefix/bin to your PATH." ;; esac
-    echo "$prefix/bin/megam is installed. For a cluster, give megam clusters create: --packages $place"
+    echo "$prefix/bin/megam is installed. megam clusters create uses --packages $place unless you name others."
 }
 
 main() {

@@ -10,6 +10,8 @@ package struct GatewayVisitor: Sendable {
         package var entry: ClusterEntry
         /// Nil if this computer reaches the cluster only by its jump host.
         package var session: String?
+        /// Why there is no session.
+        package var failure: String?
         /// An unused link. Its twin has opened the session.
         package var link: String
         /// The certificates of the cluster's authority, as PEM.
@@ -67,22 +69,23 @@ package struct GatewayVisitor: Sendable {
         guard entry.addresses != nil || parts[0].hasPrefix(start), let address = GatewayAddress(present.url) else {
             throw BuildProblem(.creator, detail: "the gateway is not at \(present.url) any more; use megam login URL")
         }
-        let session = try await logIn(at: address, by: tokens[0], trusting: authority)
-        return Visit(entry: present, session: session, link: start + tokens[1], authority: authority)
+        let (session, failure) = try await logIn(at: address, by: tokens[0], trusting: authority)
+        return Visit(entry: present, session: session, failure: failure, link: start + tokens[1], authority: authority)
     }
 
     /// A jump host carries only SSH, so behind one the cluster is good without a session. Any server may be behind one.
     private func logIn(at address: GatewayAddress, by token: String, trusting authority: String)
-        async throws(BuildProblem) -> String?
+        async throws(BuildProblem) -> (session: String?, failure: String?)
     {
         struct Session: Decodable { var token: String }
         let authorities = try shell.write(authority, as: "ca.crt")
         let gateway = GatewayClient(address, token: nil, authorities: authorities, timeout: .seconds(10))
         let deadline = ContinuousClock.now + .seconds(20)
+        var failure: String?
         repeat {
             do {
                 let session: Session = try await gateway.send(.post, ["session"], body: ["token": token])
-                return session.token
+                return (session.token, nil)
             } catch {
                 guard target.isVerified else {
                     throw BuildProblem(
@@ -94,8 +97,9 @@ package struct GatewayVisitor: Sendable {
                 guard entry.jump != nil || entry.servers != nil else {
                     throw BuildProblem(.gateway, detail: "\(error)")
                 }
+                failure = "\(error)"
             }
         } while (try? await Task.sleep(for: .seconds(1))) != nil && ContinuousClock.now < deadline
-        return nil
+        return (nil, failure)
     }
 }

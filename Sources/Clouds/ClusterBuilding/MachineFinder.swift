@@ -52,7 +52,7 @@ package struct MachineFinder {
             return target
         }
         if let name {
-            if let server = servers.first(where: { $0.name == name || $0.destination == name }) {
+            if let server = servers.last(where: { $0.name == name || $0.destination == name }) {
                 return target(server)
             }
             throw BuildProblem(
@@ -61,13 +61,21 @@ package struct MachineFinder {
                     "--machine: \(entry.name) has no server \(name); it has \(servers.map(\.name).joined(separator: ", "))"
             )
         }
-        let voters = servers.filter(\.isVoter)
+        let present = servers.filter { $0.isVoter && $0.hasLeft != true }
+        let voters = present.isEmpty ? servers.filter(\.isVoter) : present
         let ordered = (voters.filter { $0.publicAddress != nil } + voters.filter { $0.publicAddress == nil }).map(
             target)
         // A retired server still answers SSH, but cannot ask the store. Without a quorum none can.
-        for voter in ordered where (try? await RemoteShell(voter, shell).report()) != nil { return voter }
-        for voter in ordered where (try? await RemoteShell(voter, shell).run("answer", "true")) != nil { return voter }
-        return ShellTarget(entry)
+        var answering: ShellTarget?
+        for voter in ordered {
+            do throws(BuildProblem) {
+                _ = try await RemoteShell(voter, shell).report()
+                return voter
+            } catch {
+                if error.shellFailure == nil { answering = answering ?? voter }
+            }
+        }
+        return answering ?? ordered.first ?? ShellTarget(entry)
     }
 
     /// The voters of the creation, the first machine first.

@@ -3,14 +3,18 @@ import CloudModel
 import ClusterPlanning
 import LaunchModel
 import MachineBoot
+import Synchronization
 
 /// Runs the creator's commands as root on one machine.
 package struct RemoteShell: Sendable {
     /// A login that root has saved would lead megam to a gateway.
-    static let megam = "XDG_CONFIG_HOME=/nonexistent megam clusters inside"
+    private static let localMegam = "XDG_CONFIG_HOME=/nonexistent megam"
+    static let megam = localMegam + " clusters inside"
 
-    /// A login script on a person's own server may print words before this line.
-    private static let beginning = "megam-answer"
+    /// Collects the standard error of one command.
+    private final class Listener: Sendable {
+        let transcript = Mutex(ShellTranscript())
+    }
 
     private let target: ShellTarget
     private let shell: SecureShell
@@ -29,6 +33,10 @@ package struct RemoteShell: Sendable {
         try read(await run("report on the cluster", "\(Self.megam) report"))
     }
 
+    func roster() async throws(BuildProblem) -> NodeRoster {
+        try read(await run("list the nodes", "\(Self.localMegam) nodes -o json"))
+    }
+
     /// Lets DNS and the page name a server that has joined.
     func advertise(_ handover: ServerHandover) async throws(BuildProblem) {
         try await run("advertise \(handover.server.name)", "\(Self.megam) advertise", input: handover.json)
@@ -36,7 +44,8 @@ package struct RemoteShell: Sendable {
 
     /// Runs a boot script. It travels on standard input, because it has secrets.
     func boot(_ script: String) async throws(BuildProblem) {
-        try await run("install and start the packages", "sh -s 2>&1", input: Array(script.utf8), seconds: 1_800)
+        try await run(
+            "install and start the packages", "sh -s >&2", input: Array(script.utf8), seconds: 1_800, usesDpkg: true)
     }
 
     /// Puts the packages into the machine's folder, unless they are there.
@@ -45,19 +54,10 @@ package struct RemoteShell: Sendable {
     }
 
     private func upload(_ file: PackageSource.File) async throws(BuildProblem) {
-        let folder = MachineBoot.standardFolder
-        let target = "\(folder)/\(file.name)".quotedForShell
-        let matches = { (path: String) in "[ \"$(sha256sum <\(path))\" = '\(file.sha256)  -' ]" }
-        let probe = "if [ -f \(target) ] && \(matches(target)); then echo present; fi"
-        guard try await run("look for \(file.name)", probe).isEmpty else { return }
-        let script = """
-            umask 022
-            mkdir -p \(folder)
-            cat >\(folder)/.draft
-            \(matches("\(folder)/.draft")) || { echo the file has changed on its way >&2; exit 1; }
-            mv \(folder)/.draft \(target)
-            """
-        try await run("store \(file.name)", script, input: file.read(), seconds: 3_600)
+        guard try await run("look for \(file.name)", Script.finding(file).text).isEmpty else { return }
+        let bytes = try file.read()
+        if target.isServer { shell.onNews(target.machine, .step("sending \(file.name)")) }
+        try await run("store \(file.name)", Script.storing(file).text, input: bytes, seconds: 3_600)
     }
 
     /// Returns the id in the cluster's store; nil from release 0.3.
@@ -85,41 +85,72 @@ package struct RemoteShell: Sendable {
 
     /// Returns the standard output of a script.
     ///
-    /// - Parameter task: completes "has failed to".
+    /// - Parameters:
+    ///   - task: completes "has failed to".
+    ///   - usesDpkg: a server then reports a wait for dpkg's lock.
     @discardableResult
-    func run(_ task: String, _ script: String, input: [UInt8] = [], seconds: Int = 120)
+    func run(_ task: String, _ script: String, input: [UInt8] = [], seconds: Int = 120, usesDpkg: Bool = false)
         async throws(BuildProblem) -> String
     {
-        let isServer = target.clientKey == nil
-        let whole =
-            (isServer ? "echo \(Self.beginning)\n" : "") + (target.mark.map(ServerScripts.requiring) ?? "") + script
-        // The lock makes a command wait for the one that a killed creator has left running.
-        let command = "flock --close /run/megam-clusters.lock sh -ec \(whole.quotedForShell)"
-        var process = ChildProcess(
-            "ssh", try shell.arguments(for: target, running: command), environment: shell.environment)
-        process.input = input
+        var process = ChildProcess("ssh", environment: shell.environment)
+        if target.isServer {
+            process.arguments = try await shell.arguments(ofSessionOn: target)
+            process.input = ShellSession.input(running: script, with: input, mark: target.mark, watchesDpkg: usesDpkg)
+        } else {
+            // The lock makes a command wait for the one that a killed creator has left running.
+            let command = "flock --close /run/megam-clusters.lock sh -ec \(script.quotedForShell)"
+            process.arguments = try shell.arguments(for: target, running: command)
+            process.input = input
+        }
         process.timeout = .seconds(seconds)
+        let listener = Listener()
+        process.onErrors = { bytes in
+            for news in listener.transcript.withLock({ $0.add(bytes) }) { shell.onNews(target.machine, news) }
+        }
         let outcome = await process.run()
-        var output = String(decoding: outcome.output, as: UTF8.self)
-        if isServer, let mark = output.firstRange(of: Self.beginning + "\n") {
-            output = String(output[mark.upperBound...])
+        let transcript = listener.transcript.withLock { $0 }
+        var (ending, output) = (outcome.ending, String(decoding: outcome.output, as: UTF8.self))
+        if target.isServer, case .exited = ending {
+            let answer = try answer(in: outcome, transcript)
+            (ending, output) = (.exited(answer.status), answer.output)
         }
-        let errors = String(decoding: outcome.errors, as: UTF8.self)
         // Each ssh on the way adds lines after the one with the cause.
-        let lines = errors.split(whereSeparator: \.isNewline).suffix(
-            target.relay == nil && target.jump == nil && !isServer ? 1 : 5)
-        let lastError = lines.isEmpty ? "ssh \(outcome.ending)" : lines.joined(separator: "; ")
-        switch outcome.ending {
+        let lines = transcript.lines.suffix(target.relay == nil && target.jump == nil ? 1 : 5)
+        let lastError = lines.isEmpty ? "ssh \(ending)" : lines.joined(separator: "; ")
+        switch ending {
         case .exited(0): return output
-        case .notStarted: throw BuildProblem(.creator, detail: "ssh \(outcome.ending); install OpenSSH's client")
-        case .exited(SecureShell.statusWithoutRoot) where isServer:
-            throw BuildProblem(
-                .creator, machine: target.machine,
-                detail: "its user cannot become root (\(lastError)); log in as root, or allow sudo without a password")
+        case .notStarted: throw BuildProblem(.creator, detail: "ssh \(ending); install OpenSSH's client")
         // megam exits with 5 while the store elects a leader.
-        case .exited(5) where script.hasPrefix(Self.megam), .exited(255), .timedOut, .cancelled, .signalled:
-            throw BuildProblem(.unreachable, machine: target.machine, detail: lastError)
-        default: throw BuildProblem(.command, machine: target.machine, detail: task).showing(output + "\n" + errors)
+        case .exited(5) where script.hasPrefix(Self.localMegam), .exited(255), .timedOut, .cancelled, .signalled:
+            let detail =
+                target.isServer
+                ? "it has failed to \(task)\(ending == .timedOut ? " in time" : "") (\(lastError))" : lastError
+            throw BuildProblem(.unreachable, machine: target.machine, detail: detail)
+        default:
+            throw BuildProblem(.command, machine: target.machine, detail: task)
+                .showing(([output] + transcript.lines).joined(separator: "\n"))
         }
+    }
+
+    /// Returns the script's own result from a session on a server, or throws the reason why the script has none.
+    private func answer(in outcome: ChildProcess.Outcome, _ transcript: ShellTranscript) throws(BuildProblem)
+        -> ShellTranscript.Answer
+    {
+        var said = transcript.lines
+        let failure: ShellFailure
+        if let answer = ShellTranscript.Answer(framedIn: outcome.output) {
+            guard answer.status == ShellSession.statusWithoutMark, target.mark != nil else { return answer }
+            failure = .unmarked
+        } else if outcome.ending == .exited(255) || transcript.hasBegun {
+            failure = ShellFailure(transcript)
+        } else if outcome.ending == .exited(ShellSession.statusWithoutRoot) {
+            failure = .withoutRoot
+        } else {
+            failure = .diverted
+            // A forced command speaks on standard output, as that of a cloud's image for root does.
+            said += String(decoding: outcome.output.suffix(300), as: UTF8.self).split(whereSeparator: \.isNewline).map(
+                String.init)
+        }
+        throw BuildProblem(failure, machine: target.machine, said: said.suffix(3).joined(separator: "; "))
     }
 }

@@ -2,6 +2,7 @@ import AtomicFiles
 import ChildProcess
 import ClusterPlanning
 import Foundation
+import HostPort
 import MachineBoot
 
 /// OpenSSH's programs, with a private folder for their files. Only a jump host and a person's own servers get the user's settings and agent.
@@ -15,15 +16,18 @@ package struct SecureShell: Sendable {
     /// ssh runs a ProxyCommand by `$SHELL`. The engine's user has none, and a person's may quote differently.
     package static let commandShell = "/bin/sh"
 
-    /// The exit status on a server whose user cannot become root.
-    static let statusWithoutRoot: Int32 = 77
-
     let folder: String
 
     let environment: [String: String]
 
-    package init(folder: String, environment: [String: String]) {
+    let connections: SharedConnections
+
+    /// Gets the steps and the warnings of the scripts as they come, with the machine's name.
+    package var onNews: @Sendable (String, ShellNews) -> Void = { _, _ in }
+
+    package init(folder: String, environment: [String: String], connections: SharedConnections = SharedConnections()) {
         self.folder = folder
+        self.connections = connections
         self.environment = environment.merging(["SHELL": Self.commandShell]) { _, own in own }
     }
 
@@ -63,16 +67,42 @@ package struct SecureShell: Sendable {
 
     /// Writes the key files, and returns the arguments of `ssh` that run a command as root, or a shell for nil.
     package func arguments(for target: ShellTarget, running command: String?) throws(BuildProblem) -> [String] {
-        guard target.clientKey == nil else { return try arguments(for: target) + (command.map { [$0] } ?? []) }
+        guard target.isServer else { return try arguments(for: target) + (command.map { [$0] } ?? []) }
         // A person at a shell may type sudo's password, but a script must not wait for one.
         let asRoot =
             command == nil
             ? #"[ "$(id -u)" = 0 ] || exec sudo -i; exec "$SHELL" -l"#
-            : #"[ "$(id -u)" != 0 ] || exec sh -c "$1"; sudo -n true || exit \#(Self.statusWithoutRoot); exec sudo -n sh -c "$1""#
-        let words = ["sh", "-c", asRoot, "sh"] + (command.map { [$0] } ?? [])
+            : #"[ "$(id -u)" != 0 ] || exec sh -c "$1"; sudo -n true || exit \#(ShellSession.statusWithoutRoot); exec sudo -n sh -c "$1""#
+        let words = [asRoot, "sh"] + (command.map { [$0] } ?? [])
         return try (command == nil ? ["-t"] : ["-T", "-o", "BatchMode=yes"]) + arguments(ofServer: target) + [
-            words.map(\.quotedForShell).joined(separator: " ")
+            "/bin/sh -c " + words.map(ShellSession.quoted).joined(separator: " ")
         ]
+    }
+
+    /// Returns the arguments of `ssh` that begin a ``ShellSession`` on a server's shared connection.
+    func arguments(ofSessionOn target: ShellTarget) async throws(BuildProblem) -> [String] {
+        let server = try arguments(ofServer: target)
+        let sharing = await connections.options(for: server, environment: environment)
+        return ["-T", "-o", "BatchMode=yes"] + sharing + server + [ShellSession.command]
+    }
+
+    /// Returns the IP address to which SSH connects for a server; nil behind a jump host.
+    ///
+    /// `ssh -G` prints the settings for a destination, and connects to nothing.
+    func dialledAddress(of target: ShellTarget) async throws(BuildProblem) -> String? {
+        func lines(_ program: String, _ arguments: [String]) async -> [[String]] {
+            let output = await ChildProcess(program, arguments, environment: environment).run().output
+            return String(decoding: output, as: UTF8.self).split(separator: "\n").map {
+                $0.split(separator: " ").map(String.init)
+            }
+        }
+        let settings = await lines("ssh", ["-G"] + (try arguments(ofServer: target)))
+        guard !settings.contains(where: { ["proxyjump", "proxycommand"].contains($0.first) }),
+            let host = settings.first(where: { $0.first == "hostname" })?.last
+        else { return nil }
+        if IPNetwork.isAddress(host) { return host }
+        let addresses = await lines("getent", ["ahosts", "--", host]).compactMap(\.first)
+        return addresses.first { !$0.contains(":") } ?? addresses.first
     }
 
     /// The person's configuration has the user, the key, the port and jump hosts. It cannot switch the check of the host key off.
@@ -83,7 +113,7 @@ package struct SecureShell: Sendable {
         let options = [
             "StrictHostKeyChecking=yes", "ConnectTimeout=10", "ServerAliveInterval=15", "ServerAliveCountMax=8",
             "LogLevel=ERROR",
-            "ForwardAgent=no", "ClearAllForwardings=yes", "RemoteCommand=none",
+            "ForwardAgent=no", "ClearAllForwardings=yes", "RemoteCommand=none", "PermitLocalCommand=no",
         ]
         return (target.jump.map { ["-J", $0] } ?? []) + options.flatMap { ["-o", $0] } + [
             "--", Self.destination(target.address),

@@ -16,8 +16,10 @@ package struct ShellTarget: Sendable {
     /// Commands run only if the server has this mark. It may have been given to another cluster since the record was written.
     var mark: String?
 
+    var isServer: Bool { clientKey == nil }
+
     /// Whether SSH checks the machine's host key against one that was known before.
-    package var isVerified: Bool { clientKey == nil || !hostKeys.isEmpty }
+    package var isVerified: Bool { isServer || !hostKeys.isEmpty }
 
     /// - Parameter destination: as ``Server/destination``.
     init(server name: String, at destination: String, jump: String?) {

@@ -30,6 +30,8 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
     package var machine: String?
     package var detail: String
     package var error: CloudError?
+    /// Set if SSH has failed on a person's own server.
+    package internal(set) var shellFailure: ShellFailure?
     /// The last lines of the machine's console, or of the command's output.
     package private(set) var output: [String] = []
     /// Why the cloud has not given the machine's console.
@@ -55,13 +57,17 @@ package struct BuildProblem: Error, Record, CustomStringConvertible {
 
     /// Adds the end of a machine's output. It leaves out the lines that could hold a key or a join URL.
     package func showing(_ text: String) -> Self {
-        let lines = text.split(whereSeparator: \.isNewline).suffix(10 * Self.mostLines).filter { line in
-            line.split(whereSeparator: { !$0.isLetter && !$0.isNumber && !"+/".contains($0) })
-                .allSatisfy { $0.utf8.count < 64 }
+        let lines = text.split(whereSeparator: \.isNewline).suffix(10 * Self.mostLines).filter {
+            !Self.mayHoldSecret($0)
         }
         var problem = self
         problem.output = lines.suffix(Self.mostLines).map { $0.printable(limit: Self.longestLine) }
         return problem
+    }
+
+    static func mayHoldSecret(_ line: Substring) -> Bool {
+        line.split(whereSeparator: { !$0.isLetter && !$0.isNumber && !"+/".contains($0) })
+            .contains { $0.utf8.count >= 64 }
     }
 
     /// Whether the same step may succeed later without a person's help.

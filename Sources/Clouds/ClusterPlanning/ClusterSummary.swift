@@ -37,7 +37,7 @@ package struct ClusterSummary: Record {
             default: record.step.isEnding ? .destroying : .creating
             }
         doing = Self.sentence(for: record)
-        machines = record.servers?.count ?? record.order.machineCount
+        machines = record.servers?.count { $0.hasLeft != true } ?? record.order.machineCount
         let entry = record.step == .ready ? ClusterEntry(record) : nil
         url = entry?.url
         addresses = entry?.addresses

@@ -12,8 +12,11 @@ package struct ServerBuilder: Sendable {
         package var lines: [String]
     }
 
+    /// The time for the lease of a former node to end, and for a new voter to catch up.
+    private static let handOverLimit = Duration.seconds(180)
+
     /// Where a destroyed cluster's data stays on each server.
-    package static let keptFolder = ServerScripts.keptFolder
+    package static let keptFolder = Script.keptFolder
 
     package private(set) var record: ClusterRecord
     private let shell: SecureShell
@@ -42,24 +45,63 @@ package struct ServerBuilder: Sendable {
         return found
     }
 
-    /// Checks servers, and puts them into the record. It changes nothing on them.
+    /// Checks the servers of a new cluster, and puts them into the record. It changes nothing on them.
     ///
-    /// - Parameter members: the servers that they must reach. One that is down or retired must not keep its successor out.
+    /// - Parameter addresses: those that a person has named for the nodes, by destination.
     /// - Throws: ``ServerSurvey/Unfit`` with all that is wrong.
-    package mutating func admit(
-        _ destinations: [String], joining members: [Server] = [], asVoters: Bool
-    ) async throws {
+    package mutating func admit(_ destinations: [String], at addresses: [String: String]) async throws {
         let architectures = try await packages().architectures
-        let admitted = try await ServerInspector(shell: shell, jump: record.jump).inspect(
-            destinations, for: record, joining: members, asVoters: asVoters,
-            architectures: architectures)
-        record.servers = servers + admitted
-        if record.step == .checking { record.step = .installing }
-        try save(record)
+        let (facts, complaints) = await describe(destinations, at: addresses)
+        try await admit(
+            survey(facts, besides: complaints, joining: NodeRoster(), asVoters: true, architectures: architectures))
+        guard facts.count == 1, addresses.isEmpty, let only = servers.first else { return }
+        if case let others = facts[0].addresses.filter({ $0 != only.address }), !others.isEmpty {
+            let choice = "--address would choose \(others.joined(separator: " or "))"
+            shell.onNews(only.name, .step("later servers must reach it at \(only.address); \(choice)"))
+        }
     }
 
-    /// Takes a new cluster to its first login. Returns that, and the recovery key if this call has made the cluster ready.
-    package mutating func create() async throws -> (visit: GatewayVisitor.Visit, recoveryKey: String?) {
+    private var inspector: ServerInspector { ServerInspector(shell: shell, jump: record.jump) }
+
+    private func describe(_ destinations: [String], at addresses: [String: String]) async -> ([ServerFacts], [String]) {
+        var (facts, complaints) = await inspector.describe(destinations)
+        for index in facts.indices { facts[index].wantedAddress = addresses[facts[index].destination] }
+        return (facts, complaints)
+    }
+
+    /// The newcomers must reach only the servers that are up. One that is down or retired must not keep its successor out.
+    ///
+    /// - Parameter complaints: those about the servers that have not answered.
+    private func survey(
+        _ facts: [ServerFacts], besides complaints: [String], joining roster: NodeRoster, asVoters: Bool,
+        architectures: [String]
+    ) throws -> ServerSurvey {
+        let survey: ServerSurvey
+        do {
+            survey = try ServerSurvey(
+                facts, for: record, joining: servers.filter { roster.isUp($0.name) }, asVoters: asVoters,
+                architectures: architectures, roster: roster)
+        } catch {
+            throw ServerSurvey.Unfit(complaints + error.complaints)
+        }
+        guard complaints.isEmpty else { throw ServerSurvey.Unfit(complaints) }
+        return survey
+    }
+
+    private mutating func admit(_ survey: ServerSurvey) async throws {
+        record.enter(try await survey.servers(after: inspector.reached(in: survey)))
+        if record.step == .checking { record.step = .installing }
+        try save(record)
+        for facts in survey.newcomers {
+            if let warning = facts.warningAboutSystem { shell.onNews(facts.destination, .warning(warning)) }
+        }
+    }
+
+    /// Takes a new cluster to its first login. Returns that, the doors as this computer finds them, and the recovery key if
+    /// this call has made the cluster ready.
+    package mutating func create() async throws -> (
+        visit: GatewayVisitor.Visit, doors: [DoorSighting], recoveryKey: String?
+    ) {
         if record.step == .installing, let first = servers.first {
             let (packages, record, entry) = (try await packages(), record, try entry())
             let results = await onEach([first]) { [self] server throws(BuildProblem) in
@@ -77,41 +119,112 @@ package struct ServerBuilder: Sendable {
             try await awaitNodes(servers, voters: record.order.voterCount, asking: voter)
             try advance(to: .loggingIn)
         }
-        let visit = try await logIn(at: target)
-        guard record.step != .ready else { return (visit, nil) }
+        // All that takes time comes before the key, which a repeated command would not print.
+        let doors = await lookAtDoors(of: servers)
+        let visit = try await logIn(at: target, mayRepeat: doors.contains { $0.answer == .accepted })
+        guard record.step != .ready else { return (visit, doors, nil) }
         (record.authority, record.link, record.restoration) = (visit.authority, visit.link, nil)
         let key = try await RemoteShell(target, shell).enrol(record)
         try advance(to: .ready)
-        return (visit, key)
+        return (visit, doors, key)
     }
 
-    /// Makes servers nodes of a cluster that is ready, and returns them. Those of an interrupted call go on where they were.
-    package mutating func add(_ destinations: [String], asVoters: Bool) async throws -> [Server] {
+    /// Tries the web ports of servers that have just joined.
+    package func lookAtDoors(of servers: [Server]) async -> [DoorSighting] {
+        for server in servers where server.publicAddress != nil && server.hasLeft != true {
+            shell.onNews(server.name, .step("trying its ports for visitors from this computer"))
+        }
+        var check = DoorCheck(shell: shell, jump: record.jump)
+        check.patienceSeconds = 60
+        return await check.look(at: servers)
+    }
+
+    /// Makes servers nodes of a cluster that is ready, and returns them. Those of an interrupted call go on where they were,
+    /// and one that was installed anew takes the place of its former node.
+    package mutating func add(_ destinations: [String], at addresses: [String: String], asVoters: Bool) async throws
+        -> [Server]
+    {
         let voter = try await RemoteShell(voter(), shell)
-        let live = try await voter.report().machines?.map(\.name) ?? []
-        let isWanted = { (server: Server) in
-            destinations.contains(server.destination) && (!server.hasJoined || live.contains(server.name))
+        let roster = try await voter.roster()
+        record.follow(roster)
+        let (facts, complaints) = await describe(destinations, at: addresses)
+        // Only the mark shows that a destination still leads to the installation that the record means.
+        let begun = facts.filter { $0.clusterMark == record.serverMark }.compactMap { facts in
+            servers.last { $0.destination == facts.destination && (!$0.hasJoined || roster.isUp($0.name)) }
         }
-        let begun = servers.filter(isWanted)
-        if let other = begun.first(where: { $0.isVoter != asVoters }) {
-            throw ServerSurvey.Unfit([
-                "\(other.destination): it was added as a \(other.isVoter ? "voter" : "worker"), which cannot be changed"
-            ])
+        try Self.requireSame(begun, at: addresses, asVoters: asVoters)
+        let new = facts.filter { facts in !begun.contains { $0.destination == facts.destination } }
+        if !new.isEmpty || !complaints.isEmpty {
+            let architectures = try await packages().architectures
+            let survey = try survey(
+                new, besides: complaints, joining: roster, asVoters: asVoters, architectures: architectures)
+            for (destination, former) in survey.predecessors.sorted(by: { $0.key < $1.key }) {
+                try await forget(former, for: destination, through: voter)
+            }
+            try await admit(survey)
         }
-        let new = destinations.filter { destination in !begun.contains { $0.destination == destination } }
-        if !new.isEmpty {
-            try await admit(
-                new, joining: servers.filter { live.contains($0.name) }, asVoters: asVoters)
-        }
-        let wanted = servers.filter(isWanted)
+        let names = destinations.compactMap { destination in servers.last { $0.destination == destination }?.name }
+        let wanted = servers.filter { names.contains($0.name) }
         try await join(wanted.filter { !$0.hasJoined }, through: voter)
         try await awaitNodes(wanted, voters: 1, asking: voter)
+        try await seat(wanted.filter(\.isVoter), through: voter)
+        _ = try await patiently { [record] () throws(BuildProblem) in try await voter.enrol(record) }
+        return servers.filter { names.contains($0.name) }
+    }
+
+    private static func requireSame(_ begun: [Server], at addresses: [String: String], asVoters: Bool) throws {
+        let complaints = begun.compactMap { server -> String? in
+            let start = "\(server.destination): it was added"
+            // A server that is taking a former voter's place has needed no --voter.
+            if server.isVoter != asVoters, server.hasJoined || asVoters {
+                return "\(start) as a \(server.isVoter ? "voter" : "worker"), which cannot be changed"
+            }
+            return server.agrees(with: addresses) ? nil : "\(start) at \(server.address), which cannot be changed"
+        }
+        guard complaints.isEmpty else { throw ServerSurvey.Unfit(complaints) }
+    }
+
+    /// Frees the name, the address and the seat of a former node. The cluster refuses that while the node runs.
+    private func forget(_ former: Predecessor, for destination: String, through voter: RemoteShell) async throws {
+        let deadline = SuspendingClock.now + Self.handOverLimit
+        if try await voter.roster().knows(former.name) {
+            let role = former.leavesVotersPlace ? "voter" : "node"
+            shell.onNews(destination, .step("it was installed anew, and takes the place of the \(role) \(former.name)"))
+            shell.onNews(
+                destination,
+                .warning(
+                    "it has none of \(former.name)'s volumes; megam backups restore INSTANCE fills those that megam status misses"
+                ))
+        }
+        try await poll(every: .seconds(2)) {
+            do throws(BuildProblem) {
+                let script = try await Script.forgetting(former, isKnown: voter.roster().knows(former.name))
+                try await voter.run("forget the former node \(former.name)", script.text)
+                return true
+            } catch {
+                guard .now < deadline, error.shellFailure == nil else { throw error }
+                return false
+            }
+        }
+    }
+
+    /// Lets new voters take the seats that there are, and warns of each one that gets none.
+    private func seat(_ new: [Server], through voter: RemoteShell) async throws {
+        guard !new.isEmpty else { return }
+        var roster = try await patiently { () throws(BuildProblem) in try await voter.roster() }
         // The store takes further voters only when told so. It must not shrink because some are down.
-        let report = try await voter.report()
-        let seats = ClusterOrder.seats(among: report.machines?.count(where: \.isVoter) ?? 0)
-        if asVoters, seats > report.voters { try await voter.run("add a seat", "gulpctl member voters \(seats)") }
-        _ = try await voter.enrol(record)
-        return servers.filter { server in wanted.contains { $0.name == server.name } }
+        if case let seats = ClusterOrder.seats(among: roster.liveVoters), seats > roster.wantedSeats {
+            try await voter.run("add a seat", "gulpctl member voters \(seats)")
+        }
+        try await poll(every: .seconds(1), atMost: Self.handOverLimit) {
+            roster = try await patiently { () throws(BuildProblem) in try await voter.roster() }
+            let waiting = new.filter { roster.seat(of: $0.name) == .coming }
+            for server in waiting { shell.onNews(server.name, .step("waiting for its seat in the store")) }
+            return waiting.isEmpty
+        }
+        for server in new {
+            if let warning = roster.seat(of: server.name).warning { shell.onNews(server.name, .warning(warning)) }
+        }
     }
 
     /// Removes the cluster from each server that answers. The record keeps the others.
@@ -120,9 +233,9 @@ package struct ServerBuilder: Sendable {
         record.isDestroyOrdered = true
         (record.link, record.restoration, record.awaitsVolumes) = (nil, nil, nil)
         try advance(to: .deleting)
-        let (all, script) = (servers, ServerScripts.removal(for: record, deletingData: deletingData))
+        let (all, script) = (servers, Script.removing(record, deletingData: deletingData).text)
         let results = await onEach(all) { [self] server throws(BuildProblem) in
-            try await remote(server).run("remove the packages", script, seconds: 1_800)
+            try await remote(server).run("remove the packages", script, seconds: 1_800, usesDpkg: true)
         }
         record.servers = zip(all, results).filter { (try? $1.get()) == nil }.map(\.0)
         if !servers.isEmpty { try save(record) }
@@ -146,7 +259,7 @@ package struct ServerBuilder: Sendable {
     }
 
     private func prepare(_ server: Server, with packages: PackageSource) async throws(BuildProblem) {
-        try await remote(server).run("take the cluster's mark", ServerScripts.claiming(for: record))
+        try await remote(server).run("take the cluster's mark", Script.claiming(for: record).text)
         try await remote(server).upload(packages)
     }
 
@@ -163,6 +276,7 @@ package struct ServerBuilder: Sendable {
             do { script = try ServerBoot(server, in: record).joining(by: String(url)) } catch {
                 throw BuildProblem(.creator, detail: "\(error)")
             }
+            shell.onNews(server.name, .step("installing the packages, and joining"))
             try await remote(server).boot(script)
             try await patiently { () throws(BuildProblem) in
                 try await voter.advertise(ServerHandover(record, advertising: server))
@@ -177,6 +291,7 @@ package struct ServerBuilder: Sendable {
     }
 
     private mutating func awaitNodes(_ wanted: [Server], voters: Int, asking voter: RemoteShell) async throws {
+        for server in wanted { shell.onNews(server.name, .step("waiting for its node and its tunnel")) }
         let report = try await report(of: voter, within: record.order.patienceSeconds) { report in
             let missing = wanted.map(\.name).filter { name in report.machines?.contains { $0.name == name } != true }
             if !missing.isEmpty { return "\(missing.joined(separator: ", ")) is no node yet" }
@@ -202,10 +317,10 @@ package struct ServerBuilder: Sendable {
     }
 
     /// The doors need a moment to serve the page. A computer that reaches only SSH gets no session.
-    private func logIn(at target: ShellTarget) async throws -> GatewayVisitor.Visit {
+    private func logIn(at target: ShellTarget, mayRepeat: Bool) async throws -> GatewayVisitor.Visit {
         let visitor = GatewayVisitor(try entry(), at: target, shell: shell)
         let first = try await patiently { () throws(BuildProblem) in try await visitor.visit() }
-        return first.session == nil ? try await visitor.visit() : first
+        return first.session == nil && mayRepeat ? try await visitor.visit() : first
     }
 
     /// Repeats a step while its problem may pass, for the time to join.
@@ -214,7 +329,12 @@ package struct ServerBuilder: Sendable {
         while true {
             do { return try await step() } catch {
                 guard error.kind == .unreachable else { throw error }
-                guard .now < deadline, (try? await Task.sleep(for: .seconds(1))) != nil else {
+                // A firewall that limits logins would count each try, and never let one in again.
+                let pause = Duration.seconds(error.shellFailure == nil ? 1 : 10)
+                if error.shellFailure != nil, let machine = error.machine {
+                    shell.onNews(machine, .step("waiting, because " + error.detail))
+                }
+                guard .now < deadline, (try? await Task.sleep(for: pause)) != nil else {
                     throw Self.lateness(error.detail)
                 }
             }

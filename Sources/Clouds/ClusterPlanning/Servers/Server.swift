@@ -1,4 +1,5 @@
 import CloudModel
+import HostPort
 import LaunchRecords
 
 /// A machine that a person rents or owns, and that their own SSH reaches.
@@ -14,6 +15,15 @@ package struct Server: Record {
     /// A voter also is a door, and runs the engine, a gateway and the analytics.
     package var isVoter: Bool
     package var hasJoined = false
+    /// Set once its node is forgotten or retired. It still has the packages and its data, so `destroy` must know it.
+    package var hasLeft: Bool?
+
+    /// Whether a repeated command names no other address for it.
+    ///
+    /// - Parameter addresses: by destination.
+    package func agrees(with addresses: [String: String]) -> Bool {
+        addresses[destination].map { IPNetwork($0) == IPNetwork(address) } ?? true
+    }
 }
 
 extension Cloud {
@@ -37,6 +47,37 @@ extension ClusterRecord {
     package mutating func learnServers(from other: ClusterRecord) {
         guard let own = servers, other.serverMark == serverMark else { return }
         servers = own + (other.servers ?? []).filter { server in !own.contains { $0.name == server.name } }
+    }
+
+    /// Notes that a server's node was forgotten or retired.
+    package mutating func noteDeparture(of name: String) {
+        guard let index = servers?.firstIndex(where: { $0.name == name && $0.hasJoined }) else { return }
+        servers?[index].hasLeft = true
+        let present = (servers ?? []).filter { $0.hasLeft != true }.compactMap(\.publicAddress)
+        if let address = servers?[index].publicAddress, !present.contains(address) {
+            doorAddresses?.removeAll { $0 == address }
+        }
+    }
+
+    /// Notes the departures that were ordered elsewhere, and the retirements that were taken back.
+    package mutating func follow(_ roster: NodeRoster) {
+        for (index, server) in (servers ?? []).enumerated() {
+            if roster.knows(server.name) { servers?[index].hasLeft = nil } else { noteDeparture(of: server.name) }
+        }
+    }
+
+    /// Adds servers. Each takes the place of the entry with its name, and ends others with its destination.
+    package mutating func enter(_ admitted: [Server]) {
+        var all = servers ?? []
+        for server in admitted {
+            all.removeAll { $0.destination == server.destination && $0.name != server.name }
+            if let index = all.firstIndex(where: { $0.name == server.name }) {
+                all[index] = server
+            } else {
+                all.append(server)
+            }
+        }
+        servers = all
     }
 
     /// The flags of `megam clusters create` that say what the cluster is.

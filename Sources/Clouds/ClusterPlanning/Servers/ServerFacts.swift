@@ -4,6 +4,11 @@ import LaunchRecords
 
 /// A server's answers about itself, from before anything is installed.
 package struct ServerFacts: Sendable {
+    /// The program that filters the packets which arrive at a server.
+    package enum Firewall: String, Codable, Sendable {
+        case ufw, firewalld, iptables, nftables
+    }
+
     /// Begins each line of the answer, so that the words of a login script do no harm.
     package static let mark = "megam-fact"
     /// The TCP ports at which servers reach each other beside the tunnel. A worker lacks the second.
@@ -25,6 +30,8 @@ package struct ServerFacts: Sendable {
     private let asked: ClosedRange<Int>
     /// The IP address to which this computer's SSH connects; nil behind a jump host.
     package var dialled: String?
+    /// The address for its node, if a person has named one.
+    package var wantedAddress: String?
 
     package init(of destination: String, answer: String, asked: ClosedRange<Int>) {
         self.destination = destination
@@ -44,7 +51,7 @@ package struct ServerFacts: Sendable {
 
     static func isPrivate(_ address: String) -> Bool { privateRanges.contains { $0.contains(address) } }
 
-    private func text(_ name: String) -> String? { values[name]?.first }
+    func text(_ name: String) -> String? { values[name]?.first }
 
     private func number(_ name: String) -> Int? {
         text(name).flatMap { Int($0) }.flatMap { (0..<1 << 50).contains($0) ? $0 : nil }
@@ -53,14 +60,37 @@ package struct ServerFacts: Sendable {
     package var hostName: String { text("host") ?? "" }
     /// Two destinations with one boot id are the same machine.
     var boot: String? { text("boot") }
-    /// Whether it has a firewall for arriving packets that does not know the tunnel.
-    var hasFirewall: Bool { text("firewall") != nil }
+    var filter: Firewall? { text("filter").flatMap(Firewall.init) }
+    /// The ``ClusterRecord/serverMark`` of the cluster to which it belongs.
+    package var clusterMark: String? { text("cluster") }
 
-    /// The addresses at which others may reach it: private ones first, and then IPv4 first.
+    /// Returns the program that listens at a port such as `80` or `2390/udp`.
+    func program(atPort port: String) -> String? {
+        values["port"]?.first { $0.prefix { $0 != " " } == port }.map {
+            String($0.split(separator: " ").dropFirst().first ?? "another program")
+        }
+    }
+
+    private var allAddresses: [String] { (values["address"] ?? []).filter(IPNetwork.isAddress) }
+
+    /// Returns an address as the server spells it; nil if it does not have it.
+    func own(_ address: String) -> String? { allAddresses.first { IPNetwork($0) == IPNetwork(address) } }
+
+    /// Orders the kinds of addresses: private ones first, and then IPv4 first.
+    static func rank(_ address: String) -> Int { (isPrivate(address) ? 0 : 2) + (address.contains(":") ? 1 : 0) }
+
+    /// The addresses at which others may reach it, by their ``rank(_:)``.
     package var addresses: [String] {
-        let all = (values["address"] ?? []).filter(IPNetwork.isAddress)
-        func rank(_ address: String) -> Int { (Self.isPrivate(address) ? 0 : 2) + (address.contains(":") ? 1 : 0) }
-        return (0...3).flatMap { wanted in all.filter { rank($0) == wanted }.prefix(Self.mostAddresses / 2) }
+        (0...3).flatMap { wanted in allAddresses.filter { Self.rank($0) == wanted }.prefix(Self.mostAddresses / 2) }
+    }
+
+    /// The address that a later server most likely reaches, while there is none to try it.
+    ///
+    /// A provider's private address may lead nowhere, so it counts only if SSH has come in by it, or behind NAT.
+    var mostReachableAddress: String? {
+        let tried = dialled.flatMap(own)
+        if let tried, !tried.contains(":") { return tried }
+        return addresses.first { !Self.isPrivate($0) && !$0.contains(":") } ?? tried ?? addresses.first
     }
 
     /// The address at which the internet reaches it. A machine behind NAT does not know it, but SSH does.
@@ -76,11 +106,8 @@ package struct ServerFacts: Sendable {
     ///
     /// - Parameter architectures: those of the packages.
     package func complaints(joining record: ClusterRecord, asVoter isVoter: Bool, architectures: [String]) -> [String] {
-        let system = (text("system") ?? "an unknown system").split(separator: " ").map(String.init)
-        guard system.first == "debian", system.dropFirst().first.flatMap(DebianRelease.init(named:)) != nil else {
-            return ["it runs \(system.joined(separator: " ")); install Debian 12 or 13"]
-        }
-        if let mark = text("cluster") {
+        if let complaintAboutSystem { return [complaintAboutSystem] }
+        if let mark = clusterMark {
             if mark == record.serverMark {
                 return [
                     "it is or was a node of this cluster; start its gulpd, or if it was retired, install its system anew"
@@ -112,10 +139,13 @@ package struct ServerFacts: Sendable {
             found.append("it has only \(memory >> 10) MiB of memory; take a machine with at least 1 GiB")
         }
         if addresses.isEmpty { found.append("it shows no address; bring its network up, and install iproute2") }
+        if let wantedAddress, own(wantedAddress) == nil {
+            found.append(
+                "it lacks the address \(wantedAddress); give --address one of \(addresses.joined(separator: ", "))")
+        }
         let tcp = Self.ports(ofVoter: isVoter) + (isVoter ? Self.servicePorts + MachineRequest.webPorts : [])
         for port in tcp.map(String.init) + ["\(NetworkSettings.port)/udp"] {
-            guard let holder = values["port"]?.first(where: { $0.prefix { $0 != " " } == port }) else { continue }
-            let program = holder.split(separator: " ").dropFirst().first ?? "another program"
+            guard let program = program(atPort: port) else { continue }
             found.append("\(program) uses its port \(port); stop that, or move it to another port")
         }
         return found

@@ -24,47 +24,88 @@ package struct ServerSurvey: Sendable {
     private static let portsOfMembers = [2379, 2390]
 
     package let newcomers: [ServerFacts]
+    /// The former nodes of the newcomers that were installed anew, by destination. They must be gone before the probes.
+    package let predecessors: [String: Predecessor]
     private let record: ClusterRecord
+    private let roster: NodeRoster
     /// The servers of the cluster that answer.
     private let members: [Server]
-    package let areVoters: Bool
+    private let areVoters: Bool
 
     /// - Throws: all complaints that need no probe.
     package init(
         _ newcomers: [ServerFacts], for record: ClusterRecord, joining members: [Server], asVoters: Bool,
-        architectures: [String]
+        architectures: [String], roster: NodeRoster = NodeRoster()
     )
         throws(Unfit)
     {
-        self.newcomers = newcomers
-        self.record = record
-        self.members = members
-        areVoters = asVoters
+        var predecessors: [String: Predecessor] = [:]
         var complaints: [String] = []
         for (index, facts) in newcomers.enumerated() {
-            var own = facts.complaints(joining: record, asVoter: asVoters, architectures: architectures)
+            let former = Predecessor(of: facts, in: record, roster)
+            if let former, !predecessors.values.contains(former) { predecessors[facts.destination] = former }
+            let isVoter = asVoters || predecessors[facts.destination]?.leavesVotersPlace == true
+            var own = facts.complaints(joining: record, asVoter: isVoter, architectures: architectures)
             if let twin = newcomers.prefix(index).first(where: { $0.boot != nil && $0.boot == facts.boot }) {
                 own = ["it is the same machine as \(twin.destination); name each one once"]
+            }
+            // The name may lead to another machine now, while the former one is only switched off.
+            let namesake = record.servers?.last {
+                $0.destination == facts.destination && roster.knows($0.name) && $0.name != former?.name
+            }
+            if own.isEmpty, let namesake {
+                own = [
+                    "it was the node \(namesake.name), but has neither that one's data nor its address; "
+                        + "if that machine is gone for good, run megam nodes forget \(namesake.name), and repeat this"
+                ]
             }
             complaints += own.map { "\(facts.destination): \($0)" }
         }
         guard complaints.isEmpty else { throw Unfit(complaints) }
+        self.newcomers = newcomers
+        self.predecessors = predecessors
+        self.record = record
+        self.roster = roster
+        // The lease of a former node may not have ended yet.
+        self.members = members.filter { member in !predecessors.values.contains { $0.name == member.name } }
+        areVoters = asVoters
+    }
+
+    /// Whether a newcomer may vote.
+    package func isVoter(_ destination: String) -> Bool {
+        areVoters || predecessors[destination]?.leavesVotersPlace == true
+    }
+
+    private var isAlone: Bool { newcomers.count == 1 && members.isEmpty }
+
+    /// Returns the addresses that a newcomer's node may get, the best first.
+    private func candidates(of facts: ServerFacts) -> [String] {
+        if let wanted = facts.wantedAddress { return [facts.own(wanted)].compactMap(\.self) }
+        if isAlone { return [facts.mostReachableAddress].compactMap(\.self) }
+        // Nodes should not call each other partly in a private network and partly across the internet.
+        let kinds = Set(members.map { ServerFacts.rank($0.address) })
+        let alike = facts.addresses.filter { kinds.contains(ServerFacts.rank($0)) }
+        return alike + facts.addresses.filter { !alike.contains($0) }
     }
 
     package var probes: [Probe] {
-        let inwards = newcomers.flatMap { facts in facts.addresses.flatMap { probes(to: facts, at: $0) } }
+        let inwards = newcomers.flatMap { facts in candidates(of: facts).flatMap { probes(to: facts, at: $0) } }
         return inwards + probesToMembers
     }
 
     private func probes(to facts: ServerFacts, at address: String) -> [Probe] {
-        (newcomers.map(\.destination) + members.map(\.destination)).filter { $0 != facts.destination }.flatMap {
+        let ports = ServerFacts.ports(ofVoter: isVoter(facts.destination))
+        func connections(from origin: String) -> [Probe] {
+            ports.map { Probe(from: origin, to: facts.destination, address: address, port: $0, expectsAnswer: true) }
+        }
+        // The programs of one server call each other at its address too.
+        if isAlone { return connections(from: facts.destination).filter { $0.port != ServerFacts.innerPort } }
+        return (newcomers.map(\.destination) + members.map(\.destination)).filter { $0 != facts.destination }.flatMap {
             other in
             let tunnel = Probe(
                 from: other, to: facts.destination, address: address, port: NetworkSettings.port, expectsAnswer: false,
                 isUDP: true)
-            return ServerFacts.ports(ofVoter: areVoters).map {
-                Probe(from: other, to: facts.destination, address: address, port: $0, expectsAnswer: true)
-            } + [tunnel]
+            return connections(from: other) + [tunnel]
         }
     }
 
@@ -84,30 +125,35 @@ package struct ServerSurvey: Sendable {
     package func servers(after reached: Set<Probe>) throws(Unfit)
         -> [Server]
     {
-        var complaints = Self.complaints(about: probesToMembers.filter { !reached.contains($0) })
-        var taken = Set((record.servers ?? []).map(\.name))
+        var complaints = self.complaints(about: probesToMembers.filter { !reached.contains($0) }, reached)
+        var taken = Set((record.servers ?? []).map(\.name)).union(roster.names)
         let hasPublic =
             newcomers.contains { $0.publicAddress != nil }
             || members.contains { $0.publicAddress.map(ServerFacts.isPrivate) == false }
         var servers: [Server] = []
         for facts in newcomers {
             // An address counts if everybody gets through to it. A closed port must not lead to the next one, which may be public.
-            let shared = facts.addresses.first { address in
+            let shared = candidates(of: facts).first { address in
                 Dictionary(grouping: probes(to: facts, at: address), by: \.from).values.allSatisfy {
                     $0.contains(where: reached.contains)
                 }
             }
-            guard let address = shared ?? facts.addresses.first else { continue }
-            let failed = probes(to: facts, at: address).filter { !reached.contains($0) }
-            complaints += Self.complaints(about: failed.filter { $0.port != ServerFacts.innerPort })
-            // The provider's firewall sees only the tunnel, but the server's own sees the packets inside.
-            if facts.hasFirewall, failed.contains(where: { $0.port == ServerFacts.innerPort }) {
-                let name = NetworkSettings.interface
+            let likeliest = members.isEmpty && facts.wantedAddress == nil ? facts.mostReachableAddress : nil
+            guard let address = shared ?? likeliest ?? candidates(of: facts).first else { continue }
+            let former = predecessors[facts.destination]
+            if let holder = roster.nodes.first(where: { $0.record.address == address && $0.record.name != former?.name }
+            ) {
+                let name = holder.record.name
                 complaints.append(
-                    "\(facts.destination): its firewall would close the private network; let it accept all on the interface \(name), as by ufw allow in on \(name)"
-                )
+                    "\(facts.destination): the node \(name) has its address \(address) too; "
+                        + (holder.up
+                            ? "" : "if that machine is gone for good, run megam nodes forget \(name), or else ")
+                        + "give it another one by --address")
+                continue
             }
-            let name = record.nodeName(forHost: facts.hostName, besides: taken)
+            let failed = probes(to: facts, at: address).filter { !reached.contains($0) }
+            complaints += self.complaints(about: failed.filter { $0.port != ServerFacts.innerPort }, reached)
+            let name = former?.name ?? record.nodeName(forHost: facts.hostName, besides: taken)
             taken.insert(name)
             // DNS must not mix addresses that the internet reaches with others.
             let own = facts.dialled.flatMap { facts.addresses.contains($0) ? $0 : nil } ?? address
@@ -115,17 +161,32 @@ package struct ServerSurvey: Sendable {
             servers.append(
                 Server(
                     destination: facts.destination, name: name, address: address,
-                    publicAddress: areVoters ? outer : nil, isVoter: areVoters))
+                    publicAddress: isVoter(facts.destination) ? outer : nil, isVoter: isVoter(facts.destination)))
         }
         guard complaints.isEmpty else { throw Unfit(complaints) }
         return servers
     }
 
-    private static func complaints(about failed: [Probe]) -> [String] {
-        Dictionary(grouping: failed) { [$0.to, $0.from, $0.address] }.map { way, probes in
-            let ports = probes.map { "\($0.isUDP ? "UDP" : "TCP") \($0.port)" }.sorted()
-            return
-                "\(way[0]): \(way[1]) cannot reach it at \(way[2]), \(ports.joined(separator: ", ")); open that between the servers"
+    private func complaints(about failed: [Probe], _ reached: Set<Probe>) -> [String] {
+        Dictionary(grouping: failed) { [$0.to, $0.from, $0.address] }.values.compactMap { probes -> String? in
+            guard let way = probes.first else { return nil }
+            let ports = probes.map { "\($0.isUDP ? "UDP" : "TCP") \($0.port)" }.sorted().joined(separator: ", ")
+            let who = way.from == way.to ? "it cannot reach itself" : "\(way.from) cannot reach it"
+            return "\(way.to): \(who) at \(way.address), \(ports); \(advice(for: way, reached))"
         }.sorted()
+    }
+
+    private func advice(for way: Probe, _ reached: Set<Probe>) -> String {
+        if way.from == way.to { return "let its firewall accept all on the interface lo" }
+        let newcomer = newcomers.first { $0.destination == way.to }
+        let isCut = !reached.contains { $0.from == way.from && $0.to == way.to && $0.address == way.address }
+        if isCut, ServerFacts.isPrivate(way.address), newcomer?.filter == nil {
+            return
+                "nothing gets through to this private address, so put both servers into its network, or open that between them"
+        }
+        guard let newcomer else { return "open that between the servers" }
+        return "open that between the servers, "
+            + (newcomer.filter.map { "in its \($0.rawValue) and at your provider" }
+                ?? "at your provider: no firewall was found on it")
     }
 }

@@ -24,6 +24,7 @@ struct ClusterDesk: Printing {
     let files: KeptFiles<ClusterRecord>
     let jump: String?
     private let isForPlatform: Bool
+    private let connections = SharedConnections()
 
     init(_ options: ClustersCommand.Options, _ environment: [String: String], _ console: any Console) throws {
         self.console = console
@@ -59,8 +60,16 @@ struct ClusterDesk: Printing {
         return finder
     }
 
-    func shell(of name: String) throws -> SecureShell {
-        SecureShell(folder: try files.path(name, "ssh"), environment: environment)
+    /// The machines' warnings always reach the console, and their steps go to `progress`.
+    func shell(of name: String, progress: StepPrinter? = nil) throws -> SecureShell {
+        var shell = SecureShell(folder: try files.path(name, "ssh"), environment: environment, connections: connections)
+        shell.onNews = { [console] machine, news in
+            switch news {
+            case .step(let text): progress?.tell("\(machine): \(text)")
+            case .warning(let text): console.complain(printable("warning: \(machine): \(text)"))
+            }
+        }
+        return shell
     }
 
     func visit(by finder: MachineFinder) async throws -> GatewayVisitor.Visit {
@@ -72,9 +81,12 @@ struct ClusterDesk: Printing {
 
     /// Saves the authority and perhaps the login, and says how to get in.
     ///
-    /// - Parameter visit: nil if a platform has tried the login.
+    /// - Parameters:
+    ///   - visit: nil if a platform has tried the login.
+    ///   - doors: the web ports of a cluster of servers, if they were tried already.
     func welcome(
-        to entry: ClusterEntry, _ visit: GatewayVisitor.Visit?, replacingLogin: Bool, recoveryKey: String? = nil
+        to entry: ClusterEntry, _ visit: GatewayVisitor.Visit?, replacingLogin: Bool, recoveryKey: String? = nil,
+        doors: [DoorSighting]? = nil
     ) async throws {
         let authority = try files.path(entry.name, "crt")
         try files.write(Array((visit?.authority ?? entry.authority ?? "").utf8), to: authority)
@@ -89,6 +101,10 @@ struct ClusterDesk: Printing {
         }
         var welcome = Welcome(entry, visit, authorityFile: authority, isLoggedIn: isLoggedIn)
         welcome.recoveryKey = recoveryKey
+        welcome.doors = doors
+        if doors == nil, let servers = entry.servers, visit?.session == nil {
+            welcome.doors = await DoorCheck(shell: try shell(of: entry.name), jump: entry.jump).look(at: servers)
+        }
         let login = "megam clusters login \(entry.name)" + (isForPlatform ? " --platform" : "")
         try print(welcome) { welcome.lines(loginCommand: login).map { printable($0) + "\n" }.joined() }
         for name in ["MEGAM_ENDPOINTS", "MEGAM_GATEWAY"] where isLoggedIn && environment.setting(name) != nil {

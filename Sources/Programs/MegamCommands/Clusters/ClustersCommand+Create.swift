@@ -27,13 +27,17 @@ extension ClustersCommand {
         @Option(help: "A cloud of megam clouds, or a kind such as local or ec2.") var cloud: String?
         @Option(help: "In place of a cloud: your own servers with commas between, each as [USER@]HOST[:PORT].") var ssh:
             String?
+        @Option(help: ArgumentHelp(ServerCreator.addressHelp)) var address: String?
         @Flag(help: "Join the machines by a private network of WireGuard, as --ssh always does.") var wireguard = false
         @Option(help: "The machines that hold the store and run engines (default: 3).") var machines: Int?
         @Option(help: "The cloud's type of machine (default: the driver's).") var size: String?
         @Option(help: "An image of Debian 12 or 13 with cloud-init (default: the cloud's newest).") var image: String?
         @Option(help: "The size of each machine's disk (default: 30GiB).") var disk: String?
         @Option(help: "Zones with commas between (default: all).") var zones: String?
-        @Option(help: "The folder or URL of the Debian packages (default: .build/packages, /var/lib/megam/packages).")
+        @Option(
+            help:
+                "The folder or URL of the Debian packages (default: .build/packages, that of install.sh, /var/lib/megam/packages)."
+        )
         var packages: String?
         @Option(help: "The most workers to add for launches that do not fit (default: 10).") var maximum: Int?
         @Option(help: "How long a machine may take to boot and join (default: 15m).", transform: duration)
@@ -51,7 +55,10 @@ extension ClustersCommand {
             guard (cloud == nil) != (ssh == nil) else {
                 throw CommandFailure(.usage, "give either --cloud CLOUD or --ssh SERVER,…")
             }
-            guard let ssh else { return nil }
+            guard let ssh else {
+                guard address == nil else { throw CommandFailure(.usage, "--address is only for --ssh; leave it out") }
+                return nil
+            }
             let ofClouds = [
                 "machines": machines != nil, "size": size != nil, "image": image != nil, "disk": disk != nil,
                 "zones": zones != nil,
@@ -60,7 +67,7 @@ extension ClustersCommand {
             if let flag = ofClouds.filter(\.value).keys.min() {
                 throw CommandFailure(.usage, "--\(flag) is only for --cloud; leave it out")
             }
-            return try ServerCreator.Choice(ssh, field: "--ssh")
+            return try ServerCreator.Choice(ssh, addresses: address, field: "--ssh")
         }
 
         private func unchecked(named name: String) throws -> ClusterOrder {

@@ -62,11 +62,21 @@ struct LaptopCreator: ClusterCreator {
         try await welcome(to: order.name, after: builder, recoveryKey: builder.recoveryKey)
     }
 
-    /// Returns the place of the packages: the given one, that of an interrupted command, or those of `make deb`.
+    /// Returns the place of the packages: the given one, that of an interrupted command, those of `make deb`, or that of install.sh.
     static func packages(_ given: String?, after former: ClusterRecord?) -> String? {
         if let given { return absolute(given) }
         if let former { return former.order.packages }
-        return access(builtPackages, F_OK) == 0 ? absolute(builtPackages) : nil
+        return access(builtPackages, F_OK) == 0 ? absolute(builtPackages) : placeOfInstallation
+    }
+
+    /// install.sh notes beside this program from where it has installed it. The packages of the same build are there.
+    private static var placeOfInstallation: String? {
+        guard let program = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe") else {
+            return nil
+        }
+        let prefix = URL(fileURLWithPath: program).deletingLastPathComponent().deletingLastPathComponent().path
+        let note = try? String(contentsOfFile: prefix + "/share/megam/packages-place", encoding: .utf8)
+        return note?.split(whereSeparator: \.isNewline).first.map(String.init)
     }
 
     func welcome(to name: String, after builder: ClusterBuilder, recoveryKey: String?) async throws {
@@ -185,22 +195,7 @@ struct LaptopCreator: ClusterCreator {
 
     /// Keeps a second megam from working on the same cluster. The lock ends with the process.
     func locking(_ name: String, _ work: () async throws -> Void) async throws {
-        let path = try desk.files.path(name, "lock")
-        desk.files.makeFolder()
-        let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
-        guard file >= 0 else {
-            throw CommandFailure(
-                .failed,
-                "\(path) cannot be written: \(String(cString: strerror(errno))); XDG_CONFIG_HOME names another place")
-        }
-        defer { close(file) }
-        var status = stat()
-        // The last holder may have deleted the file since it was opened.
-        guard lockf(file, F_TLOCK, 0) == 0, fstat(file, &status) == 0, status.st_nlink > 0 else {
-            throw CommandFailure(.failed, "another megam works on the cluster \(name); wait for it, or interrupt it")
-        }
-        defer { unlink(path) }
-        try await work()
+        try await desk.files.locking(name, work)
     }
 
     private func isLocked(_ name: String) throws -> Bool {

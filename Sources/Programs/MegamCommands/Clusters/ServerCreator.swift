@@ -2,15 +2,18 @@ import CloudModel
 import CloudOperations
 import ClusterBuilding
 import ClusterPlanning
+import HostPort
 
 /// Creates, grows and destroys the clusters on a person's own servers. It keeps their records beside those of clouds.
 struct ServerCreator {
     /// The servers that a command names.
     struct Choice {
         var destinations: [String]
+        /// The addresses that a person has named for their nodes, by destination.
+        var addresses: [String: String] = [:]
 
         /// - Parameter field: the flag or argument, for errors.
-        init(_ list: String, field: String) throws {
+        init(_ list: String, addresses named: String?, field: String) throws {
             destinations = list.split(separator: ",").map { $0.filter { $0 != " " } }
             guard (1...9).contains(destinations.count), Set(destinations).count == destinations.count,
                 destinations.allSatisfy(ShellTarget.isJump)
@@ -20,8 +23,19 @@ struct ServerCreator {
                     "\(field): give 1 to 9 different servers with commas between, each as [USER@]HOST[:PORT] or a host of your ~/.ssh/config"
                 )
             }
+            guard let named else { return }
+            let all = named.split(separator: ",").map { $0.filter { $0 != " " } }
+            guard all.count == destinations.count, all.allSatisfy(IPNetwork.isAddress) else {
+                throw CommandFailure(
+                    .usage, "--address: give one IP address for each server, in their order and with commas between")
+            }
+            addresses = Dictionary(uniqueKeysWithValues: zip(destinations, all))
         }
     }
+
+    /// The help of `--address`.
+    static let addressHelp =
+        "The servers' own IP addresses at which they reach each other, in their order (default: found by trying)."
 
     let laptop: LaptopCreator
     private let progress: StepPrinter
@@ -54,6 +68,11 @@ struct ServerCreator {
                 else {
                     throw CommandFailure(.failed, record.refusalOfOtherFlags)
                 }
+                if let other = record.servers?.first(where: { !$0.agrees(with: choice.addresses) }) {
+                    throw CommandFailure(
+                        .failed,
+                        "--address: \(other.name) has \(other.address); to change that, destroy \(record) first")
+                }
             }
             record.resume(with: order, jump: desk.jump)
             record.order.packages = order.packages
@@ -68,17 +87,18 @@ struct ServerCreator {
             if choice.destinations.count == 2 { warnOfOneVote() }
             progress.tell("checking \(some(choice.destinations))")
             try await explaining {
-                try await builder.admit(choice.destinations, asVoters: true)
+                try await builder.admit(choice.destinations, at: choice.addresses)
             }
         } else if !start.step.isFinal {
             progress.tell(ClusterSummary(start).doing)
         }
-        let (visit, key) = try await explaining(
+        let (visit, doors, key) = try await explaining(
             outcome: "Repeat the command to go on, or run megam clusters destroy \(start.name)."
         ) { try await builder.create() }
         for warning in builder.record.warnings { desk.console.complain(printable("warning: \(warning)")) }
         try await desk.welcome(
-            to: visit.entry, visit, replacingLogin: false, recoveryKey: start.restoration == nil ? key : nil)
+            to: visit.entry, visit, replacingLogin: false, recoveryKey: start.restoration == nil ? key : nil,
+            doors: doors)
         return builder.record
     }
 
@@ -94,11 +114,15 @@ struct ServerCreator {
             }
             record.jump = desk.jump ?? record.jump
             record.order.packages = LaptopCreator.packages(packages, after: record)
-            if !asVoters, record.servers?.count(where: \.isVoter) == 2 { warnOfOneVote() }
             var builder = try builder(for: record)
             progress.tell("checking and installing \(some(choice.destinations))")
             added = try await explaining(outcome: "Repeat the command to go on.") {
-                try await builder.add(choice.destinations, asVoters: asVoters)
+                try await builder.add(choice.destinations, at: choice.addresses, asVoters: asVoters)
+            }
+            let voters = builder.record.servers?.count { $0.isVoter && $0.hasLeft != true }
+            if voters == 2, !added.contains(where: \.isVoter) { warnOfOneVote() }
+            for warning in DoorSighting.warnings(about: await builder.lookAtDoors(of: added)) {
+                desk.console.complain(printable("warning: \(warning)"))
             }
         }
         return added
@@ -109,7 +133,11 @@ struct ServerCreator {
             guard var record = try desk.files.read(name) else { return }
             record.jump = desk.jump ?? record.jump
             desk.tell("This stops the applications of \(name), and removes its programs from these servers:")
-            for server in record.servers ?? [] { desk.tell("    \(server.name)  \(server.destination)") }
+            for server in record.servers ?? [] {
+                desk.tell(
+                    "    \(server.name)  \(server.destination)" + (server.hasLeft == true ? "  (no node any more)" : "")
+                )
+            }
             if deletesData { desk.tell("It deletes their volumes, the store and its backups on them.") }
             try desk.console.confirm([], isGiven: isConfirmed)
             let question = "Their volumes and the store can stay on the servers, in \(ServerBuilder.keptFolder)."
@@ -136,7 +164,8 @@ struct ServerCreator {
     }
 
     private func builder(for record: ClusterRecord) throws -> ServerBuilder {
-        ServerBuilder(record, shell: try desk.shell(of: record.name)) { [files = desk.files, progress] record in
+        ServerBuilder(record, shell: try desk.shell(of: record.name, progress: progress)) {
+            [files = desk.files, progress] record in
             try files.write(record.json, to: files.path(record.name))
             if !record.step.isFinal { progress.tell(ClusterSummary(record).doing) }
         }

@@ -4,7 +4,7 @@ import ClusterPlanning
 /// The last words of `clusters create` and `clusters login`: what to put into DNS, and how to get in.
 struct Welcome: Encodable {
     private enum CodingKeys: CodingKey {
-        case name, url, link, authorityFile, isLoggedIn, addresses, dns, page, recoveryKey
+        case name, url, link, authorityFile, isLoggedIn, addresses, dns, page, recoveryKey, doors
     }
 
     private let name: String
@@ -16,8 +16,11 @@ struct Welcome: Encodable {
     private let dns: [String]?
     private let page: String?
     var recoveryKey: String?
+    /// The web ports of a cluster of servers, as this computer has found them.
+    var doors: [DoorSighting]?
     private let hasAcme: Bool
     private let isOutOfReach: Bool
+    private let loginFailure: String?
 
     init(_ entry: ClusterEntry, _ visit: GatewayVisitor.Visit?, authorityFile: String, isLoggedIn: Bool) {
         let entry = visit?.entry ?? entry
@@ -31,6 +34,7 @@ struct Welcome: Encodable {
         page = entry.page
         hasAcme = entry.hasAcme == true
         isOutOfReach = visit != nil && visit?.session == nil
+        loginFailure = visit?.failure
     }
 
     static func lines(aboutKey key: String) -> [String] {
@@ -44,8 +48,18 @@ struct Welcome: Encodable {
     func lines(loginCommand: String) -> [String] {
         var login =
             isLoggedIn ? "megam is logged in to it." : "megam keeps its login; `\(loginCommand)` switches to it."
-        if isOutOfReach { login = "megam cannot reach \(url); use a VPN or https_proxy, and run `\(loginCommand)`." }
-        var lines = ["\(name) is ready. \(login)"]
+        let closed = DoorSighting.warnings(about: doors ?? [])
+        if isOutOfReach, !closed.isEmpty {
+            login = "megam cannot reach \(url) yet. Fix this, and run `\(loginCommand)`:"
+        } else if isOutOfReach, doors?.isEmpty == false {
+            login =
+                "Its ports are open, but the login has failed (\(loginFailure ?? "no answer")); run `\(loginCommand)`."
+        } else if isOutOfReach {
+            login = "megam cannot reach \(url); use a VPN or https_proxy, and run `\(loginCommand)`."
+        } else if !closed.isEmpty {
+            login += " But visitors may not get in:"
+        }
+        var lines = ["\(name) is ready. \(login)"] + closed.map { "    \($0)" }
         if let recoveryKey {
             lines +=
                 Self.lines(aboutKey: recoveryKey) + [

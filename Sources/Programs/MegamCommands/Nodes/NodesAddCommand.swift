@@ -3,17 +3,19 @@ import CloudOperations
 
 struct NodesAddCommand: ClustersSubcommand {
     static let configuration = command(
-        "add", "Add your own servers to a cluster that megam clusters create --ssh has made.")
+        "add",
+        "Add your own servers to a cluster that megam clusters create --ssh has made, or one that was installed anew.")
 
     @Argument(help: "The servers with commas between, each as [USER@]HOST[:PORT] or a host of your ~/.ssh/config.")
     var servers: String
     @Flag(help: "Make them voters, with ingress, an engine and a gateway. Voters are fully trusted.") var voter = false
+    @Option(help: ArgumentHelp(ServerCreator.addressHelp)) var address: String?
     @Option(help: "The cluster (default: this computer's only cluster of servers).") var cluster: String?
     @Option(help: "The folder or URL of the Debian packages (default: that of the creation).") var packages: String?
     @OptionGroup var options: ClustersCommand.Options
 
     func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
-        let choice = try ServerCreator.Choice(servers, field: "the servers")
+        let choice = try ServerCreator.Choice(servers, addresses: address, field: "the servers")
         let laptop = try creator.onThisComputer
         let names = try cluster.map { [$0] } ?? desk.files.list().filter { $0.servers != nil }.map(\.name)
         guard let name = names.first else {

@@ -77,8 +77,8 @@ struct NodesForgetCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "forget", abstract: "Forget a node that is permanently down.",
         discussion: """
-            Its record goes, so that nobody waits for it any longer. A secure cluster also revokes the machine, which \
-            can then return only with a new data directory and a join URL.
+            Its record goes, so that nobody waits for it any longer. A secure cluster also frees its seat in the store and \
+            revokes the machine, which can then return only with a new data directory and a join URL.
 
             \(CommandStatus.help)
             """)
@@ -90,6 +90,7 @@ struct NodesForgetCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         try await session.cluster.forget(node: name)
+        await session.noteDeparture(of: name)
         session.tell { try session.print(["node": name]) { "forgot \(name)\n" } }
     }
 }

@@ -37,7 +37,10 @@ struct NodesRetireCommand: StoreCommand {
         var told: String?
         while true {
             if let retiring = try await advance(session, hasBegun: told != nil) {
-                if retiring.stage == .retired { return conclude(retiring, session) }
+                if retiring.stage == .retired {
+                    await session.noteDeparture(of: name)
+                    return conclude(retiring, session)
+                }
                 if told == nil, retiring.stage == .draining, let warning = await session.cluster.engineWarning() {
                     session.warn([warning])
                 }

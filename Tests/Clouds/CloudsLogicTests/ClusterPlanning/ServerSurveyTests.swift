@@ -7,10 +7,11 @@ import Testing
 
 private let fit = [
     "system": "debian 13", "architecture": "amd64", "init": "systemd", "time": "1000", "free-kib": "9000000",
-    "memory-kib": "2000000", "host": "Debian.example.com",
+    "memory-kib": "2000000", "host": "Debian.example.com", "installer": "apt", "version-glibc": "2.41",
+    "version-systemd": "257", "version-podman": "5.4.2+ds1-2",
 ]
 
-private func facts(_ name: String, _ addresses: [String], _ changes: [String: String] = [:], dialled: String? = nil)
+func serverFacts(_ name: String, _ addresses: [String], _ changes: [String: String] = [:], dialled: String? = nil)
     -> ServerFacts
 {
     let pairs = fit.merging(changes) { $1 }.map { "\($0) \($1)" } + addresses.map { "address \($0)" } + ["boot \(name)"]
@@ -38,7 +39,9 @@ private func facts(_ name: String, _ addresses: [String], _ changes: [String: St
     }
 
     @Test(arguments: [
-        ("system", "ubuntu 24.04", "it runs ubuntu 24.04"), ("system", "debian 11", "install Debian 12 or 13"),
+        ("version-glibc", "2.35", "glibc 2.35 where 2.36"),
+        ("version-podman", "3.4.4+ds1-1ubuntu1", "podman 3.4.4 where 4.3"),
+        ("version-systemd", "249", "systemd 249"), ("installer", "dnf", "has no apt"),
         ("architecture", "arm64", "packages for arm64"), ("time", "1031", "31 s ahead"), ("time", "900", "90 s behind"),
         ("free-kib", "1048576", "only 1024 MiB free"), ("memory-kib", "500000", "only 488 MiB"),
         ("init", "other", "systemd"),
@@ -47,13 +50,15 @@ private func facts(_ name: String, _ addresses: [String], _ changes: [String: St
     ])
     func eachFaultIsNamedWithItsServer(name: String, value: String, expected: String) {
         let said = complaints {
-            try admit([facts("a", ["10.0.0.1"], ["port": "4430 x"]), facts("b", ["10.0.0.2"], [name: value])])
+            try admit([
+                serverFacts("a", ["10.0.0.1"], ["port": "4430 x"]), serverFacts("b", ["10.0.0.2"], [name: value]),
+            ])
         }
         #expect(said.count == 1 && said.allSatisfy { $0.hasPrefix("b: ") && $0.contains(expected) })
     }
 
     @Test func theServersUseThePrivateAddressThatAllReach() throws {
-        let all = [1, 2].map { facts("s\($0)", ["203.0.113.\($0)", "10.19.0.5", "10.0.0.\($0)"]) }
+        let all = [1, 2].map { serverFacts("s\($0)", ["203.0.113.\($0)", "10.19.0.5", "10.0.0.\($0)"]) }
         let servers = try admit(all) { $0.address != "10.19.0.5" }
         #expect(
             servers.map(\.address) == ["10.0.0.1", "10.0.0.2"]
@@ -62,50 +67,91 @@ private func facts(_ name: String, _ addresses: [String], _ changes: [String: St
     }
 
     @Test func aClosedPortDoesNotLeadToThePublicAddress() {
-        let all = [1, 2].map { facts("s\($0)", ["203.0.113.\($0)", "10.0.0.\($0)"]) }
+        let all = [1, 2].map { serverFacts("s\($0)", ["203.0.113.\($0)", "10.0.0.\($0)"]) }
         let said = complaints { try admit(all) { $0.address != "10.0.0.2" || $0.port != 2380 } }
-        #expect(said == ["s2: s1 cannot reach it at 10.0.0.2, TCP 2380; open that between the servers"])
+        #expect(
+            said == [
+                "s2: s1 cannot reach it at 10.0.0.2, TCP 2380; open that between the servers, at your provider: no firewall was found on it"
+            ])
+    }
+
+    @Test func aSystemWithTheRightVersionsIsAdmittedAndCalledUntested() throws {
+        let ubuntu = serverFacts(
+            "a", ["10.0.0.1"], ["system": "ubuntu 24.04", "version-glibc": "2.39", "version-haproxy": "2.10.1"])
+        #expect(try admit([ubuntu]).count == 1 && ubuntu.warningAboutSystem?.contains("untested") == true)
+        #expect(serverFacts("a", ["10.0.0.1"]).warningAboutSystem == nil)
+    }
+
+    @Test(arguments: [
+        (["10.19.0.5", "203.0.113.1"], "203.0.113.1", "203.0.113.1"),
+        (["10.19.0.5", "203.0.113.1"], "10.19.0.5", "10.19.0.5"),
+        (["10.19.0.5", "203.0.113.1", "2001:db8::1"], "2001:db8::1", "203.0.113.1"),
+        (["10.19.0.5", "2001:db8::1"], "198.51.100.1", "10.19.0.5"),
+    ])
+    func oneServerTakesTheAddressThatOthersAreLikeliestToReach(own: [String], dialled: String, expected: String) throws
+    {
+        #expect(try admit([serverFacts("a", own, dialled: dialled)]).map(\.address) == [expected])
+    }
+
+    @Test func oneServerMustReachItself() {
+        let said = complaints { try admit([serverFacts("a", ["10.0.0.1"])]) { $0.port != 2379 } }
+        #expect(
+            said == ["a: it cannot reach itself at 10.0.0.1, TCP 2379; let its firewall accept all on the interface lo"]
+        )
+    }
+
+    @Test func aNamedAddressCountsIfTheServerHasIt() throws {
+        var server = serverFacts("a", ["10.19.0.5", "203.0.113.1", "2001:db8::1"], dialled: "203.0.113.1")
+        server.wantedAddress = "2001:DB8:0::1"
+        #expect(try admit([server]).map(\.address) == ["2001:db8::1"])
+        server.wantedAddress = "10.19.0.6"
+        #expect(complaints { try admit([server]) }.joined().contains("lacks the address 10.19.0.6"))
+    }
+
+    @Test mutating func aNewcomerPrefersTheMembersKindOfAddress() throws {
+        record.servers = try admit([serverFacts("a", ["10.0.0.1", "203.0.113.1"])])
+        #expect(try admit([serverFacts("b", ["10.0.0.2", "203.0.113.2"])]).map(\.address) == ["203.0.113.2"])
     }
 
     @Test(arguments: [1, 3]) func publicAddressesServeToo(count: Int) throws {
-        let all = (1...count).map { facts("s\($0)", ["2001:db8::\($0)", "203.0.113.\($0)"]) }
+        let all = (1...count).map { serverFacts("s\($0)", ["2001:db8::\($0)", "203.0.113.\($0)"]) }
         #expect(try admit(all).first?.address == "203.0.113.1")
     }
 
-    @Test func onlyAServersOwnFirewallMustOpenThePortsInsideTheTunnel() throws {
+    @Test func noFirewallMustOpenThePortsInsideTheTunnel() throws {
         let passes = { (probe: ServerSurvey.Probe) in probe.port != ServerFacts.innerPort }
-        let a = facts("a", ["10.0.0.1"])
-        #expect(try admit([a, facts("b", ["10.0.0.2"])], passes: passes).count == 2)
-        let said = complaints { try admit([a, facts("b", ["10.0.0.2"], ["firewall": "own"])], passes: passes) }
-        #expect(said.count == 1 && said.allSatisfy { $0.hasPrefix("b: ") && $0.contains("gulp0") })
-        #expect(complaints { try admit([a, facts("b", ["10.0.0.2"])]) { !$0.isUDP } }.joined().contains("UDP 2390"))
+        let a = serverFacts("a", ["10.0.0.1"])
+        #expect(try admit([a, serverFacts("b", ["10.0.0.2"])], passes: passes).count == 2)
+        #expect(
+            complaints { try admit([a, serverFacts("b", ["10.0.0.2"])]) { !$0.isUDP } }.joined().contains("UDP 2390"))
     }
 
     @Test func dnsGetsPrivateAddressesOnlyIfThereAreNoOthers() throws {
-        let hidden = facts("b", ["10.0.0.2"], dialled: "127.0.0.1")
+        let hidden = serverFacts("b", ["10.0.0.2"], dialled: "127.0.0.1")
         #expect(
-            try admit([facts("a", ["10.0.0.1"], dialled: "203.0.113.1"), hidden]).map(\.publicAddress) == [
+            try admit([serverFacts("a", ["10.0.0.1"], dialled: "203.0.113.1"), hidden]).map(\.publicAddress) == [
                 "203.0.113.1", nil,
             ])
         #expect(
-            try admit([facts("a", ["10.0.0.1", "192.168.0.1"], dialled: "192.168.0.1"), hidden]).map(\.publicAddress)
+            try admit([serverFacts("a", ["10.0.0.1", "192.168.0.1"], dialled: "192.168.0.1"), hidden]).map(
+                \.publicAddress)
                 == ["192.168.0.1", "10.0.0.2"])
     }
 
     @Test mutating func aNewcomerMustReachTheMembersAndTakesNoFormerName() throws {
-        record.servers = try admit([facts("a", ["10.0.0.1"])])
-        #expect(try admit([facts("b", ["10.0.0.2"])]).map(\.name) == ["debian-2"])
+        record.servers = try admit([serverFacts("a", ["10.0.0.1"])])
+        #expect(try admit([serverFacts("b", ["10.0.0.2"])]).map(\.name) == ["debian-2"])
         #expect(
-            complaints { try admit([facts("b", ["10.0.0.2"])]) { $0.to != "a" } }.map { $0.prefix(20) } == [
+            complaints { try admit([serverFacts("b", ["10.0.0.2"])]) { $0.to != "a" } }.map { $0.prefix(20) } == [
                 "a: b cannot reach it"
             ])
         record.founderSuffix = "abc123"
-        #expect(try admit([facts("b", ["10.0.0.2"], ["host": "localhost"])]).map(\.name) == ["shop-abc123"])
+        #expect(try admit([serverFacts("b", ["10.0.0.2"], ["host": "localhost"])]).map(\.name) == ["shop-abc123"])
     }
 
     @Test func noAdviceLeadsToTheDestructionOfThisCluster() {
         func said(_ mark: String) -> String {
-            complaints { try admit([facts("a", ["10.0.0.1"], ["cluster": mark])]) }.joined()
+            complaints { try admit([serverFacts("a", ["10.0.0.1"], ["cluster": mark])]) }.joined()
         }
         #expect(
             !said(record.serverMark).contains("destroy") && said(record.owner.id + " 7").contains("destroy shop-lost "))
@@ -113,9 +159,9 @@ private func facts(_ name: String, _ addresses: [String], _ changes: [String: St
     }
 
     @Test mutating func aStaleRecordLosesNoServer() throws {
-        record.servers = try admit([facts("a", ["10.0.0.1"])])
+        record.servers = try admit([serverFacts("a", ["10.0.0.1"])])
         var (stale, restored) = (record, record)
-        let added = try admit([facts("b", ["10.0.0.2"])])
+        let added = try admit([serverFacts("b", ["10.0.0.2"])])
         record.servers? += added
         restored.created = Timestamp(milliseconds: 1)
         stale.learnServers(from: record)
@@ -133,7 +179,7 @@ private func facts(_ name: String, _ addresses: [String], _ changes: [String: St
             for name in fit.keys.sorted() + ["port", "address", "data"] where Bool.random(using: &random) {
                 changes[name] = values.randomElement(using: &random)
             }
-            let odd = facts("a", [], changes)
+            let odd = serverFacts("a", [], changes)
             #expect(
                 odd.addresses.isEmpty
                     && !odd.complaints(joining: record, asVoter: true, architectures: ["amd64"]).joined().contains(

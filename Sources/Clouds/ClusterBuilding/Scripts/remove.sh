@@ -1,0 +1,62 @@
+#!/bin/sh
+# Removes what was installed for one cluster, and does nothing on a server without its mark.
+# dpkg refuses to remove a tool on which something of the owner's has come to depend. Libraries are left to `apt autoremove`.
+#   mark, mark_file, tools_file   as in claim.sh
+#   packages_folder               has the copies of the packages
+#   data_folders                  are deleted if deletes_data is true, and else move below `kept`
+: "${mark:?}" "${mark_file:?}" "${tools_file:?}" "${packages_folder:?}" "${data_folders:?}" "${deletes_data:?}" "${kept:?}"
+
+[ "$(cat "$mark_file" 2>/dev/null)" = "$mark" ] || exit 0
+export DEBIAN_FRONTEND=noninteractive
+cd / || exit
+
+step() { echo "megam-step: $*" >&2; }
+
+# Prints those packages of standard input that dpkg knows.
+known() {
+    while read -r package; do
+        # shellcheck disable=SC2016 # dpkg-query expands it.
+        if dpkg-query -W -f '${db:Status-Status}\n' "$package" 2>/dev/null | grep -qvx not-installed; then echo "$package"; fi
+    done
+}
+
+step "stopping the applications, and removing gulp's packages"
+for unit in megamd megam-gateway megam-analytics gulp-door; do systemctl stop $unit 2>/dev/null || true; done
+echo gulpd gulpd/purge-data boolean false | debconf-set-selections
+ours=$(printf '%s\n' megam-analytics megam-gateway megam gulpd | known)
+# shellcheck disable=SC2086 # It is a list of words.
+[ -z "$ours" ] || apt-get -q -y -o DPkg::Lock::Timeout=300 purge $ours || dpkg --purge $ours
+nft list tables 2>/dev/null | grep '^table inet gulp_' | while read -r _ _ table; do nft delete table inet "$table"; done
+rm -f /etc/containers/containers.conf.d/00-megam.conf /etc/containers/registries.conf.d/00-megam.conf
+
+step "removing the tools that were installed for the cluster"
+tools=$(known <"$tools_file")
+if echo "$tools" | grep -qx podman; then
+    if [ -n "$(podman ps --all --quiet 2>/dev/null; ls -d /home/*/.local/share/containers 2>/dev/null)" ]; then
+        echo "megam-warning: podman stays installed, because it has containers of others" >&2
+        tools=$(echo "$tools" | grep -x -e restic -e haproxy -e ansible-core -e 'wireguard-.*' || true)
+    else
+        systemctl stop podman.socket podman.service || true
+        rm -f /etc/containers/networks/podman.json
+        if "$deletes_data"; then podman image prune --all --force >/dev/null || true; fi
+    fi
+fi
+# shellcheck disable=SC2086
+[ -z "$tools" ] || dpkg --purge $tools || echo "megam-warning: dpkg has kept some tools; dpkg --list shows them" >&2
+if grep -qx haproxy "$tools_file"; then systemctl --quiet unmask haproxy.service || true; fi
+rm -rf "$packages_folder"
+rmdir /var/lib/megam 2>/dev/null || true
+
+# The owner may have given the data a disk of its own, by a mount or a link.
+for data in $data_folders; do
+    [ -d "$data" ] || continue
+    if "$deletes_data"; then
+        find "$data/" -xdev -mindepth 1 -delete
+        rmdir "$data" 2>/dev/null || true
+    else
+        [ -d "${kept%/*}" ] || mkdir -m 700 "${kept%/*}"
+        mkdir -p "$kept${data%/*}"
+        mountpoint -q "$data" || mv -T "$data" "$kept$data"
+    fi
+done
+rm -r "${mark_file%/*}"

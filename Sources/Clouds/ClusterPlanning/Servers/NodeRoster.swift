@@ -1,0 +1,77 @@
+import LaunchRecords
+
+/// The nodes and the seats of a cluster: the part of `megam nodes -o json` that adding servers needs. Release 0.4 prints it too.
+package struct NodeRoster: Record {
+    struct Node: Record {
+        struct Identity: Record { var name, address: String }
+
+        var record: Identity
+        var up: Bool
+    }
+
+    struct Store: Record {
+        var wanted: Int
+        var voters: [String]
+    }
+
+    struct Security: Record { var admitted: [String: String] }
+
+    /// The place in the store of a server that may vote.
+    package enum Seat: Hashable, Sendable {
+        case taken
+        /// A seat is free, and the leader has not filled it yet.
+        case coming
+        /// All seats are given, one of them to this voter that is down.
+        case heldBy(String)
+        /// All seats are given to voters that run.
+        case spare(seats: Int)
+    }
+
+    var nodes: [Node] = []
+    var store: Store?
+    var security: Security?
+
+    /// The roster of a cluster that does not exist yet.
+    package init() {}
+
+    /// The number of voters that the store's leader keeps.
+    package var wantedSeats: Int { store?.wanted ?? 0 }
+    var hasFreeSeat: Bool { (store?.voters.count ?? 0) < wantedSeats }
+    /// The number of running nodes that may vote.
+    package var liveVoters: Int { nodes.count { $0.up && mayVote($0.record.name) } }
+    /// The names that a new node cannot have.
+    var names: Set<String> {
+        Set(nodes.map(\.record.name)).union((security?.admitted ?? [:]).keys).union(store?.voters ?? [])
+    }
+
+    func node(_ name: String) -> Node? { nodes.first { $0.record.name == name } }
+    func mayVote(_ name: String) -> Bool { security?.admitted[name] == "voter" }
+    package func isUp(_ name: String) -> Bool { node(name)?.up == true }
+    /// False for a node that was forgotten or retired, or has never joined.
+    package func knows(_ name: String) -> Bool { node(name) != nil || security?.admitted[name] != nil }
+
+    package func seat(of name: String) -> Seat {
+        let voters = store?.voters ?? []
+        if voters.contains(name) { return .taken }
+        if hasFreeSeat { return .coming }
+        return voters.first { !isUp($0) }.map(Seat.heldBy) ?? .spare(seats: voters.count)
+    }
+}
+
+extension NodeRoster.Seat {
+    /// Says why the server does not vote, and what would change that; nil if it votes.
+    package var warning: String? {
+        switch self {
+        case .taken: nil
+        case .coming:
+            "it has no seat in the store yet, although one is free; megam nodes says what self-repair waits for"
+        case .heldBy(let other):
+            "it gets no seat in the store yet, because \(other) is down and keeps its own; if that one is gone for good, run megam nodes forget \(other)"
+        case .spare(1):
+            "it gets no seat in the store, because two seats would survive no loss either. So the cluster does not survive "
+                + "the loss of its one voter; megam nodes add --voter with a third server gives all three a seat"
+        case .spare(let seats):
+            "it gets no seat in the store, which keeps an odd number of at most five; it stands by to replace one of the \(seats) voters"
+        }
+    }
+}

@@ -1,0 +1,37 @@
+/// The former node of a server that was installed anew. The server takes its name and its place.
+///
+/// A host name proves nothing, since providers give all servers the same one. A private address alone does not either.
+package struct Predecessor: Hashable, Sendable {
+    package var name: String
+    package var address: String
+    /// Whether it has left a voter's place, which the server takes without being told to.
+    package var leavesVotersPlace: Bool
+
+    /// Returns nil for a server that is new to the cluster.
+    ///
+    /// - Parameter facts: those of a server without a mark and without data.
+    init?(of facts: ServerFacts, in record: ClusterRecord, _ roster: NodeRoster) {
+        let recorded = record.servers?.last { server in
+            // Another computer may have given the name to another server since.
+            if let node = roster.node(server.name), node.record.address != server.address { return false }
+            let isSameDestination = server.destination == facts.destination
+            guard facts.own(server.address) != nil else { return isSameDestination && !roster.knows(server.name) }
+            return isSameDestination || !ServerFacts.isPrivate(server.address)
+                || (facts.dialled != nil && facts.dialled == server.publicAddress)
+        }
+        let unrecorded = roster.nodes.map(\.record).first {
+            !ServerFacts.isPrivate($0.address) && facts.own($0.address) != nil
+        }
+        if let recorded {
+            name = recorded.name
+            address = recorded.address
+        } else if let unrecorded, ClusterOrder.isName(unrecorded.name) {
+            name = unrecorded.name
+            address = unrecorded.address
+        } else {
+            return nil
+        }
+        let hasVoted = recorded?.isVoter == true && recorded?.hasJoined == true
+        leavesVotersPlace = roster.mayVote(name) || (hasVoted && roster.hasFreeSeat)
+    }
+}

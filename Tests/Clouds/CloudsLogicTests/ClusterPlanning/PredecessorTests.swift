@@ -1,0 +1,101 @@
+import CloudModel
+import LaunchModel
+import Testing
+
+@testable import ClusterPlanning
+
+/// Three voters s1 to s3, of which s2 is down.
+@Suite struct PredecessorTests {
+    private var record = ClusterRecord(
+        ClusterOrder(name: "shop", cloud: "ssh"), in: .ofServers, caller: nil, at: Timestamp(milliseconds: 0),
+        random: (1, 2))
+    private var roster = NodeRoster()
+
+    private mutating func found(in network: String) throws {
+        record.servers = (1...3).map {
+            Server(
+                destination: "root@s\($0)", name: "s\($0)", address: "\(network).\($0)",
+                publicAddress: "203.0.113.\($0)",
+                isVoter: true, hasJoined: true)
+        }
+        record.doorAddresses = record.servers?.compactMap(\.publicAddress)
+        let nodes = (1...3).map {
+            #"{"record": {"name": "s\#($0)", "address": "\#(network).\#($0)"}, "up": \#($0 != 2)}"#
+        }
+        let json = """
+            {"nodes": [\(nodes.joined(separator: ","))], "refusals": {}, "store": {"wanted": 3, "voters": ["s1", "s2", "s3"]},
+             "security": {"state": "secure", "admitted": {"s1": "voter", "s2": "voter", "s3": "voter"}}}
+            """
+        roster = try NodeRoster(json: Array(json.utf8))
+    }
+
+    private mutating func forget() {
+        roster.nodes.remove(at: 1)
+        roster.security?.admitted["s2"] = nil
+        roster.store?.voters = ["s1", "s3"]
+        record.follow(roster)
+    }
+
+    private func admit(_ facts: ServerFacts) throws -> [Server] {
+        let members = (record.servers ?? []).filter { roster.isUp($0.name) }
+        let survey = try ServerSurvey(
+            [facts], for: record, joining: members, asVoters: false, architectures: ["amd64"], roster: roster)
+        #expect(!survey.probes.contains { $0.from == facts.destination && $0.to == facts.destination })
+        return try survey.servers(after: Set(survey.probes))
+    }
+
+    private func complaint(about facts: ServerFacts) -> String {
+        #expect(throws: ServerSurvey.Unfit.self) { try admit(facts) }?.complaints.joined() ?? ""
+    }
+
+    @Test(arguments: ["root@s2", "admin@203.0.113.2"])
+    mutating func aServerAtADeadNodesAddressTakesItsNameAndItsRole(destination: String) throws {
+        try found(in: "203.0.113")
+        let admitted = try admit(serverFacts(destination, ["203.0.113.2"]))
+        #expect(admitted.map(\.name) == ["s2"] && admitted.map(\.isVoter) == [true])
+        record.enter(admitted)
+        #expect(record.servers?.map(\.destination) == ["root@s1", destination, "root@s3"])
+    }
+
+    @Test mutating func itDoesSoBeforeTheLeaseHasEndedAndAfterTheNodeWasForgotten() throws {
+        try found(in: "203.0.113")
+        roster.nodes[1].up = true
+        #expect(try admit(serverFacts("root@s2", ["203.0.113.2"])).map(\.name) == ["s2"])
+        forget()
+        #expect(try admit(serverFacts("root@s2", ["203.0.113.2"])).map(\.isVoter) == [true])
+        roster.store?.wanted = 2
+        #expect(try admit(serverFacts("root@s2", ["203.0.113.2"])).map(\.isVoter) == [false])
+    }
+
+    @Test mutating func aHostNameMakesNoSuccessor() throws {
+        try found(in: "203.0.113")
+        let admitted = try admit(serverFacts("root@new", ["203.0.113.9"], ["host": "s2"]))
+        #expect(admitted.map(\.name) == ["s2-2"] && admitted.map(\.isVoter) == [false])
+    }
+
+    @Test mutating func aNodeThatMayOnlyBeSwitchedOffNeedsAPersonsWord() throws {
+        try found(in: "10.0.0")
+        let (stranger, moved) = (serverFacts("root@new", ["10.0.0.2"]), serverFacts("root@s2", ["10.0.0.9"]))
+        #expect(complaint(about: stranger).contains("megam nodes forget s2"))
+        #expect(complaint(about: moved).contains("megam nodes forget s2"))
+        #expect(try admit(serverFacts("root@new", ["10.0.0.2"], dialled: "203.0.113.2")).map(\.name) == ["s2"])
+        forget()
+        #expect(try admit(moved).map(\.name) == ["s2"])
+    }
+
+    @Test mutating func theRecordCountsNoServerThatHasLeft() throws {
+        try found(in: "203.0.113")
+        forget()
+        #expect(ClusterSummary(record).machines == 2 && record.doorAddresses == ["203.0.113.1", "203.0.113.3"])
+        #expect(record.servers?.count == 3)
+    }
+
+    @Test mutating func aServerWithoutASeatIsToldWhy() throws {
+        try found(in: "203.0.113")
+        #expect(roster.seat(of: "s1") == .taken && roster.seat(of: "s4") == .heldBy("s2") && roster.liveVoters == 2)
+        forget()
+        #expect(roster.seat(of: "s4") == .coming)
+        roster.store = .init(wanted: 1, voters: ["s1"])
+        #expect(roster.seat(of: "s3") == .spare(seats: 1))
+    }
+}
