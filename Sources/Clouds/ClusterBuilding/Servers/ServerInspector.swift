@@ -22,8 +22,8 @@ struct ServerInspector: Sendable {
         let destinations = survey.newcomers.map(\.destination)
         let secret = String(UInt64.random(in: .min ... .max), radix: 36)
         let words = Dictionary(destinations.enumerated().map { ($1, "\(secret)-\($0)") }) { first, _ in first }
+        for facts in survey.newcomers { shell.onNews(facts.hostName, .step("trying its ports")) }
         let started = await onEach(destinations) { destination throws(BuildProblem) in
-            shell.onNews(destination, .step("trying its ports"))
             let ports = ServerFacts.ports(ofVoter: survey.isVoter(destination))
             try await remote(destination).run(
                 "open its ports for a test", Script.listening(at: ports, saying: words[destination] ?? "").text)
