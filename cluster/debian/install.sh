@@ -69,8 +69,13 @@ install_megam() {
     fi
     cp -R "$work/tree/share/." "$prefix/share/"
     mv "$prefix/bin/.megam.new" "$prefix/bin/megam"
+    # megam clusters create finds the packages by this note. A URL may hold a password.
+    case $place in http://* | https://*) ;; *) place=$(cd "$place" && pwd) ;; esac
+    mkdir -p "$prefix/share/megam"
+    rm -f "$prefix/share/megam/packages-place"
+    (case $place in *://*@*) umask 077 ;; esac && echo "$place" >"$prefix/share/megam/packages-place")
     case :$PATH: in *":$prefix/bin:"*) ;; *) echo "Add $prefix/bin to your PATH." ;; esac
-    echo "$prefix/bin/megam is installed. For a cluster, give megam clusters create: --packages $place"
+    echo "$prefix/bin/megam is installed. megam clusters create uses --packages $place unless you name others."
 }
 
 main() {
