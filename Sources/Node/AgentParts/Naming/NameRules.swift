@@ -44,14 +44,17 @@ struct NameRules: Hashable {
             fences[organisation, default: Fence()].ports.formUnion(member.privatePorts)
         }
         let own = state.own
+        // The probes do not pass this node's own rules for forwarding, which may be why a container has no address.
+        let withOutsiders = Set(state.members.filter { $1.seat != nil && $1.seat?.address == nil }.keys.map(\.assembly))
         for (assembly, record) in state.visible {
             fences[record.organisation]?.callers.formUnion(record.hosts.compactMap(state.address))
             let circles = own[assembly] == nil ? [:] : Circle.all(of: assembly, in: state)
+            let proved = withOutsiders.contains(assembly) ? [] : state.proved ?? []
             for component in record.components {
                 guard let address = state.addresses["\(component.name).\(assembly)"] else { continue }
                 let circle = circles[component.name]
                 if let circle { gates.add(component, of: assembly, circle: circle, in: state, on: node) }
-                if let service = NameService(component, circle: circle, in: state, on: node) {
+                if let service = NameService(component, circle: circle, proved: proved, in: state, on: node) {
                     services[address] = service
                     if component.isExclusive == true { exclusive[address] = service.primary }
                 }

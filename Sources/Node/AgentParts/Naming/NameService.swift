@@ -53,15 +53,14 @@ struct NameService: Hashable {
 
     /// Returns nil if it leads nowhere.
     ///
-    /// - Parameter circle: nil if no caller of this node reaches more than the declared ports.
-    init?(_ component: NameRecord.Component, circle: Circle?, in state: NameState, on node: NameRules.Node) {
+    /// - Parameters:
+    ///   - circle: nil if no caller of this node reaches more than the declared ports.
+    ///   - proved: the subnets in which its declared ports are called at the containers' own addresses.
+    init?(
+        _ component: NameRecord.Component, circle: Circle?, proved: Set<ContainerSubnet>, in state: NameState,
+        on node: NameRules.Node
+    ) {
         self.circle = circle
-        // The probes do not pass this node's own rules for forwarding, which may be why a container has no address.
-        let assembly = component.targets.first?.instance.assembly
-        let hasOutsider = state.members.contains {
-            $0.key.assembly == assembly && $0.value.seat != nil && $0.value.seat?.address == nil
-        }
-        let proved = hasOutsider ? [] : state.proved ?? []
         for target in component.targets { add(target, in: state, on: node, proved: proved) }
         if declared == Ways(), whole == Ways() { return nil }
     }

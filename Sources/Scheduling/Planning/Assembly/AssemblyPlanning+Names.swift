@@ -27,13 +27,14 @@ extension AssemblyPlanning {
         let crosses = wanted.contains { $0.crossesNetworks == true }
         let isSeparated = !crosses && goal.specification.separatedPair != nil
         let instances = Dictionary(grouping: roster.holdings.keys.sorted(), by: \.component)
-        // A service that moves into another one's network keeps its name while an old run serves.
-        let stillNamed = held.filter { $0.assignment.run && $0.component.hasOwnNames }.map(\.instance.component)
-        let nameless = Set(wanted.filter(\.givesUpNames).map(\.name)).subtracting(stillNamed)
-        let components = Set(instances.keys).union(wanted.map(\.name)).subtracting(nameless).sorted().flatMap { name in
+        let components = Set(instances.keys).union(wanted.map(\.name)).sorted().flatMap {
+            name -> [NameRecord.Component] in
             let runs = instances[name, default: []].map {
-                roster[$0].filter { $0.assignment.run && !$0.component.givesUpNames }
+                roster[$0].filter { $0.assignment.run && $0.component.ifNamed != nil }
             }
+            // A service that moves into another one's network keeps its name while an old run serves.
+            let losesName = goal.components[name] != nil && namedGoal(name) == nil
+            if losesName, !runs.joined().contains(where: \.component.hasOwnNames) { return [] }
             let roles = Roles(runs)
             var names = [
                 NameRecord.Component(
@@ -67,7 +68,7 @@ extension AssemblyPlanning {
     }
 
     private func namedGoal(_ component: String) -> ComponentSpecification? {
-        goal.components[component].flatMap { $0.givesUpNames ? nil : $0 }
+        goal.components[component]?.ifNamed
     }
 
     private func place(of holding: Holding, isSeparated: Bool) -> NameRecord.Place? {
@@ -116,8 +117,8 @@ extension AssemblyPlanning {
 }
 
 extension ComponentSpecification {
-    /// Whether it is in another container's network, or in none.
-    fileprivate var givesUpNames: Bool { hasNames == true && !hasOwnNames }
+    /// nil if it has given up its names for another container's network, or for none.
+    fileprivate var ifNamed: Self? { hasNames == true && !hasOwnNames ? nil : self }
 }
 
 extension Holding {
