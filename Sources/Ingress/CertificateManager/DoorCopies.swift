@@ -69,7 +69,10 @@ extension HostState {
     /// nil if there is nothing to tell the doors.
     fileprivate var doorSettings: DoorChallenge? {
         var settings = DoorChallenge(thumbprint: account?.thumbprint ?? "")
-        guard let proxies = domain.trustedProxies, !proxies.isEmpty else { return account == nil ? nil : settings }
+        settings.ipv6 = domain.ipv6 == true ? true : nil
+        guard let proxies = domain.trustedProxies, !proxies.isEmpty else {
+            return account == nil && settings.ipv6 == nil ? nil : settings
+        }
         settings.trustedProxies = proxies
         settings.proxyProtocol = domain.proxyProtocol
         return settings

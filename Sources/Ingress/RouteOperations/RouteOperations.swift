@@ -66,6 +66,8 @@ package struct DomainStatus: Codable, Sendable {
     /// The addresses and ranges of the balancers in front of the doors, and whether they speak the PROXY protocol.
     package var trustedProxies: [String]?
     package var proxyProtocol: Bool?
+    /// Whether the doors are told to listen on IPv6 too; absent if nobody has chosen.
+    package var ipv6: Bool?
     /// The page's URLs at the doors.
     package var page: [String] = []
     /// The lines of a zone file that the domain needs.

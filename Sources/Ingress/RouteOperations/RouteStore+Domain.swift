@@ -15,6 +15,7 @@ extension RouteStore {
             wildcardService: state.domain.wildcardService ?? DomainSettings.standardService,
             ending: RouteNames(state.domain, addresses: addresses).endings.first, addresses: addresses,
             isLasting: state.entrance?.isLasting ?? false)
+        status.ipv6 = state.domain.ipv6
         if state.isBehindProxies {
             status.trustedProxies = state.domain.trustedProxies
             status.proxyProtocol = state.domain.proxyProtocol
@@ -59,6 +60,7 @@ extension RouteStore {
             }
             let speaksProtocol = wanted.proxyProtocol ?? read.hosts.domain.proxyProtocol ?? false
             settings.proxyProtocol = hasProxies && speaksProtocol ? true : nil
+            settings.ipv6 = wanted.ipv6 ?? read.hosts.domain.ipv6
             for host in settings.pageHost.map(CertificateFacts.names(covering:)) ?? [] {
                 try Self.requireUnused(host, in: read.hosts)
             }

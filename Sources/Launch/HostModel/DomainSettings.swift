@@ -13,6 +13,9 @@ public struct DomainSettings: Record {
     /// These balancers speak the PROXY protocol. A change that lacks the field keeps the setting.
     public var proxyProtocol: Bool?
 
+    /// The doors also listen on IPv6. A new cluster has it on. A change that lacks the field keeps the setting.
+    public var ipv6: Bool?
+
     /// The most entries of ``trustedProxies``.
     public static let maximumProxies = 500
     public static let standardService = "sslip.io"

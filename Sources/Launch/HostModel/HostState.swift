@@ -22,9 +22,10 @@ package struct HostState: Sendable {
 
     package init() {}
 
-    /// Whether the cluster has routes, an ACME service, a page with a name, or a list of trusted proxies, even an emptied one.
+    /// Whether the cluster has routes, an ACME service, a page with a name, or a setting for the doors, even a revoked one.
     package var isInUse: Bool {
         !claims.isEmpty || !hosts.isEmpty || settings != nil || pageName != nil || domain.trustedProxies != nil
+            || domain.ipv6 != nil
     }
 
     /// Whether clients reach the doors through a balancer or a CDN.

@@ -12,7 +12,7 @@
 // - No text of a user becomes syntax. Backends are numbered, and hosts, paths, addresses and certificates are checked again
 //   here, because anybody may have written to an open store.
 // - A route or a server that cannot be served is left out with a cause, and all others are served.
-// - Only a change of the TCP ports, of the rules of routes, of the trusted proxies, of ACME's thumbprint, of the number of
+// - Only a change of the TCP ports, of IPv6, of the rules of routes, of the trusted proxies, of ACME's thumbprint, of the number of
 //   spare backends, or of the page's gateways or ranges needs a reload.
 // - A guarded route is never served without its guard, not even by the process from before a reload.
 import HostModel
@@ -31,6 +31,9 @@ package struct DoorSettings: Hashable, Sendable {
     /// No server may have such an address. A worker names its own, and must not lead the door to a metadata service.
     package var closedNetworks: [IPNetwork] = []
 
+    /// Whether the cluster may have it listen on IPv6 too. An address that a person has named stays the only one.
+    package var mayAddIPv6 = false
+
     package init(http: HostAndPort, https: HostAndPort, tcpPorts: [ClosedRange<Int>]) {
         self.http = http
         self.https = https
@@ -48,7 +51,7 @@ package struct Wishes: Sendable {
     package var routes: [String: PublishedRoutes] = [:]
     /// By host.
     package var certificates: [String: CertificateFile] = [:]
-    /// ACME's thumbprint and the trusted proxies.
+    /// ACME's thumbprint, the trusted proxies and the choice of IPv6.
     package var cluster: DoorChallenge?
     /// The domain, the entrance and the gateways. Only a voter's door reads them.
     package var hosts = HostState()
@@ -66,6 +69,12 @@ package struct Wishes: Sendable {
         Set(targets.flatMap(\.servers).map(\.host)).filter { !IPNetwork.isAddress($0) }
     }
 
+    /// Returns the ports at which the door is to listen on IPv6.
+    package func sixPorts(_ settings: DoorSettings) -> Set<Int> {
+        guard settings.mayAddIPv6, cluster?.ipv6 == true else { return [] }
+        return tcpPorts.filter(settings.allows(tcpPort:)).union([settings.http.port, settings.https.port])
+    }
+
     private var targets: [PublishedRoutes.Target] { routes.values.flatMap(\.targets) }
 }
 
@@ -73,6 +82,8 @@ package struct Wishes: Sendable {
 package struct Findings: Hashable, Sendable {
     /// Why the door cannot listen at a port.
     package var takenPorts: [Int: String] = [:]
+    /// The ports at which it cannot listen on IPv6, because the machine has none or another program listens there.
+    package var takenSixPorts: Set<Int> = []
     /// The IP addresses of ``Wishes/nodeNames``.
     package var addresses: [String: String] = [:]
     /// Why HAProxy has refused a certificate, by its path.

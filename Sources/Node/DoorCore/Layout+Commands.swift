@@ -43,7 +43,7 @@ extension Layout {
     package func needsReload(after old: Layout) -> Bool {
         slotCount != old.slotCount || tcpPorts != old.tcpPorts || thumbprint != old.thumbprint
             || page?.gateways != old.page?.gateways || page?.allowFrom != old.page?.allowFrom
-            || rules != old.rules || tcpRanges != old.tcpRanges || proxies != old.proxies
+            || rules != old.rules || tcpRanges != old.tcpRanges || proxies != old.proxies || sixPorts != old.sixPorts
     }
 
     /// Returns the servers that `other` lacks, as `BACKEND/SERVER`.

@@ -35,10 +35,12 @@ extension Layout {
 
     private func configuration(_ settings: DoorSettings) -> String {
         var text = Self.head(user: settings.user) + (hasLog ? RequestLogs.ringSection : "")
-        text += frontend("http", binding: Self.bind(settings.http), firstRules: challenge)
+        text += frontend("http", bindings: bindings(settings.http, settings), firstRules: challenge)
         let tls = " ssl crt-list \(Self.certificateList)\(page == nil ? " strict-sni" : "") alpn h2,http/1.1"
         // A proxy may send the ACME service on to HTTPS before the door sees its request.
-        text += frontend("https", binding: Self.bind(settings.https) + tls, firstRules: proxies == nil ? [] : challenge)
+        text += frontend(
+            "https", bindings: bindings(settings.https, settings).map { $0 + tls },
+            firstRules: proxies == nil ? [] : challenge)
         text += """
             backend clients
               stick-table type ipv6 size 256k expire 1m store conn_cur
@@ -57,7 +59,7 @@ extension Layout {
         }
         for port in tcpPorts {
             let backend = "t\(port)"
-            var lines = ["bind \(Self.bind(HostAndPort(host: settings.http.host, port: port)))"] + connectionRules
+            var lines = bindings(HostAndPort(host: settings.http.host, port: port), settings) + connectionRules
             if let ranges = tcpRanges?[backend] {
                 lines += RouteRules.admitting(ranges, else: "tcp-request session reject")
             }
@@ -81,8 +83,11 @@ extension Layout {
         ]
     }
 
-    private static func bind(_ address: HostAndPort) -> String {
-        address.description + (address.host == "::" ? " v4v6" : "")
+    /// IPv6 has a socket of its own, so that a client of IPv4 keeps its usual address in headers and logs.
+    private func bindings(_ address: HostAndPort, _ settings: DoorSettings) -> [String] {
+        let addsSix = settings.mayAddIPv6 && sixPorts?.contains(address.port) == true
+        return ["bind \(address)\(address.host == "::" ? " v4v6" : "")"]
+            + (addsSix ? ["bind [::]:\(address.port) v6only"] : [])
     }
 
     /// Without `noreuseport`, another HAProxy could listen at the same port and take half of the connections. A refused
@@ -139,8 +144,8 @@ extension Layout {
     }
 
     /// The headers replace those of the client, which could claim any address. Each rule costs every request its time.
-    private func frontend(_ scheme: String, binding: String, firstRules: [String] = []) -> String {
-        var rules = ["bind \(binding)"] + connectionRules + (hasLog ? RequestLogs.frontendRules : []) + firstRules
+    private func frontend(_ scheme: String, bindings: [String], firstRules: [String] = []) -> String {
+        var rules = bindings + connectionRules + (hasLog ? RequestLogs.frontendRules : []) + firstRules
         // The look-up takes the last of several hosts. A program may take the first, which could be a guarded one.
         if self.rules != nil { rules.append("http-request deny deny_status 400 if { req.fhdr(host) -m sub , }") }
         if proxies != nil { rules += TrustedProxies.requestRules(scheme: scheme) }

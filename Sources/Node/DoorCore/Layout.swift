@@ -45,6 +45,8 @@ package struct Layout: Record {
     /// The ranges that may reach a TCP route, by its backend.
     private(set) var tcpRanges: [String: [String]]?
     private(set) var proxies: TrustedProxies?
+    /// The ports at which it listens on IPv6 too; nil for none.
+    package private(set) var sixPorts: [Int]?
 
     static let fewestSlots = 64
     static let redirect = "redirect"
@@ -97,6 +99,9 @@ package struct Layout: Record {
         }
         next.add(served)
         next.tcpPorts.sort()
+        let listening = next.tcpPorts + [settings.http.port, settings.https.port]
+        next.sixPorts = wishes.sixPorts(settings).intersection(listening).sorted()
+        next.remove(sixPorts: findings.takenSixPorts)
         let needed = (next.slots.values.max() ?? 0) + 1
         next.slotCount = needed <= slotCount ? slotCount : 2 * needed
         return (next, problems)
@@ -108,6 +113,12 @@ package struct Layout: Record {
             tcpPorts.removeAll { $0 == port }
             servers["t\(port)"] = nil
         }
+    }
+
+    /// Leaves these ports to IPv4, for the same reason.
+    package mutating func remove(sixPorts ports: Set<Int>) {
+        let left = (sixPorts ?? []).filter { !ports.contains($0) }
+        sixPorts = left.isEmpty ? nil : left
     }
 
     private mutating func admit(_ ranges: [String], to backend: String) {

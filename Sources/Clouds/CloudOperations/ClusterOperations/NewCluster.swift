@@ -61,7 +61,14 @@ package struct NewCluster: Sendable {
             ?? NetworkSettings(walls: isRestore ? .off : .on)
         if order?.privateNetwork == true { network.privateNetwork = .on }
         values.append((Keys.network, network.json))
-        if let domain = order?.domain { values.append((HostKeys.domain, DomainSettings(domain: domain).json)) }
+        // A restore, like an upgrade, opens nothing that was closed.
+        var names =
+            try await client.get(.key(HostKeys.domain)).first.map { try DomainSettings(json: $0.value) }
+            ?? DomainSettings()
+        let ipv6 = names.ipv6 ?? (isRestore ? nil : true)
+        if let domain = order?.domain { names = DomainSettings(domain: domain) }
+        names.ipv6 = ipv6
+        if names != DomainSettings() { values.append((HostKeys.domain, names.json)) }
         if var acme = try order?.acmeSettings() {
             acme.agreedBy = caller
             values.append((HostKeys.acme, acme.json))

@@ -23,6 +23,8 @@ public struct DoorChallenge: Record {
     public var trustedProxies: [String]?
     /// These balancers begin each connection with a header of the PROXY protocol.
     public var proxyProtocol: Bool?
+    /// The door also listens on IPv6; nil for false.
+    public var ipv6: Bool?
 
     public init(thumbprint: String) { self.thumbprint = thumbprint }
 }

@@ -26,6 +26,7 @@ struct Controller {
     private var worker: Int32?
     /// The TCP ports at which HAProxy listens already, so that they need no test.
     private var heldPorts: Set<Int>
+    private var heldSixPorts: Set<Int>
     /// The disabled servers that HAProxy still has.
     private var dropped: Set<String> = []
     private var findings = Findings()
@@ -63,6 +64,7 @@ struct Controller {
         (layout, isSaved) = files.load(settings)
         mustReload = !isSaved
         heldPorts = Set(layout.tcpPorts)
+        heldSixPorts = Set(layout.sixPorts ?? [])
         // A door counts as serving until it knows better, so that the engine waits for it.
         status = DoorStatus(revision: 0, isServing: true, httpPort: settings.http.port, httpsPort: settings.https.port)
     }
@@ -153,7 +155,9 @@ struct Controller {
         return answers
     }
 
-    private var dependsOnMachine: Bool { !problems.isEmpty || !findings.addresses.isEmpty || mustReload }
+    private var dependsOnMachine: Bool {
+        !problems.isEmpty || !findings.addresses.isEmpty || !findings.takenSixPorts.isEmpty || mustReload
+    }
 
     private mutating func ensureRunning() async throws -> Processes {
         if let processes = try await proxy.processes() {
@@ -167,9 +171,12 @@ struct Controller {
         }
         status.isServing = false
         status.busyTokens = nil
-        heldPorts = []
+        (heldPorts, heldSixPorts) = ([], [])
         let taken = try await takenPorts(among: Set(layout.tcpPorts))
-        if !taken.isEmpty {
+        // The machine may have booted without IPv6.
+        let takenSix = try await takenSixPorts(among: Set(layout.sixPorts ?? []))
+        if !taken.isEmpty || !takenSix.isEmpty {
+            layout.remove(sixPorts: takenSix)
             layout.remove(tcpPorts: taken.keys)
             (isSaved, followed.number) = (false, 0)
         }
@@ -188,6 +195,7 @@ struct Controller {
         mustReload = !isSaved
         guard isSaved else { return }
         heldPorts = Set(layout.tcpPorts)
+        heldSixPorts = Set(layout.sixPorts ?? [])
         dropped = []
         files.setChanging(false)
     }
@@ -273,6 +281,10 @@ struct Controller {
     private mutating func examineMachine(for wishes: Wishes) async throws {
         findings.takenPorts = try await takenPorts(
             among: wishes.tcpPorts.subtracting(heldPorts).filter(settings.allows(tcpPort:)))
+        let takenSix = try await takenSixPorts(among: wishes.sixPorts(settings).subtracting(heldSixPorts))
+        if !takenSix.isSubset(of: exchange(&findings.takenSixPorts, with: takenSix)) {
+            context.logger.warning("the door cannot listen on IPv6", metadata: ["ports": "\(takenSix.sorted())"])
+        }
         let (names, isDue) = (wishes.nodeNames, followed.until <= .now)
         findings.addresses = findings.addresses.filter { names.contains($0.key) }
         unresolved.formIntersection(isDue ? [] : names)
@@ -289,6 +301,12 @@ struct Controller {
     private func takenPorts(among ports: Set<Int>) async throws -> [Int: String] {
         try await proxy.queue.result { [host = settings.http.host] in
             ports.reduce(into: [:]) { $0[$1] = Network.obstacle(toListeningAt: host, port: $1) }
+        }
+    }
+
+    private func takenSixPorts(among ports: Set<Int>) async throws -> Set<Int> {
+        try await proxy.queue.result {
+            ports.filter { Network.obstacle(toListeningAt: "::", port: $0, isOnlySix: true) != nil }
         }
     }
 

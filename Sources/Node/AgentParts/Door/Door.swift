@@ -70,6 +70,7 @@ package final class Door: AgentPart {
         var settings = DoorSettings(
             http: own.http ?? HostAndPort(host: host, port: 80), https: own.https ?? HostAndPort(host: host, port: 443),
             tcpPorts: own.tcpPorts)
+        settings.mayAddIPv6 = !isLocal && own.http == nil && own.https == nil
         if geteuid() == 0, getpwnam("haproxy") != nil { settings.user = "haproxy" }
         let closed = ["169.254.0.0/16", "fe80::/10", "0.0.0.0", "::"] + (isLocal ? [] : ["127.0.0.0/8", "::1"])
         settings.closedNetworks = (closed + configuration.closedAddresses).compactMap { IPNetwork($0) }

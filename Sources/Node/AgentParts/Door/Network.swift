@@ -3,7 +3,7 @@ import Glibc
 /// Asks the machine about ports and names. Both functions block.
 enum Network {
     /// Returns why nobody can listen at an IP address and port; nil if somebody can.
-    static func obstacle(toListeningAt host: String, port: Int) -> String? {
+    static func obstacle(toListeningAt host: String, port: Int, isOnlySix: Bool = false) -> String? {
         withAddresses(of: host, port: port) { found in
             guard let address = found.first else { return "\(host) is no address" }
             let socket = socket(address.ai_family, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
@@ -11,6 +11,9 @@ enum Network {
             defer { close(socket) }
             var on: CInt = 1
             setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<CInt>.size))
+            if isOnlySix {
+                setsockopt(socket, CInt(IPPROTO_IPV6), IPV6_V6ONLY, &on, socklen_t(MemoryLayout<CInt>.size))
+            }
             return bind(socket, address.ai_addr, address.ai_addrlen) == 0 ? nil : String(cString: strerror(errno))
         }
     }

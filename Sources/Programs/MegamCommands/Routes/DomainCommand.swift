@@ -30,11 +30,12 @@ struct DomainCommand: ParsableCommand {
         var trustedProxies: String?
         @Flag(inversion: .prefixedNo, help: "Whether the trusted proxies speak the PROXY protocol.")
         var proxyProtocol: Bool?
+        @Flag(inversion: .prefixedNo, help: "Whether the ingress nodes also listen on IPv6.") var ipv6: Bool?
         @OptionGroup var global: GlobalOptions
 
         func validate() throws {
-            if domain == nil, wildcardService == nil, trustedProxies == nil, proxyProtocol == nil {
-                throw ValidationError("give a domain, none, --wildcard-service or --trusted-proxies")
+            if domain == nil, wildcardService == nil, trustedProxies == nil, proxyProtocol == nil, ipv6 == nil {
+                throw ValidationError("give a domain, none, --wildcard-service, --trusted-proxies or --ipv6")
             }
         }
 
@@ -44,6 +45,7 @@ struct DomainCommand: ParsableCommand {
             settings.wildcardService = wildcardService ?? before.wildcardService
             settings.trustedProxies = trustedProxies.map { $0 == "none" ? [] : Words.items($0) }
             settings.proxyProtocol = proxyProtocol
+            settings.ipv6 = ipv6
             let status = try await session.routing.setDomain(settings)
             try session.print(status) { status.text }
             session.warn(status.warnings ?? [])
@@ -56,6 +58,7 @@ extension DomainStatus {
         var lines = ["domain    \(domain ?? "none; names come from \(wildcardService)")"]
         if let ending { lines.append("names     ASSEMBLY.\(ending)") }
         lines += addresses.map { "address   \($0)\(isLasting ? "" : " (of one machine)")" }
+        if let ipv6 { lines.append("ipv6      \(ipv6 ? "on" : "off")") }
         if let trustedProxies {
             let manner = proxyProtocol == true ? " (PROXY protocol)" : ""
             lines.append("proxies   \(trustedProxies.joined(separator: ", "))\(manner)")

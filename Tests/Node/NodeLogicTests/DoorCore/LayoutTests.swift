@@ -92,6 +92,30 @@ extension Layout {
         #expect([tcp, acme, many].allSatisfy { Layout().following($0).needsReload(after: Layout()) })
     }
 
+    @Test func ipv6IsServedOnlyWhereTheClusterAndTheMachineAllowIt() {
+        var own = DoorSettings(
+            http: HostAndPort(host: "0.0.0.0", port: 80), https: HostAndPort(host: "0.0.0.0", port: 443),
+            tcpPorts: [80...6_000])
+        var (wishes, findings) = (Wishes(), Findings())
+        wishes.set("a", ["5432"])
+        func layout() -> Layout { Layout().following(wishes, findings, own).0 }
+        func bindings() -> [Substring] {
+            (layout().files(own)[Layout.configurationName] ?? "").split(whereSeparator: \.isWhitespace).filter {
+                $0.hasPrefix("[::]")
+            }
+        }
+        own.mayAddIPv6 = true
+        let before = layout()
+        #expect(bindings().isEmpty)
+        wishes.cluster = DoorChallenge(thumbprint: "")
+        wishes.cluster?.ipv6 = true
+        #expect(bindings() == ["[::]:80", "[::]:443", "[::]:5432"] && layout().needsReload(after: before))
+        findings.takenSixPorts = [80]
+        #expect(bindings() == ["[::]:443", "[::]:5432"])
+        own.mayAddIPv6 = false
+        #expect(bindings().isEmpty)
+    }
+
     @Test func aFreedBackendIsNotTakenByTheSameChange() {
         var (before, after) = (Wishes(), Wishes())
         before.set("a", ["a.test"])
