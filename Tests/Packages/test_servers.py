@@ -93,7 +93,7 @@ def test_all_that_is_wrong_is_named_before_anything_is_installed(laptop: Laptop)
     two.run("nft", "table inet own { chain in { type filter hook input priority 0; tcp dport { 2380, 61000-65535 } reject; udp dport 2390 drop; }; }")
     said = laptop.megam(*create(laptop, "root@one,root@two"), code=1).stderr
     assert f"root@two: root@one cannot reach it at {two.address}, TCP 2380, UDP 2390;" in said and "root@one: " not in said
-    assert "root@two: its firewall would close the private network" in said
+    assert "61000" not in said
     for machine in (one, two):
         assert not machine.path("/var/lib/megam-server").exists() and not machine.is_active("megam-probe")
     assert laptop.json("clusters", "list") == []

@@ -6,7 +6,7 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
     case routePasswords = "route-passwords"
     case publicAddress = "public-address"
     // An agent's
-    case maintenance, names, credentials, queues, bundles, images, containers
+    case maintenance, names, credentials, queues, bundles, images, containers, firewall
     case offsiteBackups = "offsite-backups"
     case storeUploads = "store-uploads"
     case doorStatus = "door-status"
@@ -35,7 +35,7 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
             .routePasswords, .publicAddress, .subnets:
             .engine
         case .maintenance, .names, .credentials, .queues, .bundles, .images, .containers, .offsiteBackups,
-            .storeUploads, .doorStatus, .metadataFilter:
+            .storeUploads, .doorStatus, .metadataFilter, .firewall:
             .agent
         case .accounts, .sealing, .audit, .checkpoints, .sshKeys, .gatewayRecord, .gatewayHosts, .gatewayCertificate:
             .gateway
@@ -68,6 +68,7 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
         case .storeUploads: "upload the store's backups"
         case .doorStatus: "report the door's status"
         case .metadataFilter: "close the cloud's metadata addresses"
+        case .firewall: "keep its rules in the machine's firewall"
         case .accounts: "keep the accounts current"
         case .sealing: "seal the database's secrets"
         case .audit: "delete old entries of the audit"

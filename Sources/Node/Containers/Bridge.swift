@@ -72,7 +72,7 @@ final class Bridge: Sendable {
         EtcdEndpoint(host: (host ?? "").filter { !"[]".contains($0) }, port: 1).isLoopback
     }
 
-    /// Published ports pass by the machine's firewall, so they are opened only at the node's address. Behind NAT that
+    /// Ports are published only at the node's address, which may be a private one. Behind NAT that
     /// address is not the machine's, and the result is empty.
     private static func ownAddress(named host: String) throws(AgentError) -> String {
         guard let address = try? SocketAddress.makeAddressResolvingHost(host, port: 0), let text = address.ipAddress

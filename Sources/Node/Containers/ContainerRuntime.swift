@@ -199,6 +199,11 @@ package final class ContainerRuntime: Runtime {
         return .running(ContainerPlace(pid: note?.pid, address: address.isEmpty ? nil : address))
     }
 
+    /// Returns the id of a run's container, from its creation to its end.
+    package static func container(of key: RunKey, in data: DataDirectory) -> String? {
+        ContainerNote.read(in: data.run(key)).flatMap { $0.end == nil ? $0.id : nil }
+    }
+
     // MARK: Ending
 
     package func stop(_ key: RunKey) throws { try process.stop(key) }

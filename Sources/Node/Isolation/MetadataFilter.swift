@@ -27,7 +27,7 @@ package final class MetadataFilter: Sendable {
     /// The number is above those of ordinary groups, and exists also on a node with only 65,536 ids.
     package static let closedGroup: gid_t = 60_900
 
-    /// A reload of the machine's firewall drops all tables, so ours is installed again this often.
+    /// The users of former assemblies are freed this often, and a failed installation is tried again.
     private static let interval: Duration = .seconds(30)
 
     private let context: NodeContext
@@ -106,7 +106,7 @@ package final class MetadataFilter: Sendable {
         }
     }
 
-    /// Installs the table again and again until the task is cancelled.
+    /// Keeps the table up to date until the task is cancelled.
     func run() async {
         guard !addresses.isEmpty else { return }
         let pause = Self.interval
@@ -122,6 +122,7 @@ package final class MetadataFilter: Sendable {
     /// Frees the users of assemblies that have left, because a named user may have other work on the machine.
     private func refresh() {
         state.withLock { state in
+            let before = state.note
             if let names = try? FileManager.default.contentsOfDirectory(atPath: context.data.runs) {
                 let present = Set(names.compactMap { InstanceID($0)?.assembly })
                 var note = state.note
@@ -130,7 +131,7 @@ package final class MetadataFilter: Sendable {
                     state.note = note
                 }
             }
-            apply(&state)
+            if state.note != before || state.failure != nil { apply(&state) }
         }
     }
 
@@ -140,7 +141,7 @@ package final class MetadataFilter: Sendable {
         let rules = MetadataRules(
             table: "gulp_\(context.data.identity)", addresses: addresses, users: Set(state.note.users.values.joined()),
             groups: state.note.groups ?? [], filtersForwarding: context.configuration.containerEngine != nil)
-        do throws(AgentError) { try PacketFilter.load(rules.script, keepingAt: notePath) } catch {
+        do throws(AgentError) { try context.tables.load(rules.script, keepingAt: notePath) } catch {
             if state.failure == nil {
                 context.logger.error(
                     "components can reach the cloud's metadata addresses, because the packet filter cannot be installed",

@@ -5,6 +5,27 @@ import Foundation
 package enum NetworkTool: String {
     case ip, bridge, nft, iptables, wg
     case wireguardGo = "wireguard-go"
+    case firewallCommand = "firewall-cmd"
+    case save = "iptables-nft-save"
+    case restore = "iptables-nft-restore"
+    case saveSix = "ip6tables-nft-save"
+    case restoreSix = "ip6tables-nft-restore"
+    case saveLegacy = "iptables-legacy-save"
+    case restoreLegacy = "iptables-legacy-restore"
+    case saveLegacySix = "ip6tables-legacy-save"
+    case restoreLegacySix = "ip6tables-legacy-restore"
+
+    private static let path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+    /// Returns the programs that list and change the tables of one kind of iptables.
+    package static func iptablesPrograms(isLegacy: Bool, isSix: Bool) -> (save: NetworkTool, restore: NetworkTool) {
+        if isLegacy { return isSix ? (.saveLegacySix, .restoreLegacySix) : (.saveLegacy, .restoreLegacy) }
+        return isSix ? (.saveSix, .restoreSix) : (.save, .restore)
+    }
+
+    package var isInstalled: Bool {
+        Self.path.split(separator: ":").contains { access("\($0)/\(rawValue)", X_OK) == 0 }
+    }
 
     /// An address or a route in the output of `ip --json`.
     package struct Device: Decodable { package var ifname, ifalias, dev, dst: String? }
@@ -21,7 +42,11 @@ package enum NetworkTool: String {
         case .ip, .bridge: "iproute2"
         case .nft: "nftables"
         case .wg: "wireguard-tools"
-        case .iptables, .wireguardGo: rawValue
+        case .wireguardGo: rawValue
+        case .firewallCommand: "firewalld"
+        case .iptables, .save, .restore, .saveSix, .restoreSix, .saveLegacy, .restoreLegacy, .saveLegacySix,
+            .restoreLegacySix:
+            "iptables"
         }
     }
 
@@ -34,8 +59,7 @@ package enum NetworkTool: String {
     /// Returns its output.
     @discardableResult
     package func run(_ arguments: [String], input: String = "") async throws(AgentError) -> [UInt8] {
-        let path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-        var child = ChildProcess(rawValue, arguments, environment: ["PATH": path])
+        var child = ChildProcess(rawValue, arguments, environment: ["PATH": Self.path])
         child.input = Array(input.utf8)
         let outcome = await child.run()
         switch outcome.ending {

@@ -13,6 +13,8 @@ package final class NodeContext: Sendable {
     package let logger: Logger
     /// Makes the parts' loops. The node's record lists those that keep failing.
     package let controllers: ControllerBoard
+    /// Loads the parts' tables of nftables.
+    package let tables = OwnTables()
     private let firstRunActions = Mutex<[@Sendable () -> Void]>([])
     private let runs = Mutex<[LiveRun]>([])
     private let runTokens = Mutex<[InstanceID: Int64]>([:])

@@ -10,10 +10,10 @@ package enum PacketFilter {
     /// Whether the program is installed, and this process has the right to use it.
     package static var isUsable: Bool { program != nil && cguard_can_change_network() == 1 }
 
-    /// Runs a script as one transaction. It blocks.
+    /// Runs a script as one transaction. It blocks. The agent's parts call it through ``OwnTables``.
     ///
     /// - Parameter stem: a copy of the script stays in the file `STEM.nft`, where a person can read it.
-    package static func load(_ script: String, keepingAt stem: String) throws(AgentError) {
+    static func load(_ script: String, keepingAt stem: String) throws(AgentError) {
         guard let program else { throw AgentError("there is no program nft; install the package nftables") }
         let bytes = Array(script.utf8)
         if (try? readSmallFile(stem + ".nft")) != bytes { try? replaceFile(stem + ".nft", bytes) }

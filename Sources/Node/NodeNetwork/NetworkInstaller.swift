@@ -46,7 +46,7 @@ struct NetworkInstaller {
 
     /// Returns the node's report, without the silent nodes.
     ///
-    /// - Parameter isLook: also mends what others have removed, and reads the counters and the crossings.
+    /// - Parameter isLook: also repairs the tunnel, and reads the counters and the crossings.
     mutating func install(
         _ state: NetworkState, _ residents: [InstanceID: Resident], isLook: Bool, after last: NetworkReport
     )
@@ -60,7 +60,7 @@ struct NetworkInstaller {
             if hasTables { try await installFilter(state, residents) }
             hasTables = isOn
             let order = { (one: NetworkReport.Crossing) in (one.port ?? 0, one.caller, one.owner) }
-            if isOn, isLook { report.crossings = try await inspectFilter().sorted { order($0) < order($1) }.forReport }
+            if isOn, isLook { report.crossings = await readCrossings().sorted { order($0) < order($1) }.forReport }
             if state.settings.walls != .off {
                 if !isLook { report.crossings = last.crossings }
                 report.sendsTags = state.place == nil ? nil : true
@@ -107,27 +107,19 @@ struct NetworkInstaller {
             settings: state.settings, place: state.place, residents: residents.sorted { $0.key < $1.key }.map(\.value),
             nodes: state.addresses(), taggers: state.addresses(where: \.sendsTags),
             peers: state.proved.values.map(\.address).sorted(), callers: callers)
-        if wanted != rules { try await load(wanted) }
-    }
-
-    private mutating func load(_ wanted: FilterRules) async throws {
-        let (script, path) = (wanted.script(table: table), statePath)
+        guard wanted != rules else { return }
+        let (script, path, tables) = (wanted.script(table: table), statePath, context.tables)
         rules = nil
-        try await DispatchQueue.global().result { try PacketFilter.load(script, keepingAt: path) }
+        try await DispatchQueue.global().result { try tables.load(script, keepingAt: path) }
         rules = wanted
     }
 
-    /// Returns the crossings, after it has installed the rules again if a reload of the machine's firewall has dropped them.
-    private mutating func inspectFilter() async throws -> Set<NetworkReport.Crossing> {
-        guard let installed = rules else { return [] }
+    private func readCrossings() async -> Set<NetworkReport.Crossing> {
+        guard let installed = rules, installed.settings.walls != .off else { return [] }
         func list(_ family: String) async -> [UInt8]? {
             try? await NetworkTool.nft("--json", "--numeric", "list", "table", family, table)
         }
-        guard let routed = await list("inet") else {
-            try await load(installed)
-            return []
-        }
-        guard installed.settings.walls != .off else { return [] }
+        guard let routed = await list("inet") else { return [] }
         let bridged = installed.residents.contains(where: \.isOnBridge) ? await list("bridge") : nil
         return Crossings.read(routed, among: installed.residents)
             .union(Crossings.read(bridged ?? [], among: installed.residents))

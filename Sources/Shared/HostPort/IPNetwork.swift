@@ -22,6 +22,12 @@ public struct IPNetwork: Hashable, Sendable {
     /// Whether the host is an IP address in this range. A name is in no range.
     public func contains(_ host: String) -> Bool { Self.number(host).map { ($0 ^ address) >> freeBits == 0 } ?? false }
 
+    /// The first and the last address as numbers.
+    package var numbers: ClosedRange<UInt128> {
+        let free = ~(UInt128.max << freeBits)
+        return (address & ~free)...(address | free)
+    }
+
     /// Whether the host is an IP address rather than a name.
     public static func isAddress(_ host: String) -> Bool { number(host) != nil }
 

@@ -33,8 +33,6 @@ struct ServerInspector: Sendable {
             awk '!/ temporary / && $2 !~ /^(lo$|docker|podman|virbr|lx[cd]br|cni|br-[0-9a-f]+$)/ { sub("/.*", "", $4); print "\#(ServerFacts.mark) address", $4 }'
         ss -Hltnp | awk '{ sub(".*:", "", $4); split($6, user, "\""); print "\#(ServerFacts.mark) port", $4, user[2] }'
         ss -Hlunp | awk '{ sub(".*:", "", $4); split($6, user, "\""); print "\#(ServerFacts.mark) port", $4 "/udp", user[2] }'
-        { nft list ruleset; iptables -S; } 2>/dev/null | grep -q \#(NetworkSettings.interface) ||
-            ! { nft list ruleset | awk '/hook input/, /^\t}/'; iptables -S INPUT; } 2>/dev/null | grep -Eqi 'drop|reject|jump' || fact firewall own
         """#
 
     let shell: SecureShell

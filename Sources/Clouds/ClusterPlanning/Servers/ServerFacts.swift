@@ -53,8 +53,6 @@ package struct ServerFacts: Sendable {
     package var hostName: String { text("host") ?? "" }
     /// Two destinations with one boot id are the same machine.
     var boot: String? { text("boot") }
-    /// Whether it has a firewall for arriving packets that does not know the tunnel.
-    var hasFirewall: Bool { text("firewall") != nil }
 
     /// The addresses at which others may reach it: private ones first, and then IPv4 first.
     package var addresses: [String] {

@@ -100,13 +100,6 @@ package struct ServerSurvey: Sendable {
             guard let address = shared ?? facts.addresses.first else { continue }
             let failed = probes(to: facts, at: address).filter { !reached.contains($0) }
             complaints += Self.complaints(about: failed.filter { $0.port != ServerFacts.innerPort })
-            // The provider's firewall sees only the tunnel, but the server's own sees the packets inside.
-            if facts.hasFirewall, failed.contains(where: { $0.port == ServerFacts.innerPort }) {
-                let name = NetworkSettings.interface
-                complaints.append(
-                    "\(facts.destination): its firewall would close the private network; let it accept all on the interface \(name), as by ufw allow in on \(name)"
-                )
-            }
             let name = record.nodeName(forHost: facts.hostName, besides: taken)
             taken.insert(name)
             // DNS must not mix addresses that the internet reaches with others.

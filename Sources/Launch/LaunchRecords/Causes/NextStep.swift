@@ -166,8 +166,8 @@ public struct NextStep: Record {
         case .openTunnelPort:
             "open UDP port \(port ?? NetworkSettings.port) between these machines, and gulpd's TCP port"
         case .openContainerPort:
-            "open UDP port \(port ?? ContainerSubnet.port) between these machines, and let their own firewalls "
-                + "accept and forward all on the interfaces \(ContainerSubnet.overlayPrefix)*"
+            "open UDP port \(port ?? ContainerSubnet.port) between these machines, and remove any rule of "
+                + "their own firewalls that drops packets of the interfaces \(ContainerSubnet.overlayPrefix)*"
         case .admitNode: "join the others again with gulp-join"
         case .addNode: "add a node"
         case .awaitOwnMachine: "let a pool with a large enough size make its machine (megam pools)"

@@ -105,6 +105,7 @@ final class Preparer: Sendable {
         }
         for case let names as NodeNames in setup.parts { try await names.admit(&run) }
         for case let network as NetworkPart in setup.parts { try await network.admit(run) }
+        for case let firewall as NodeFirewall in setup.parts { try await firewall.admit(run) }
         return run
     }
 

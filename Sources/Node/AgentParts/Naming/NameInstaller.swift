@@ -41,7 +41,7 @@ struct NameInstaller: Sendable {
 
     func hostsPath(of instance: InstanceID) -> String { "\(context.data.folder(of: instance))/hosts" }
 
-    /// - Parameter again: also if nothing has changed, since a reload of the firewall drops the table.
+    /// - Parameter again: also adds the route, which another program may have deleted.
     mutating func install(_ state: NameState, interface: OverlayPlan.Interface?, again: Bool) throws(AgentError) {
         guard !state.members.isEmpty else { return try remove() }
         var node = NameRules.Node(name: context.configuration.nodeName)
@@ -69,11 +69,11 @@ struct NameInstaller: Sendable {
             guard cguard_route_to_loopback(UInt32(Naming.network) << 24, 0xFF00_0000) == 0 else {
                 throw AgentError(cannot: "add a route to", Naming.range)
             }
-            try PacketFilter.load(wanted, keepingAt: statePath)
-            script = wanted
         }
+        if wanted != script { try context.tables.load(wanted, keepingAt: statePath) }
+        script = wanted
         overlay = node.overlay
-        loadForBridges(rules.bridgeScript(table: table), again: again)
+        loadForBridges(rules.bridgeScript(table: table))
         formerPrimaries.note(rules, among: Set(state.addresses.values), containers: onBridge)
         try writeHostsFiles(of: state, places)
         guard state != saved else { return }
@@ -82,11 +82,11 @@ struct NameInstaller: Sendable {
     }
 
     /// A kernel may lack the filter for bridges, which matters only to the assemblies that have rules for it.
-    private mutating func loadForBridges(_ rules: String?, again: Bool) {
+    private mutating func loadForBridges(_ rules: String?) {
         let wanted = rules ?? NameRules.removal(of: table, family: "bridge")
-        guard wanted != bridgeScript || (again && rules != nil) || bridgeProblem != nil else { return }
+        guard wanted != bridgeScript || bridgeProblem != nil else { return }
         (bridgeScript, bridgeProblem) = (wanted, nil)
-        do { try PacketFilter.load(wanted, keepingAt: statePath + "-bridge") } catch {
+        do { try context.tables.load(wanted, keepingAt: statePath + "-bridge") } catch {
             if rules != nil { bridgeProblem = error.description }
         }
     }
@@ -95,9 +95,9 @@ struct NameInstaller: Sendable {
     private mutating func remove() throws(AgentError) {
         awaitsContainer = false
         guard script != nil || !saved.members.isEmpty else { return }
-        try PacketFilter.load(NameRules.removal(of: table), keepingAt: statePath)
+        try context.tables.load(NameRules.removal(of: table), keepingAt: statePath)
         (script, overlay) = (nil, nil)
-        loadForBridges(nil, again: false)
+        loadForBridges(nil)
         saved.members = [:]
         try replaceFile(statePath, saved.json)
     }

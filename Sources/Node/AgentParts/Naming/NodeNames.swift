@@ -22,14 +22,14 @@ package final class NodeNames: AgentPart {
         var absent: Set<InstanceID> = []
         /// Until then, a container that has not started is looked for often.
         var expectsStartUntil = ContinuousClock.now + .seconds(60)
-        /// Another program may have deleted the rules, so they are to be loaded although they have not changed.
-        var isReloadDue = false
+        /// The route and the addresses of host names are to be checked, although no record has changed.
+        var isCheckDue = false
     }
 
     /// Whether this agent can give names: it needs root, mount namespaces and nftables.
     package static var isPossible: Bool { geteuid() == 0 && Enclosure.isPossible && PacketFilter.isUsable }
 
-    /// A reload of the machine's firewall drops all tables, so ours is installed again this often.
+    /// The members, the route and the nodes' host names are checked this often.
     private static let checkInterval: Duration = .seconds(30)
 
     private let context: NodeContext
@@ -183,9 +183,9 @@ package final class NodeNames: AgentPart {
             } else if following == nil {
                 following = Task { await self.follow() }
             }
-            let reloads = knowledge.withLock { $0.isReloadDue }
-            let awaitsContainer = try await install(again: reloads)
-            if reloads { knowledge.withLock { $0.isReloadDue = false } }
+            let checks = knowledge.withLock { $0.isCheckDue }
+            let awaitsContainer = try await install(again: checks)
+            if checks { knowledge.withLock { $0.isCheckDue = false } }
             if awaitsContainer, knowledge.withLock({ $0.expectsStartUntil > .now }) { changes.signal() }
             // A change of `networks` restarts nothing, so no run would report this.
             try requireSeparation()
@@ -204,11 +204,7 @@ package final class NodeNames: AgentPart {
         async let reading: Void = NameFollower(context: context).run { self.receive($0) }
         while (try? await Task.sleep(for: Self.checkInterval)) != nil {
             dropAbsentMembers()
-            // With peers, the overlay sees to this.
-            if knowledge.withLock({ $0.state.usesSubnet }), overlay?.hasPeers != true {
-                await SubnetBridge.passDocker()
-            }
-            knowledge.withLock { $0.isReloadDue = true }
+            knowledge.withLock { $0.isCheckDue = true }
             changes.signal()
         }
         await reading

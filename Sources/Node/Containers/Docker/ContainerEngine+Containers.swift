@@ -4,6 +4,14 @@ import NIOCore
 
 /// The state of a container, or of a command in one.
 package struct ContainerState: Decodable, Sendable {
+    /// A port of the node that leads to one of the container's.
+    package struct Binding: Decodable, Sendable {
+        /// Empty for all addresses.
+        package var host: String
+        package var port: Int
+        package var inside: NetworkPort
+    }
+
     package var running: Bool
     /// The main process, in the engine's namespace of pids.
     package var pid: Int32?
@@ -12,6 +20,7 @@ package struct ContainerState: Decodable, Sendable {
     var oOMKilled: Bool?
     /// The container's IPv4 address, if it has a network of its own.
     package var address: String?
+    package var bindings: [Binding]?
 
     /// Whether the container has run and ended. A paused one has not, although podman does not call it running.
     package var hasEnded: Bool { ["exited", "stopped", "dead", "removing"].contains(status) }
@@ -55,7 +64,11 @@ extension ContainerEngine {
     /// Returns nil if there is no such container.
     package func state(of id: String) async throws -> ContainerState? {
         struct Network: Decodable { var iPAddress: String? }
-        struct Networks: Decodable { var networks: [String: Network]? }
+        struct Published: Decodable { var hostIp, hostPort: String? }
+        struct Networks: Decodable {
+            var networks: [String: Network]?
+            var ports: [String: [Published]?]?
+        }
         struct Container: Decodable {
             var state: ContainerState
             var networkSettings: Networks?
@@ -64,6 +77,14 @@ extension ContainerEngine {
             var container = try await decode(Container.self, from: Request(path: "/containers/\(id)/json"))
             let addresses = container.networkSettings?.networks?.values.compactMap(\.iPAddress)
             container.state.address = addresses?.filter { !$0.isEmpty }.min()
+            container.state.bindings = container.networkSettings?.ports?.flatMap { name, published in
+                (published ?? []).compactMap { one -> ContainerState.Binding? in
+                    guard let inside = NetworkPort(name), let port = one.hostPort.flatMap({ NetworkPort($0) }) else {
+                        return nil
+                    }
+                    return .init(host: one.hostIp ?? "", port: port.number, inside: inside)
+                }
+            }
             return container.state
         }
     }

@@ -72,12 +72,10 @@ private func facts(_ name: String, _ addresses: [String], _ changes: [String: St
         #expect(try admit(all).first?.address == "203.0.113.1")
     }
 
-    @Test func onlyAServersOwnFirewallMustOpenThePortsInsideTheTunnel() throws {
+    @Test func noFirewallMustOpenThePortsInsideTheTunnel() throws {
         let passes = { (probe: ServerSurvey.Probe) in probe.port != ServerFacts.innerPort }
         let a = facts("a", ["10.0.0.1"])
         #expect(try admit([a, facts("b", ["10.0.0.2"])], passes: passes).count == 2)
-        let said = complaints { try admit([a, facts("b", ["10.0.0.2"], ["firewall": "own"])], passes: passes) }
-        #expect(said.count == 1 && said.allSatisfy { $0.hasPrefix("b: ") && $0.contains("gulp0") })
         #expect(complaints { try admit([a, facts("b", ["10.0.0.2"])]) { !$0.isUDP } }.joined().contains("UDP 2390"))
     }
 

@@ -190,16 +190,14 @@ private struct Scene {
     }
 
     @Test(arguments: [
-        ("FORWARD", "type filter hook forward priority filter; policy accept;", false),
-        ("FORWARD", "type filter hook forward priority filter; policy drop;", true),
-        ("own", "type filter hook forward priority 0; policy drop;\n\t\tiifname \"gulpb*\" accept", false),
-        ("own", "type filter hook forward priority 0; policy accept;\n\t\tiifname \"podman0\" accept\n\t\tdrop", true),
-        ("ufw-user-input", "ip saddr 172.17.0.0/16 counter packets 0 bytes 0 accept", true),
-        ("ufw-user-input", "iifname \"docker0\" accept\n\t\tiifname \"gulpb*\" accept", false),
-        ("INPUT", "type filter hook input priority filter; policy drop;", false),
-        ("NETAVARK_FORWARD", "ip saddr 10.88.0.0/16 accept", false),
+        ("FORWARD", "type filter hook forward priority filter; policy drop;", false),
+        ("own", "type filter hook forward priority 0; policy accept;\n\t\tiifname \"podman0\" accept\n\t\tdrop", false),
+        ("own", "iifname \"podman0\" tcp dport 25 drop", true),
+        ("ufw-user-input", "ip saddr 172.17.0.0/16 counter packets 0 bytes 0 reject", true),
+        ("own", "iifname \"docker0\" drop\n\t\tiifname \"gulpb*\" drop", false),
+        ("DOCKER", "oifname \"docker0\" drop", false),
     ])
-    func aFirewallThatWouldTreatOurBridgeWorseKeepsContainersOffIt(chain: String, rules: String, isObstacle: Bool) {
+    func aBanThatNamesOnlyTheEnginesBridgeKeepsContainersThere(chain: String, rules: String, isObstacle: Bool) {
         func ruleset(_ table: String) -> String { "table \(table) {\n\tchain \(chain) {\n\t\t\(rules)\n\t}\n}\n" }
         #expect((FirewallSurvey.obstacle(in: ruleset("ip filter")) != nil) == isObstacle)
         #expect(FirewallSurvey.obstacle(in: ruleset("ip6 filter") + ruleset("inet gulp_names_1")) == nil)
@@ -207,12 +205,12 @@ private struct Scene {
 
     @Test func anyTextSurvivesTheSurvey() {
         var random = SplitMix64(seed: 122)
-        let pieces = ["table ", "ip ", "\tchain ", "\t}", "\n", "hook forward ", "policy drop;", "gulpb", "\"", "é"]
+        let pieces = ["table ", "ip ", "\tchain ", "\t}", "\n", "hook forward ", "policy drop;", "docker0 ", "\"", "é"]
         for _ in 0..<2_000 {
             let text = (0..<Int.random(in: 0...16, using: &random)).compactMap { _ in
                 pieces.randomElement(using: &random)
             }.joined()
-            #expect(FirewallSurvey.obstacle(in: text) == nil || text.contains("policy drop"))
+            #expect(FirewallSurvey.obstacle(in: text) == nil || text.contains("docker0"))
         }
     }
 

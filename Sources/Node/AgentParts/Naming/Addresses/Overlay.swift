@@ -12,6 +12,7 @@ final class Overlay: Sendable {
         var plan: OverlayPlan?
         var isKnown = false
         var isDown = false
+        var isPortClosed = false
         var silent: [String] = []
         var problem: String?
     }
@@ -37,9 +38,6 @@ final class Overlay: Sendable {
         // No run starts before this. `keepPortClosed` reports a failure that lasts.
         try? await closePort()
     }
-
-    /// Whether the kernel has rules for another node.
-    var hasPeers: Bool { shared.withLock { $0.plan?.peers.isEmpty == false } }
 
     /// Leaves out our own routes, and those that stand for the default route, as a VPN's two halves do.
     static func networks(of routes: [NetworkTool.Device]) -> [IPRange] {
@@ -133,22 +131,21 @@ final class Overlay: Sendable {
 
     /// The table stays when the agent ends, because the components do.
     private func keepPortClosed() async {
-        await context.controllers.loop(.names).run(first: .after(Self.checkInterval)) {
-            try await closePort()
-            return .after(Self.checkInterval)
+        await context.controllers.loop(.names).run {
+            if !shared.withLock({ $0.isPortClosed }) { try await closePort() }
+            return .stop
         }
     }
 
     private func closePort() async throws {
         let script = NameRules.replacing("gulp_vxlan_\(context.data.identity)", family: "inet", OverlayPlan.closingPort)
         try await DispatchQueue.global().result { [context] in
-            try PacketFilter.load(script, keepingAt: "\(context.data.path)/vxlan")
+            try context.tables.load(script, keepingAt: "\(context.data.path)/vxlan")
         }
+        shared.withLock { $0.isPortClosed = true }
     }
 
     private func install(_ plan: OverlayPlan) async throws(AgentError) {
-        // Docker would drop the peers' probes, also while all containers here are on its own bridge.
-        await SubnetBridge.passDocker()
         // The alias keeps the settings, so that the next agent leaves a right interface and its connections alone.
         let settings = plan.device.joined(separator: " ")
         let listed = try? await NetworkTool.ip("--json", "link", "show", "dev", name)

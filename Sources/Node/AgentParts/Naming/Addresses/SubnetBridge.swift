@@ -6,15 +6,6 @@ import Waiting
 
 /// Makes the engine's network for the node's subnet, and finds out whether containers can work on it.
 final class SubnetBridge: Sendable {
-    /// Docker drops what is forwarded to its bridges or between them, unless its chain for the owner's rules accepts it.
-    /// Docker 28 also drops what is routed to a container before that. Our own table decides about these packets.
-    private static let pastDocker: [(table: String, rule: [String])] = [
-        ("filter", ["DOCKER-USER", "-i", ContainerSubnet.overlayPrefix + "+"]),
-        ("filter", ["DOCKER-USER", "-o", ContainerSubnet.overlayPrefix + "+"]),
-        ("filter", ["DOCKER-USER", "-m", "conntrack", "--ctorigdst", Naming.range]),
-        ("raw", ["PREROUTING", "-i", ContainerSubnet.overlayPrefix + "+"]),
-    ]
-
     private let engine: ContainerEngine?
     private let turns = KeyedLock<Int>()
     private let lastProblem = Mutex<String?>(nil)
@@ -42,21 +33,6 @@ final class SubnetBridge: Sendable {
         return found == nil
     }
 
-    /// Puts the rules for Docker back if they are gone. Returns false if the machine has no chains of Docker's.
-    @discardableResult
-    static func passDocker() async -> Bool {
-        guard (try? await NetworkTool.iptables("--wait", "--list-rules", "DOCKER-USER")) != nil else { return false }
-        for (table, match) in pastDocker {
-            let (start, rule) = (
-                ["--wait", "--table", table], match + ["-m", "comment", "--comment", "gulp", "-j", "ACCEPT"]
-            )
-            guard (try? await NetworkTool.iptables.run(start + ["--check"] + rule)) == nil else { continue }
-            // A kernel without the table `raw` has no rule of Docker's there. The other nodes' probes show other failures.
-            _ = try? await NetworkTool.iptables.run(start + ["--insert"] + rule)
-        }
-        return true
-    }
-
     /// Whether a container with this host name can be on the bridge. Docker would give the name to the DNS of all
     /// containers there, so one organisation could take a name that another looks up.
     func takes(hostname: String?) async throws -> Bool { try await hostname == nil ? true : engine?.isPodman() == true }
@@ -65,7 +41,8 @@ final class SubnetBridge: Sendable {
         guard let engine, engine.address.hasPrefix("unix://"), try await isRoots(engine) else {
             throw AgentError("its container engine is not root's on a local socket; use that one")
         }
-        try await engine.provideNetwork(for: subnet, hasOwnersChain: await Self.passDocker(), mtu: Self.uplinkMTU)
+        let hasOwnersChain = (try? await NetworkTool.iptables("--wait", "--list-rules", "DOCKER-USER")) != nil
+        try await engine.provideNetwork(for: subnet, hasOwnersChain: hasOwnersChain, mtu: Self.uplinkMTU)
         let ruleset = try await NetworkTool.nft("--terse", "list", "ruleset")
         if let obstacle = FirewallSurvey.obstacle(in: String(decoding: ruleset, as: UTF8.self)) {
             throw AgentError("\(obstacle), and restart its assemblies")

@@ -1,0 +1,44 @@
+import LaunchModel
+
+/// Everything apart from the packet filter that the rules of a node depend on.
+struct HostFacts: Equatable, Sendable {
+    /// A port of the node that the container engine leads to a container.
+    struct Mapping: Hashable, Sendable {
+        var port: NetworkPort
+        /// nil for all addresses of the machine.
+        var host: IPAddress?
+        var container: IPAddress
+        var inside: Int
+    }
+
+    struct Bridge: Hashable, Sendable {
+        var name: String
+        var subnet: IPRange
+    }
+
+    /// The IPv4 address at which the outside finds published ports.
+    var address: IPAddress?
+    /// The names that the container engine's own bridge may have; empty without an engine of root's.
+    var engineBridges: [String] = []
+    /// The bridges of our containers that are up.
+    var bridges: [Bridge] = []
+    /// The running containers on bridges, and their ports.
+    var containers: Set<IPAddress> = []
+    var mappings: Set<Mapping> = []
+    /// The ports of the containers on bridges, also of those that are about to start.
+    var published: Set<NetworkPort> = []
+    /// The ports at which other nodes call this one.
+    var nodePorts: [ClosedRange<Int>] = []
+    /// The IP addresses of the other nodes; nil until the store has named them once.
+    var nodes: [String]?
+    /// Whether an interface of the containers' network is there.
+    var usesSubnets = false
+
+    var bridgeNames: [String] { [ContainerSubnet.bridgePrefix + "*"] + engineBridges }
+
+    func bridge(of container: IPAddress) -> Bridge? { bridges.first { $0.subnet.contains(container) } }
+}
+
+extension AddressSet {
+    init(of address: some CustomStringConvertible) { self = AddressSet(addresses: address.description) ?? AddressSet() }
+}

@@ -1,0 +1,74 @@
+import NodeKit
+
+/// Reads the kernel's packet filter.
+extension Ruleset {
+    /// - Parameter isBrief: leaves out what only the judgement of the owner's rules needs.
+    static func read(isBrief: Bool = false) async throws(AgentError) -> Ruleset {
+        guard var listing = NFTablesListing(try await NetworkTool.nft("--json", "--terse", "list", "ruleset")) else {
+            throw AgentError("nft does not list the packet filter in JSON")
+        }
+        guard !isBrief else { return listing.ruleset }
+        for set in listing.neededSets {
+            let words = ["--json", "list", set.isMap ? "map" : "set", set.family, set.table, set.name]
+            listing.fill(set, from: (try? await NetworkTool.nft.run(words)) ?? [])
+        }
+        var ruleset = listing.ruleset
+        for isSix in [false, true] {
+            let hasTables = ruleset.tables.contains { $0.family == (isSix ? "ip6" : "ip") }
+            let hasLegacy = !FilterPulse.legacyTables(isSix: isSix).isEmpty
+            for tool in (hasTables ? [Tool.iptables] : []) + (hasLegacy ? [.legacyIPTables] : []) {
+                let saver = NetworkTool.iptablesPrograms(isLegacy: tool == .legacyIPTables, isSix: isSix).save
+                // A machine without iptables has only tables of nftables.
+                guard saver.isInstalled else { continue }
+                ruleset.add(saved: String(decoding: try await saver(), as: UTF8.self), by: tool, isSix: isSix)
+            }
+        }
+        return ruleset
+    }
+
+    /// The tables of nftables, as ``OwnTables`` compares them.
+    var inventory: [String: OwnTables.Found] {
+        tables.filter(\.isGulps).reduce(into: [:]) { found, table in
+            found[table.title] = .init(handle: table.handle, rules: table.chains.map(\.rules.count).reduce(0, +))
+        }
+    }
+}
+
+extension FirewallRule {
+    /// Adds the text of a rule of nftables.
+    func withText() async -> FirewallRule {
+        guard text == nil, let handle else { return self }
+        let words =
+            ["--handle", "--stateless", "list", "chain"] + table.split(separator: " ").map(String.init) + [chain]
+        let listed = String(decoding: (try? await NetworkTool.nft.run(words)) ?? [], as: UTF8.self)
+        let ending = " # handle \(handle)"
+        var named = self
+        named.text = listed.split(separator: "\n").first { $0.hasPrefix("\t\t") && $0.hasSuffix(ending) }
+            .map { String($0.dropFirst(2).dropLast(ending.count)) }
+        return named
+    }
+}
+
+extension FirewallEdit {
+    func perform() async throws(AgentError) {
+        switch self {
+        case .nft(let script): try await NetworkTool.nft("-f", "-", input: script)
+        case .iptables(let isLegacy, let isSix, let table, let lines):
+            let script = (["*\(table)"] + lines + ["COMMIT\n"]).joined(separator: "\n")
+            try await NetworkTool.iptablesPrograms(isLegacy: isLegacy, isSix: isSix).restore(
+                "--noflush", "--wait=5", input: script)
+        case .trust(let interfaces):
+            try await NetworkTool.firewallCommand.run(["--zone=trusted"] + interfaces.map { "--add-interface=\($0)" })
+        }
+    }
+
+    /// The change, for the log.
+    var summary: String {
+        switch self {
+        case .nft(let script): script.split(separator: "\n").joined(separator: "; ")
+        case .iptables(_, let isSix, let table, let lines):
+            "\(isSix ? "ip6" : "ip")tables \(table): \(lines.joined(separator: "; "))"
+        case .trust(let interfaces): "firewalld's zone trusted gets \(interfaces.joined(separator: ", "))"
+        }
+    }
+}

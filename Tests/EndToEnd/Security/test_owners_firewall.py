@@ -1,0 +1,96 @@
+"""Containers work beside the firewall of their nodes' owner, and its closed ports stay closed. The tests share a cluster."""
+
+from collections.abc import Iterator
+
+import pytest
+from container_harness import busybox_layer
+from harness import Processes
+from hosts import Host, HostsImpossible, make_hosts
+from launch_harness import Programs
+from network_fleet import INSIDE, MARKER, PAGES, NetworkFleet, component, inside
+from waiting import wait_until
+
+pytestmark = [
+    pytest.mark.long("addresses"),
+    pytest.mark.needs_root("the agents change the packet filter"),
+    pytest.mark.gulpd_only("etcd has no secure clusters"),
+]
+
+OPEN, CLOSED, OUTSIDE = 9080, 9081, 9090
+BY_NFTABLES = f"""nft 'table inet own {{
+    chain in {{ type filter hook input priority 0; policy drop; iif lo accept; ct state established,related accept; tcp dport {OPEN} accept; }}
+    chain through {{ type filter hook forward priority 0; policy drop; }}
+}}'"""
+BY_IPTABLES = f"""for rule in '-i lo' '-m conntrack --ctstate ESTABLISHED,RELATED' '-p tcp --dport {OPEN}'; do $0 -A INPUT $rule -j ACCEPT; done
+    $0 -P INPUT DROP; $0 -P FORWARD DROP"""
+UNDO_IPTABLES = "$0 -P INPUT ACCEPT; $0 -P FORWARD ACCEPT; $0 -S INPUT | grep -v gulp | sed -n 's/^-A/-D/p' | xargs -L 1 $0"
+
+
+class FirewallFleet(NetworkFleet):
+    """`site.web` serves on vm3, and `site.caller` is on vm2."""
+
+    def fill(self) -> None:
+        self.start_engines()
+        for engine in self.engines.values():
+            engine.call("POST", "/images/create?fromSrc=-&repo=localhost/busybox", busybox_layer())
+        self.start(is_secure=True)
+        serve = f'd=/tmp/pages; {PAGES}; httpd -p {INSIDE + 1} -h "$d"; exec httpd -f -p {INSIDE} -h "$d"'
+        ports = {"open": {"port": OPEN, "inside": INSIDE}, "closed": {"port": CLOSED, "inside": INSIDE + 1}}
+        self.launch("site", {"web": component(serve, "vm3", True, ports=ports), "caller": component("exec sleep 9000", "vm2", True)})
+        self.places = {"open": f"{self.server.address}:{OPEN}", "closed": f"{self.server.address}:{CLOSED}"}
+        pages = self.processes.directory / "outside"
+        pages.mkdir()
+        (pages / "index.html").write_text(MARKER)
+        self.processes.start(["nsenter", f"--target={self.outsider.holder.pid}", "--net", "busybox", "httpd", "-f", "-p", str(OUTSIDE), "-h", pages], "outside")
+
+    def on_workers(self, *argv: str) -> None:
+        for host in (self.near, self.server):
+            inside(host, *argv)
+
+    def await_traffic(self, from_outside: set[str]) -> None:
+        places = {"name": f"web:{INSIDE + 1}", "port": self.places["closed"], "outside": f"{self.outsider.address}:{OUTSIDE}"}
+        wait_until(lambda: self.reached("site.caller", places) == set(places), "the container's calls")
+        wait_until(lambda: self.reached_from(self.outsider) == from_outside, "the ports that are open to the outside")
+
+
+def marked_rules(host: Host) -> str:
+    return inside(host, "sh", "-c", "{ nft list table inet own; iptables-nft-save; iptables-legacy-save; } | grep 'comment .\\?gulp'", check=False)
+
+
+@pytest.fixture(scope="module")
+def fleet(programs: Programs, module_processes: Processes) -> Iterator[FirewallFleet]:
+    try:
+        hosts = make_hosts(module_processes, 4)
+    except HostsImpossible as error:
+        pytest.skip(f"no hosts can be made here: {error}")
+    fleet = FirewallFleet(hosts, programs, module_processes)
+    try:
+        fleet.fill()
+        yield fleet
+    finally:
+        fleet.end()
+        for host in hosts:
+            host.end()
+
+
+def test_lost_rules_and_forwarding_come_back(fleet: FirewallFleet) -> None:
+    fleet.await_traffic({"open", "closed"})
+    assert not marked_rules(fleet.server)
+    fleet.on_workers("sh", "-c", "nft flush ruleset; sysctl net.ipv4.ip_forward=0")
+    fleet.await_traffic({"open", "closed"})
+
+
+@pytest.mark.parametrize(
+    ("program", "close", "undo"),
+    [("nft", BY_NFTABLES, "nft flush ruleset"), ("iptables-nft", BY_IPTABLES, UNDO_IPTABLES), ("iptables-legacy", BY_IPTABLES, UNDO_IPTABLES)],
+    ids=["nftables", "iptables", "legacy"],
+)
+def test_a_firewall_that_drops_by_default_closes_only_the_outside(fleet: FirewallFleet, program: str, close: str, undo: str) -> None:
+    fleet.on_workers("sh", "-ec", close, program)
+    try:
+        fleet.await_traffic({"open"})
+        assert marked_rules(fleet.server)
+    finally:
+        fleet.on_workers("sh", "-ec", undo, program)
+    wait_until(lambda: not marked_rules(fleet.server), "our rules to go with the firewall")
+    fleet.await_traffic({"open", "closed"})

@@ -1,0 +1,225 @@
+import LaunchModel
+import NodeKit
+import SeededRandom
+import Testing
+
+@testable import AgentParts
+
+/// The shape of ufw's rules after `allow 8080/tcp`, `limit 2222/tcp` and `allow from 198.51.100.0/24 to any port 5432`.
+private let ufw = """
+    *filter
+    :INPUT DROP [0:0]
+    :FORWARD DROP [0:0]
+    :OUTPUT ACCEPT [0:0]
+    :before - [0:0]
+    :not-local - [0:0]
+    :user - [0:0]
+    :limited - [0:0]
+    :routed - [0:0]
+    :logging - [0:0]
+    -A INPUT -j before
+    -A INPUT -j logging
+    -A FORWARD -j routed
+    -A FORWARD -j logging
+    -A before -i lo -j ACCEPT
+    -A before -m conntrack --ctstate INVALID -j DROP
+    -A before -j not-local
+    -A before -j user
+    -A not-local -m addrtype --dst-type LOCAL -j RETURN
+    -A not-local -j DROP
+    -A routed -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
+    -A user -p tcp -m multiport --dports 22,8080 -m comment --comment "not -j DROP" -j ACCEPT
+    -A user -p tcp -m tcp --dport 2222 -m recent --update --seconds 30 --hitcount 6 -j limited
+    -A user -p tcp -m tcp --dport 2222 -j ACCEPT
+    -A user -s 198.51.100.0/24 -p tcp -m tcp --dport 5432 -j ACCEPT
+    -A user -p tcp -m tcp --dport 9000 -m set --match-set admins src -j ACCEPT
+    -A limited -j REJECT --reject-with icmp-port-unreachable
+    -A logging -m limit --limit 3/min --limit-burst 10 -j LOG --log-prefix "[UFW BLOCK] "
+    COMMIT
+    """
+
+private let byHand = """
+    {"nftables": [{"table": {"family": "inet", "name": "filter", "handle": 1}},
+    {"chain": {"family": "inet", "table": "filter", "name": "in", "type": "filter", "hook": "input", "policy": "accept"}},
+    {"rule": {"family": "inet", "table": "filter", "chain": "in", "handle": 2, "expr": [{"vmap": {"key": {"ct": {"key": "state"}},
+      "data": {"set": [["established", {"accept": null}], ["invalid", {"drop": null}]]}}}]}},
+    {"rule": {"family": "inet", "table": "filter", "chain": "in", "handle": 3, "expr": [
+      {"match": {"op": "==", "left": {"meta": {"key": "iifname"}}, "right": "eth1"}},
+      {"match": {"op": "==", "left": {"payload": {"protocol": "tcp", "field": "dport"}}, "right": "@ports"}}, {"accept": null}]}},
+    {"rule": {"family": "inet", "table": "filter", "chain": "in", "handle": 4, "expr": [{"reject": null}]}}]}
+    """
+
+private let accepting = "-m connmark --mark 0x10000000/0x10000000 -m comment --comment gulp -j ACCEPT"
+
+private func saved(_ text: String) -> Ruleset {
+    var ruleset = Ruleset()
+    ruleset.add(saved: text, by: .iptables, isSix: false)
+    return ruleset
+}
+
+private func listed(_ text: String) throws -> Ruleset {
+    var listing = try #require(NFTablesListing(Array(text.utf8)))
+    let ports = #"{"nftables": [{"set": {"elem": [22, {"range": [8000, 8099]}]}}]}"#
+    for set in listing.neededSets { listing.fill(set, from: Array(ports.utf8)) }
+    return listing.ruleset
+}
+
+@Suite struct FirewallTests {
+    /// A container at 10.72.1.2 publishes its port 80 as 8080 and 8081.
+    private var facts: HostFacts = {
+        let (own, container) = (IPAddress(bits: 0xCB00_7101), IPAddress(bits: 0x0A48_0102))
+        var facts = HostFacts(address: own, engineBridges: ["podman0"], containers: [container], nodes: ["203.0.113.2"])
+        facts.bridges = [.init(name: "gulpb0a4801", subnet: IPRange(around: container, prefix: 24))]
+        facts.published = [NetworkPort(8080), NetworkPort(8081)]
+        facts.mappings = Set(facts.published.map { .init(port: $0, host: own, container: container, inside: 80) })
+        return facts
+    }()
+
+    private let engine = """
+        *nat
+        :PREROUTING ACCEPT [0:0]
+        :OUTPUT ACCEPT [0:0]
+        :POSTROUTING ACCEPT [0:0]
+        :DOCKER - [0:0]
+        -A PREROUTING -m addrtype --dst-type LOCAL -j DOCKER
+        -A OUTPUT ! -d 127.0.0.0/8 -m addrtype --dst-type LOCAL -j DOCKER
+        -A POSTROUTING -s 10.72.1.0/24 ! -o gulpb0a4801 -j MASQUERADE
+        -A DOCKER -d 203.0.113.1/32 ! -i gulpb0a4801 -p tcp -m tcp --dport 8080 -j DNAT --to-destination 10.72.1.2:80
+        -A DOCKER -d 203.0.113.1/32 ! -i gulpb0a4801 -p tcp -m tcp --dport 8081 -j DNAT --to-destination 10.72.1.2:80
+        COMMIT
+
+        """
+
+    private func exposure(_ port: Int, in ruleset: Ruleset, at interface: String = "eth0") -> PortExposure {
+        let packet = TracedPacket(
+            sources: .everybody(isSix: false), destination: AddressSet(of: "203.0.113.1"), port: NetworkPort(port),
+            arrivesAt: interface)
+        return OutsideAccess(ruleset, facts).exposure(to: packet)
+    }
+
+    private func publishedRules(_ ruleset: Ruleset) -> [String] {
+        HostPlan(ruleset, facts).chains.filter { $0.name == "published" }.flatMap(\.rules).filter {
+            $0.contains("proto-dst")
+        }
+    }
+
+    @Test func aMachineWithoutAFirewallGetsNoRule() {
+        #expect(HostPlan(saved(engine), facts).chains.isEmpty)
+        #expect(FirewallEdit.all(for: saved(engine), facts).isEmpty)
+    }
+
+    @Test func ourRulesComeAfterTheOwnersAndBeforeTheLog() {
+        let overlay = "-I FORWARD 3 -i gulpv+ -m comment --comment gulp -j ACCEPT"
+        let wanted = [["-I INPUT 2 \(accepting)"], ["-I FORWARD 2 \(accepting)", overlay]]
+        #expect(
+            FirewallEdit.all(for: saved(ufw), facts)
+                == wanted.map { .iptables(isLegacy: false, isSix: false, table: "filter", lines: $0) })
+    }
+
+    @Test func ourRuleStaysMovesOrGoesWithTheOwners() {
+        func lines(policy: String, _ rules: [String]) -> [String] {
+            let text = (["*filter", ":INPUT \(policy) [0:0]"] + rules.map { "-A INPUT \($0)" } + ["COMMIT"]).joined(
+                separator: "\n")
+            return FirewallEdit.all(for: saved(text), facts).flatMap { edit -> [String] in
+                if case .iptables(_, _, _, let lines) = edit { lines } else { ["?"] }
+            }
+        }
+        let ban = "-s 10.72.1.2/32 -j DROP"
+        #expect(lines(policy: "DROP", [ban, accepting]).isEmpty)
+        #expect(lines(policy: "DROP", [accepting, ban]) == ["-D INPUT \(accepting)", "-I INPUT 2 \(accepting)"])
+        #expect(lines(policy: "DROP", []).isEmpty)
+        #expect(lines(policy: "ACCEPT", [ban, accepting]) == ["-D INPUT \(accepting)"])
+    }
+
+    @Test func aPortIsClosedByTheRuleThatDropsIt() throws {
+        let ruleset = saved(ufw)
+        let policy = try #require(exposure(443, in: ruleset).rule)
+        #expect(policy.description == "the policy of chain INPUT in table ip filter")
+        #expect([22, 2222, 8080].allSatisfy { exposure($0, in: ruleset) == .open })
+        #expect(exposure(8081, in: ruleset) == .closed(by: policy, isCertain: true))
+        #expect(exposure(5432, in: ruleset) == .limited(by: policy))
+        #expect(exposure(9000, in: ruleset) == .closed(by: policy, isCertain: false))
+    }
+
+    @Test mutating func aPublishedPortObeysTheRulesForArrivingPackets() {
+        facts.published.insert(NetworkPort(5432))
+        let (start, marking) = ("meta l4proto tcp ct original proto-dst", "ct mark set ct mark | 0x10000000 accept")
+        let wanted = [
+            "5432 ip saddr { 198.51.100.0-198.51.100.255 } \(marking)", "5432 goto closed", "8080 \(marking)",
+            "8081 goto closed",
+        ]
+        #expect(publishedRules(saved(ufw)) == wanted.map { "\(start) \($0)" })
+    }
+
+    @Test func aRuleForForwardedPacketsOpensAPortOnlyIfItNamesIt() {
+        func exposure(after rule: String) -> PortExposure {
+            self.exposure(8081, in: saved(ufw.replacing("COMMIT", with: "-A routed \(rule) -j ACCEPT\nCOMMIT")))
+        }
+        #expect(exposure(after: "-p tcp -m tcp --dport 80") == .open)
+        #expect(exposure(after: "-o gulpb+") != .open)
+    }
+
+    @Test func aPortThatOnlyTheOwnersForwardingClosesStaysClosed() {
+        let owners = saved("*filter\n:FORWARD DROP [0:0]\nCOMMIT")
+        #expect(exposure(8080, in: owners).rule?.chain == "FORWARD")
+        #expect(publishedRules(owners).map { $0.contains("mark") } == [false, false])
+        #expect(exposure(8080, in: saved("*filter\n:FORWARD DROP [0:0]\n:DOCKER-USER - [0:0]\nCOMMIT")) == .open)
+    }
+
+    @Test func aTableOfNFTablesIsReadWithItsSetsAndMaps() throws {
+        let ruleset = try listed(byHand)
+        #expect(exposure(8080, in: ruleset, at: "eth1") == .open && exposure(8080, in: ruleset).rule?.handle == 4)
+        #expect(
+            publishedRules(ruleset).map { $0.hasPrefix("iifname \"eth1\"") && $0.contains("mark") } == [
+                true, false, true, false,
+            ])
+        let insertion = "insert rule inet filter in position 4 ct mark & 0x10000000 != 0 accept comment \"gulp\"\n"
+        #expect(FirewallEdit.all(for: ruleset, facts) == [.nft(insertion)])
+    }
+
+    @Test func aLockedFirewalldIsAskedToTrustOurInterfaces() throws {
+        let text = byHand.replacing(#""name": "filter""#, with: #""name": "firewalld", "flags": ["owner", "persist"]"#)
+            .replacing(#""table": "filter""#, with: #""table": "firewalld""#).replacing("eth1", with: "gulp0")
+        #expect(FirewallEdit.all(for: try listed(text), facts) == [.trust(["gulpv+", "gulpb+", "podman0"])])
+    }
+
+    @Test func lostAndOutdatedRulesOfTheEngineAreCarried() {
+        let flushed = HostPlan(Ruleset(), facts)
+        #expect(flushed.lostMappings.count == 2 && flushed.lostBridges == facts.bridges)
+        let outdated = HostPlan(
+            saved(
+                engine.replacing(
+                    "8081 -j DNAT --to-destination 10.72.1.2", with: "8081 -j DNAT --to-destination 10.72.1.9")), facts)
+        #expect(outdated.chains.first?.rules == ["ip daddr 203.0.113.1 tcp dport 8081 dnat ip to 10.72.1.2:80"])
+        #expect(outdated.lostBridges.isEmpty)
+    }
+
+    @Test func dockerGetsItsChainsBack() throws {
+        let whole = saved(engine + "*filter\n:DOCKER - [0:0]\nCOMMIT")
+        let chains = try #require(DockerChains(in: whole))
+        #expect(chains.restoring(in: whole).isEmpty)
+        #expect(
+            chains.restoring(in: saved(engine)) == [
+                .iptables(isLegacy: false, isSix: false, table: "filter", lines: ["-N DOCKER"])
+            ])
+    }
+
+    @Test func theRulesOfOurScriptsAreCounted() {
+        let script =
+            NameRules.replacing("gulp_vxlan_1", family: "inet", OverlayPlan.closingPort)
+            + NameRules.removal(of: "gulp_2")
+        #expect(OwnTables.countRules(in: script) == ["inet gulp_vxlan_1": 2])
+    }
+
+    @Test func damagedListingsAreSurvived() {
+        var random = SplitMix64(seed: 125)
+        let words = ufw.split(separator: " ")
+        for _ in 0..<200 {
+            let text = words.map {
+                Int.random(in: 0..<12, using: &random) == 0 ? words.randomElement(using: &random) ?? $0 : $0
+            }
+            let rules = publishedRules(saved(text.joined(separator: " ")))
+            #expect(rules.allSatisfy { !$0.contains("\n") })
+        }
+    }
+}
