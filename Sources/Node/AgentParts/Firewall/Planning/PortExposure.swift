@@ -21,7 +21,7 @@ package struct FirewallRule: Hashable, Sendable, Codable, CustomStringConvertibl
     }
 }
 
-/// What the owner's firewall does to a new connection from outside. It follows from the rules; no packet is sent.
+/// The answer of the owner's firewall to a new connection from outside. It follows from the rules; no packet is sent.
 package enum PortExposure: Hashable, Sendable, Codable {
     /// Most addresses get in. Some may be banned.
     case open
