@@ -22,6 +22,7 @@ AGENTS_OWN = {
     "AgentParts/BuildKit/Builders.swift": "unlink",
     "AgentParts/Door/DoorFiles.swift": "rename symlink unlink unlink unlink",
     "AgentParts/Door/HAProxy.swift": "open",
+    "AgentParts/Firewall/FirewallKeeper.swift": "open",
     "AgentParts/Maintenance/MaintenanceJob.swift": "rename",
     "AgentParts/Naming/NameInstaller.swift": "open",  # the instance's file `hosts`
     "AgentParts/NodeVolumes/NodeVolumes+Offsite.swift": "unlink",  # offsite-pieces/
