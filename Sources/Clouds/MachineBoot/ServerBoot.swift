@@ -9,7 +9,6 @@ package struct ServerBoot {
     /// Names the tools that were installed for the cluster, one on each line. All others are the owner's.
     package static let toolsFile = folder + "/tools"
     /// A shell's test of whether the server runs Docker, which then takes the place of podman.
-    package static let hasDocker = "{ [ -S /run/docker.sock ] && systemctl --quiet is-active docker.service; }"
 
     private var script: BootScript
 
