@@ -73,11 +73,3 @@ package struct CloudError: Error, Record, CustomStringConvertible {
         }
     }
 }
-
-extension StringProtocol {
-    /// Cuts a text from outside and blanks its control characters, because it goes to terminals and into the store.
-    package func printable(limit: Int) -> String {
-        let scalars = unicodeScalars.prefix(limit).map { $0.properties.generalCategory == .control ? " " : $0 }
-        return String(String.UnicodeScalarView(scalars))
-    }
-}

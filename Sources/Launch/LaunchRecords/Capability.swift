@@ -113,9 +113,11 @@ public struct Capability: Hashable, Sendable {
     public static let archivesInEngine = Capability(name: "archives", program: .engine)
     /// The agent connects a person to a port of a run. Release 0.4 lacks this too.
     public static let forwards = Capability(name: "forwards", program: .agent)
+    /// The agent tests the ways of its traffic, also on request. Release 0.4 lacks this too.
+    public static let probes = Capability(name: "probes", program: .agent)
 
     private static let all = [
-        archives, archivesInEngine, forwards,
+        archives, archivesInEngine, forwards, probes,
         primaries, primariesInEngine,
         offsite, upkeep, incidents,
         composeFields, composeFieldsInEngine,

@@ -35,6 +35,8 @@ public struct NodeRecord: Record {
     package var addresses: AddressReport?
     /// The agent's loops that keep failing; nil if there are none.
     package var failingControllers: [ControllerFailure]?
+    /// The ways that its probes find broken; nil while all is well, and from release 0.4.
+    package var ways: WayReport?
 
     public init(
         name: String, address: String, agentAddress: String, zone: String? = nil, labels: [String: String] = [:],

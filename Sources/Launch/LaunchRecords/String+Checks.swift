@@ -9,3 +9,11 @@ extension String {
         !isEmpty && allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || signs.contains($0)) }
     }
 }
+
+extension StringProtocol {
+    /// Cuts a text from outside and blanks its control characters, because it goes to terminals and into the store.
+    package func printable(limit: Int) -> String {
+        let scalars = unicodeScalars.prefix(limit).map { $0.properties.generalCategory == .control ? " " : $0 }
+        return String(String.UnicodeScalarView(scalars))
+    }
+}

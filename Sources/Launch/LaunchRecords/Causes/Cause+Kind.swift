@@ -308,6 +308,16 @@ extension Cause {
         case acmeRateLimited = "acme-rate-limited"
         case acmeInterrupted = "acme-interrupted"
 
+        // Probes. A broken way has its hop in `name`, and one of the next six as its cause.
+        case wayBroken = "way-broken"
+        case filterDrops = "filter-drops"
+        case forwardingOff = "forwarding-off"
+        case engineRulesLost = "engine-rules-lost"
+        case noAnswer = "no-answer"
+        case nothingListens = "nothing-listens"
+        case packetsRejected = "packets-rejected"
+        case notListeningYet = "not-listening-yet"
+
         // Incidents, and the forecast of a loss
         case routeWithoutInstances = "route-without-instances"
         case backupOverdue = "backup-overdue"

@@ -12,6 +12,7 @@ extension Cause {
             []
         // The missing node is on its way.
         case .waitsForMachine: []
+        case .notListeningYet: []
         // The failed revision is gone, so a start would not try it again.
         case .updateFailed, .lastUpdateFailed, .goingBack, .wentBack:
             (causes ?? []).flatMap(\.nextSteps).filter { $0.action != .start }
@@ -108,6 +109,11 @@ extension Cause {
         case .acmeNotSetUp: [NextStep(.setUpAcme)]
         case .routeWithoutInstances: [NextStep(.explain, assembly: names?.first)]
         case .backupOverdue: [instance == nil ? NextStep(.backUpCluster) : NextStep(.backUp, instance: instance)]
+        case .wayBroken: stepsForHop
+        case .filterDrops: [NextStep(.changeFilter, node: node)]
+        case .forwardingOff: [NextStep(.enableForwarding, node: node)]
+        case .engineRulesLost: [NextStep(.reloadEngineRules, node: node)]
+        case .notListeningYet: [NextStep(.wait), NextStep(.readLogs, instance: instance)]
         case .offsiteFailed: [NextStep(.backUpCluster)]
         case .ownBackupFailed, .ownBackupBehind, .reportsFault: [NextStep(.readLogs, instance: instance)]
         case .controllerFailing:

@@ -359,6 +359,16 @@ extension Cause {
         case .acmeRateLimited: "a rate limit of the ACME service is reached\(details)"
         case .acmeInterrupted: "the engine stopped before the ACME service had answered"
 
+        // Probes
+        case .wayBroken: brokenHop + because
+        case .filterDrops: "the packet filter of \(place) stops the packets by `\(detail ?? "")` in the chain \(named)"
+        case .forwardingOff: "\(place) forwards no packets, because net.ipv4.ip_forward is 0"
+        case .engineRulesLost: "the container engine's rules are missing from the packet filter of \(place)"
+        case .noAnswer: "no answer comes"
+        case .nothingListens: "the connection is refused"
+        case .packetsRejected: "the packets are rejected, or have no route"
+        case .notListeningYet: "\(who) has just started, and may not listen yet\(aside)"
+
         // Incidents
         case .routeWithoutInstances: "no instance of \(part) serves \(named)"
         case .backupOverdue:

@@ -52,6 +52,14 @@ public struct NextStep: Record {
         case checkCloud = "check-cloud"
         case openTunnelPort = "open-tunnel-port"
         case openContainerPort = "open-container-port"
+        case changeFilter = "change-filter"
+        case enableForwarding = "enable-forwarding"
+        case reloadEngineRules = "reload-engine-rules"
+        case checkFirewalls = "check-firewalls"
+        case checkResolver = "check-resolver"
+        case restartDoor = "restart-door"
+        case restartContainerEngine = "restart-container-engine"
+        case listenForRoute = "listen-for-route"
 
         // Each of these makes a node fit for an instance.
         case addNode = "add-node"
@@ -168,6 +176,16 @@ public struct NextStep: Record {
         case .openContainerPort:
             "open UDP port \(port ?? ContainerSubnet.port) between these machines, and let their own firewalls "
                 + "accept and forward all on the interfaces \(ContainerSubnet.overlayPrefix)*"
+        case .changeFilter: "remove that rule on \(node ?? "the node"), or accept these packets before it"
+        case .enableForwarding:
+            "run sysctl -w net.ipv4.ip_forward=1 on \(node ?? "the node"), and correct the file in /etc/sysctl.d that sets 0"
+        case .reloadEngineRules: "run podman network reload --all on \(node ?? "the node")"
+        case .checkFirewalls: "check the routes and the firewall of \(node ?? "the node"), and its provider's firewall"
+        case .checkResolver:
+            "check the servers in /etc/resolv.conf on \(node ?? "the node"); a container gets new ones when it restarts"
+        case .restartDoor: "run systemctl restart gulp-door on \(node ?? "the node")"
+        case .restartContainerEngine: "restart the service of podman or Docker on \(node ?? "the node")"
+        case .listenForRoute: "make the program listen on the route's port at 0.0.0.0"
         case .admitNode: "join the others again with gulp-join"
         case .addNode: "add a node"
         case .awaitOwnMachine: "let a pool with a large enough size make its machine (megam pools)"
