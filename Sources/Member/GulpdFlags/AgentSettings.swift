@@ -35,6 +35,8 @@ public struct AgentSettings: Hashable, Sendable {
     public var builder = BuilderFlags()
     /// They count only with the label `door=true`.
     public var door = DoorFlags()
+    /// Whether the agent tests the ways of its traffic.
+    package var probesWays = true
 
     public init(
         endpoints: [String]? = nil, dataDirectory: String? = nil,
@@ -93,6 +95,9 @@ public struct AgentSettings: Hashable, Sendable {
             Flag("agent-guard", .text, "", "The guard's program. Default: gulp-guard beside gulpd."),
         ] + BuilderFlags.flags + DoorFlags.flags
 
+    /// `--help` does not list it. It lets a test show that it is the probes that find a fault.
+    static let withoutProbes = Flag("agent-without-probes", .boolean, "false", "Test no ways of the traffic.")
+
     /// The flags that need a member. An agent without one refuses them rather than ignore them.
     private static let memberFlags = [
         "listen-client-http-urls", "listen-metrics-urls", "wal-dir", "listen-client-urls", "advertise-client-urls",
@@ -132,6 +137,7 @@ public struct AgentSettings: Hashable, Sendable {
         try readKeep(settings)
         builder = try BuilderFlags(settings)
         door = try DoorFlags(settings)
+        probesWays = settings.given(Self.withoutProbes.name).flatMap { try? GoSyntax.bool($0) } != true
         if let text = settings.given("agent-lease-ttl") {
             let (seconds, rest) = ((try? GoDuration.nanoseconds(text)) ?? 0).quotientAndRemainder(
                 dividingBy: 1_000_000_000)

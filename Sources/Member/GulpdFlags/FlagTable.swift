@@ -6,7 +6,7 @@ extension Flag {
     static let all: [Flag] = current + current.compactMap(\.experimentalForm) + obsolete
 
     /// The flags under their present names.
-    static let current: [Flag] = served + idle + refused
+    static let current: [Flag] = served + idle + refused + [AgentSettings.withoutProbes]
 
     static let served: [Flag] = sections.flatMap(\.flags)
 

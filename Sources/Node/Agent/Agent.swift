@@ -116,9 +116,12 @@ public final class Agent: Sendable {
             inbox.post(.plan($0))
         }
         let network = NetworkPart(context, isolation: isolation)
-        let parts =
-            try await Parts.all(context, walled: walled, commands: commands, volumes: volumes, runtimes: runtimes)
-            + [collection, volumes] + (network.map { [$0] } ?? [])
+        let disks = DiskWatch(context)
+        let usual = try await Parts.all(
+            context, walled: walled, commands: commands, volumes: volumes, runtimes: runtimes)
+        let ways = Ways(context, beside: usual, tunnel: { network?.report }, disks: { await disks.usage() })
+        let further: [(any AgentPart)?] = [collection, volumes, network, ways]
+        let parts = usual + further.compactMap(\.self)
         await isolation?.start()
         let runs = RunSupervisor(
             context, runtimes: runtimes, parts: parts, collection: collection, isolation: isolation
@@ -150,7 +153,8 @@ public final class Agent: Sendable {
                 group.addTask { await preflights.run() }
                 group.addTask { await isolation?.run() }
                 group.addTask {
-                    try await self.listenAndRegister(context, runtimes, parts + [metrics], isolation, network) { news in
+                    try await self.listenAndRegister(context, runtimes, parts + [metrics], isolation, network, disks) {
+                        news in
                         let news = news.movingLogins(to: &context.registryLogins)
                         self.noteSecrets(in: news)
                         if let (wishes, areAll) = news.wishes {
@@ -181,11 +185,10 @@ public final class Agent: Sendable {
     /// Starts the agent's service, and keeps the node registered with that service's address.
     private func listenAndRegister(
         _ context: NodeContext, _ runtimes: Runtimes, _ parts: [any AgentPart], _ isolation: Isolation?,
-        _ network: NetworkPart?, tell: @escaping @Sendable (Registrar.News) -> Void
+        _ network: NetworkPart?, _ disks: DiskWatch, tell: @escaping @Sendable (Registrar.News) -> Void
     ) async throws {
         let service = try await listen(context, parts)
         logger.info("the agent works", metadata: ["logs": "\(configuration.listenHost):\(service.port)"])
-        let disks = DiskWatch(context)
         async let _: Void = disks.findEngineStorage()
         // The other nodes must know this one's key and tags before it gets an instance.
         try? await network?.settle()
@@ -200,6 +203,7 @@ public final class Agent: Sendable {
                 record.isolationGaps = isolation?.gaps
                 record.network = network?.report
                 for case let names as NodeNames in parts { record.addresses = names.report }
+                for case let ways as Ways in parts { record.ways = ways.report }
                 let failures = context.controllers.failures
                 record.failingControllers = failures.isEmpty ? nil : failures
             },
@@ -239,6 +243,7 @@ public final class Agent: Sendable {
         if configuration.isDoor { record.features?.append(Capability.doors.name) }
         if !NodeNames.isPossible { record.features?.removeAll { $0 == Capability.servesNames.name } }
         if !ProcessRuntime.enforcesLimits { record.features?.removeAll { $0 == Capability.limits.name } }
+        if !configuration.probesWays { record.features?.removeAll { $0 == Capability.probes.name } }
         record.architecture = AgentConfiguration.architecture
         record.sshHostKey = Self.sshHostKey
         return record

@@ -34,6 +34,14 @@ package struct DiskSpace: Sendable {
         return full.first { $0 == last } ?? full.first
     }
 
+    /// The figures, with the reserves that the disk is below.
+    package var usage: NodeCheck.Disk {
+        NodeCheck.Disk(
+            path: path, freeBytes: bytes.free, capacityBytes: bytes.capacity,
+            filling: Self.fullDisk(among: [self], after: nil, below: .filling),
+            full: Self.fullDisk(among: [self], after: nil))
+    }
+
     private func shortage(ofInodes: Bool, after last: FullDisk?, below rule: Reserve) -> FullDisk? {
         let amount = ofInodes ? inodes : bytes
         let reserve = min(amount.capacity / rule.divisor, ofInodes ? rule.inodes : rule.bytes)

@@ -60,6 +60,8 @@ public struct AgentConfiguration: Sendable {
     package var door = DoorConfiguration()
     package var builder = BuilderConfiguration()
     package var storeUpload: StoreUpload?
+    /// Whether the node tests the ways of its traffic.
+    package var probesWays = true
     /// The hosts of `--host-whitelist`, in lower case. `*` stands for all.
     package var listedHosts: Set<String> = ["*"]
 

@@ -205,6 +205,7 @@ def test_each_method_of_an_agent_serves_only_the_callers_of_its_row(scene: Scene
         "/megam.Volumes/Share": ({"w1", "w2"}, b""),
         "/megam.Images/Build": ({"gateway"}, b""),
         "/megam.Door/Requests": ({"gateway"}, b""),
+        "/megam.Ways/Check": ({"gateway"}, b""),
     }
     served = {path for file in (ROOT / "Sources").rglob("*.swift") for path in re.findall(r'"(/megam\.\w+/\w+)"', file.read_text())}
     # Only a gulpd from its package serves the errands.

@@ -51,6 +51,12 @@ actor DiskWatch {
         return found
     }
 
+    /// Measures each disk for a person.
+    func usage() async -> [NodeCheck.Disk] {
+        let paths = paths
+        return (try? await DispatchQueue.global().result { paths.compactMap(Self.measure).map(\.usage) }) ?? []
+    }
+
     /// The space that is reserved for root counts as used, because components run as other users.
     private static func measure(_ path: String) -> DiskSpace? {
         var disk = statvfs()

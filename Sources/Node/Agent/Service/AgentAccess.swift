@@ -44,6 +44,7 @@ enum AgentAccess {
         ImageLookup.method: [.program(.gateway)],
         StoreErrand.method: [.program(.gateway)],
         RequestLog.method: [.program(.gateway)],
+        NodeCheck.method: [.program(.gateway)],
         // The engine orders the moves of a drain with data.
         VolumeLink.Method.control.rawValue: [.program(.gateway), .program(.engine)],
         // The service checks that a move or an assignment allows the call.

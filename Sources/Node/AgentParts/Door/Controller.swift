@@ -18,7 +18,7 @@ struct Controller {
     private let files: DoorFiles
     private let logs: RequestLogService.Logs
 
-    private var layout: Layout
+    private(set) var layout: Layout
     private var isSaved: Bool
     /// The worker may differ from ``layout``.
     private var mustReload: Bool

@@ -6,6 +6,7 @@ import Isolation
 import LaunchModel
 import Logging
 import NodeKit
+import Synchronization
 import Waiting
 
 /// # Door: the controller of a node's HAProxy
@@ -24,11 +25,15 @@ package final class Door: AgentPart {
     private let context: NodeContext
     private let directory: String
     private let logs = RequestLogService.Logs()
+    private let served = Mutex<DoorSight?>(nil)
 
     package init(_ context: NodeContext) {
         self.context = context
         directory = context.data.path + "/door"
     }
+
+    /// nil until the door has had its first turn.
+    var sight: DoorSight? { served.withLock { $0 } }
 
     package var methods: [RPCMethod] { [RPCMethod(path: RequestLog.method)] }
 
@@ -49,7 +54,13 @@ package final class Door: AgentPart {
             }
             var controller = Controller(context, settings: settings, proxy: proxy, logs: logs)
             link.ring()
-            for await _ in link.bell { link.publish(await controller.turn(towards: link.news)) }
+            var sight = DoorSight(settings: settings)
+            for await _ in link.bell {
+                let news = link.news
+                link.publish(await controller.turn(towards: news))
+                sight.follow(news, to: controller.layout)
+                served.withLock { [sight] in $0 = sight }
+            }
         }
     }
 

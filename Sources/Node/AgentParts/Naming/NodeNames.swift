@@ -56,6 +56,8 @@ package final class NodeNames: AgentPart {
     /// The report for the node's record; nil if it needs no subnet.
     package var report: AddressReport? { overlay?.report(bridgeProblem: bridge.problem) }
 
+    var state: NameState { knowledge.withLock { $0.state } }
+
     // MARK: Runs
 
     /// Gives a run its names, and closes its exposed ports to strangers. It is the last step of a preparation.

@@ -1,0 +1,22 @@
+import DoorCore
+import LaunchModel
+
+/// The things that a door serves after a turn of its controller.
+struct DoorSight: Sendable {
+    var settings: DoorSettings
+    var layout = Layout()
+    /// The kinds of ports at which its routes expect visitors.
+    var schemes: Set<Way.Scheme> = []
+    /// The revision of the routes, and the number of the news, that it has last tried to follow.
+    private(set) var revision: Int64 = 0
+    private var number = 0
+
+    init(settings: DoorSettings) { self.settings = settings }
+
+    mutating func follow(_ news: StoreLink.News?, to layout: Layout) {
+        self.layout = layout
+        guard let news, news.number != number else { return }
+        (revision, number) = (news.wishes.revision, news.number)
+        schemes = Set(news.wishes.routes.values.flatMap(\.targets).flatMap(\.routes).map(Way.Scheme.init))
+    }
+}

@@ -1,0 +1,138 @@
+import LaunchModel
+
+/// A machine's interfaces and packet filter. It works out which packets a way needs, and finds the setting that stops one.
+struct MachineNetwork: Sendable {
+    /// An IPv4 address of an interface.
+    struct Link: Sendable {
+        var name: String
+        var address: IPAddress
+        var prefix: Int
+    }
+
+    private static let loopback = "lo"
+    /// No visitor arrives at an interface whose name begins with one of these.
+    private static let innerPrefixes = ["gulp", "br-", "virbr"] + FirewallSurvey.engineBridges
+    /// Stands for the port that the kernel chooses for a caller.
+    private static let callersPort = 45_000
+    /// The calls to this many of the node's runs stand for all.
+    private static let mostRuns = 8
+
+    var ruleset: FilterListing
+    /// The node's address.
+    var own: IPAddress?
+    var isTunnelled = false
+    var forwards = true
+    var links: [Link] = []
+    /// The name of VXLAN's interface.
+    var overlay: String?
+
+    private var outerLinks: [Link] {
+        links.filter { link in link.name != Self.loopback && !Self.innerPrefixes.contains { link.name.hasPrefix($0) } }
+    }
+
+    private var uplink: String { (outerLinks.first { $0.address == own } ?? outerLinks.first)?.name ?? "" }
+
+    private func attachment(to address: IPAddress?) -> Link? {
+        guard let address else { return nil }
+        return links.first { IPRange(around: $0.address, prefix: $0.prefix).contains(address) }
+    }
+
+    private func interface(to address: IPAddress?, by passage: Probe.Destination.Passage) -> String {
+        if address?.isLoopback == true || links.contains(where: { $0.address == address }) { return Self.loopback }
+        return switch passage {
+        case .overlay: overlay ?? uplink
+        case .betweenNodes where isTunnelled: NetworkSettings.interface
+        case .betweenNodes, .direct: attachment(to: address)?.name ?? uplink
+        }
+    }
+
+    /// Returns the setting of this machine that stops a probe's packets or their answers.
+    func obstacle(to probe: Probe) -> WayObstacle? {
+        guard let destination = probe.destination else { return nil }
+        let exit = interface(to: destination.address, by: destination.passage)
+        var packet = Packet(
+            source: probe.origin?.address ?? attachment(to: destination.address)?.address ?? own,
+            destination: destination.address, sourcePort: Self.callersPort, destinationPort: destination.port,
+            input: probe.origin.map { interface(to: $0.address, by: .direct) }, output: exit, isUDP: destination.isUDP,
+            isTranslated: destination.isTranslated)
+        if probe.way.hop == .tunnel { return obstacle(toTunnelWith: destination.address) }
+        var packets = [packet]
+        if exit == Self.loopback {
+            (packet.input, packet.output) = (packet.input ?? exit, nil)
+            packets = probe.origin == nil ? packets + [packet] : [packet]
+        }
+        // VXLAN sends no answers. Each node sends to the same port of the other.
+        let isOneWay = probe.way.hop == .overlay
+        return obstacle(among: packets + (isOneWay ? [] : packets.map(\.answer)))
+            ?? (exit == NetworkSettings.interface ? obstacle(toTunnelWith: destination.address) : nil)
+            ?? (isOneWay ? obstacle(toOverlayFrom: destination.address) : nil)
+    }
+
+    /// Returns the settings that would stop other nodes' calls to this one.
+    func barriers(in sight: NodeSight) -> [WayReport.Barrier] {
+        guard let peer = sight.neighbours.lazy.compactMap({ IPAddress($0.target.host) }).first else { return [] }
+        func obstacle(toCallAt port: Int, of container: IPAddress?, by passage: Probe.Destination.Passage)
+            -> WayObstacle?
+        {
+            let packet = Packet(
+                source: peer, destination: container ?? own, sourcePort: Self.callersPort, destinationPort: port,
+                input: interface(to: peer, by: passage), output: container.map { interface(to: $0, by: .direct) },
+                isTranslated: container != nil)
+            return self.obstacle(among: [packet, packet.answer])
+        }
+        let ofRuns = sight.runs.filter { !$0.ports.isEmpty }.prefix(Self.mostRuns).compactMap { run in
+            run.ports.min { $0.key < $1.key }.flatMap { outer, inner in
+                // A container without names has no known address, so nothing can be said about it.
+                run.origin == nil && outer != inner
+                    ? nil : obstacle(toCallAt: inner, of: run.origin?.address, by: .betweenNodes)
+            }
+        }
+        let found: [(Way.Hop, WayObstacle?)] = [
+            (.route, ofRuns.first),
+            (.tunnel, isTunnelled ? self.obstacle(toTunnelWith: peer) : nil),
+            (.overlay, self.obstacle(toOverlayFrom: peer)),
+            (.agent, sight.agentPort == 0 ? nil : obstacle(toCallAt: sight.agentPort, of: nil, by: .direct)),
+        ]
+        return found.compactMap { hop, obstacle in obstacle.map { WayReport.Barrier(hop, $0) } }
+    }
+
+    /// Judges a port of the door. It is broken only if no stranger gets in, by any interface.
+    func entrance(_ way: Way, listeningAt address: IPAddress?) -> WayResult {
+        let verdicts = outerLinks.filter { address == nil || $0.address == address }.map { link in
+            let packet = Packet(
+                source: nil, destination: link.address, sourcePort: Self.callersPort, destinationPort: way.port ?? 0,
+                input: link.name, output: nil)
+            return FilterListing.Verdict.worst(of: [packet, packet.answer].map(ruleset.verdict))
+        }
+        guard !verdicts.isEmpty else { return WayResult(way, .unknown) }
+        guard let obstacle = verdicts.lazy.compactMap(\.obstacle).first else { return WayResult(way, .ok) }
+        return WayResult(way, verdicts.allSatisfy(\.isDropped) ? .broken : .unknown, obstacle: obstacle)
+    }
+
+    /// Both ends keep sending from WireGuard's port, so a firewall takes the peer's packets for answers.
+    private func obstacle(toTunnelWith peer: IPAddress?) -> WayObstacle? {
+        let packet = Packet(
+            source: own, destination: peer, sourcePort: NetworkSettings.port, destinationPort: NetworkSettings.port,
+            input: nil, output: interface(to: peer, by: .direct), isUDP: true)
+        return obstacle(among: [packet, packet.answer])
+    }
+
+    private func obstacle(toOverlayFrom peer: IPAddress?) -> WayObstacle? {
+        guard let overlay else { return nil }
+        let outer = Packet(
+            source: peer, destination: own, sourcePort: Self.callersPort, destinationPort: ContainerSubnet.port,
+            input: interface(to: peer, by: .betweenNodes), output: nil, isUDP: true)
+        let bridge = links.first { $0.name.hasPrefix(ContainerSubnet.bridgePrefix) }
+        let inner = bridge.map {
+            Packet(
+                source: nil, destination: nil, sourcePort: Self.callersPort, destinationPort: Self.callersPort,
+                input: overlay, output: $0.name)
+        }
+        return obstacle(among: [outer] + (inner.map { [$0] } ?? []))
+    }
+
+    private func obstacle(among packets: [Packet]) -> WayObstacle? {
+        if !forwards, packets.contains(where: \.isForwarded) { return .forwardingOff }
+        return packets.lazy.map(ruleset.verdict).first(where: \.isDropped)?.obstacle
+    }
+}

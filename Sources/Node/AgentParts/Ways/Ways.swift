@@ -1,0 +1,113 @@
+import Containers
+import GRPC
+import LaunchModel
+import NodeKit
+import Synchronization
+import Waiting
+
+/// # Ways: a node tests the ways that its traffic takes
+///
+/// ```
+///   Door, NodeNames, runs, Ring ──▶ NodeSight ──▶ Probe ──▶ ProbeCalls ──▶ WayResult ──▶ WayLedger ──▶ the node's record
+///                                                                             ▲  └─▶ the answer to a `NodeCheck`
+///                  nft list ruleset ──▶ FilterListing ──▶ MachineNetwork ─────┘ the obstacle
+/// ```
+///
+/// `NodeSight`, `Probe`, `WayLedger`, `FilterListing` and `MachineNetwork` decide without I/O. The engine combines the nodes' reports,
+/// and finds the node at fault.
+///
+/// **Promises.**
+/// - A probe changes nothing, and resets its connection before an application can accept it.
+/// - It goes only where the door, the container or the agent in whose place it runs may go.
+/// - A round has a bounded number of probes, and the report changes only when a way breaks or works again.
+///
+/// docs/decisions/124-probes.md has the reasons.
+package final class Ways: AgentPart {
+    private static let interval = Duration.seconds(10)
+    /// The pause while a way is about to change its state.
+    private static let shortInterval = Duration.seconds(2)
+    /// podman logs each request, so it is asked less often.
+    private static let engineInterval = Duration.seconds(20)
+    private static let doorPatience = Duration.seconds(3)
+    private static let mostChecksAtOnce = 8
+
+    private let context: NodeContext
+    private let survey: NodeSurvey
+    private let tester: WayTester
+    private let disks: @Sendable () async -> [NodeCheck.Disk]
+    private let latest = Mutex(WayReport())
+    private let openChecks = Mutex(0)
+
+    /// Returns nil if probes are switched off.
+    package init?(
+        _ context: NodeContext, beside parts: [any AgentPart], tunnel: @escaping @Sendable () -> NetworkReport?,
+        disks: @escaping @Sendable () async -> [NodeCheck.Disk]
+    ) {
+        guard context.configuration.probesWays else { return nil }
+        let engine = context.configuration.containerEngine.flatMap { ContainerEngine($0) }
+        self.context = context
+        self.disks = disks
+        survey = NodeSurvey(context, parts: parts, engine: engine, tunnel: tunnel)
+        tester = WayTester(context, engine: engine)
+    }
+
+    /// The report for the node's record; nil while all is well.
+    package var report: WayReport? { latest.withLock { $0 == WayReport() ? nil : $0 } }
+
+    package var methods: [RPCMethod] { [RPCMethod(path: NodeCheck.method)] }
+
+    package func makeService(firstMethod: Int) -> (any RPCLoopService)? { CheckService(self) }
+
+    package func run() async {
+        var ledger = WayLedger()
+        var engineAskedAt: ContinuousClock.Instant?
+        await ControlLoop(to: "test the ways", logger: context.logger).run(first: .after(Self.interval)) {
+            let sight = await survey.sight(doubtingRing: ledger.watches(.agent))
+            let probes = sight.probes(for: .upkeep)
+            var chosen = ledger.choose(among: probes.map(\.way), preferring: sight.failingAtDoor)
+            if let engineAskedAt, .now - engineAskedAt < Self.engineInterval, !ledger.watches(.engine) {
+                chosen.remove(Way(.engine))
+            } else {
+                engineAskedAt = .now
+            }
+            let (results, barriers) = await tester.test(probes.filter { chosen.contains($0.way) }, in: sight)
+            ledger.note(results, planned: Set(probes.map(\.way)))
+            publish(WayReport(broken: ledger.broken, barriers: barriers))
+            return .after(ledger.isUnsettled ? Self.shortInterval : Self.interval)
+        }
+    }
+
+    private func publish(_ report: WayReport) {
+        let before = latest.withLock { exchange(&$0, with: report) }
+        let node = context.configuration.nodeName
+        for result in report.broken where !before.broken.contains(result) {
+            let cause = Cause.wayBroken(
+                result, from: node, to: result.way.peer, faultOf: node, obstacle: result.obstacle)
+            context.logger.info("\(cause.fact)")
+        }
+        if report.broken.isEmpty, !before.broken.isEmpty { context.logger.info("no way is broken any more") }
+    }
+
+    /// Tests the ways now. The report stays as it is, so a caller cannot make the node write.
+    ///
+    /// - Returns: nil if too many checks are under way.
+    func check(_ query: NodeCheck.Query) async -> NodeCheck? {
+        let open = openChecks.withLock { count in
+            count += 1
+            return count
+        }
+        defer { openChecks.withLock { $0 -= 1 } }
+        guard open <= Self.mostChecksAtOnce else { return nil }
+        var check = NodeCheck(at: .now)
+        if let revision = query.routesRevision, context.configuration.isDoor {
+            _ = try? await poll(every: .milliseconds(20), atMost: Self.doorPatience) { survey.doorRevision >= revision }
+        }
+        let sight = await survey.sight(doubtingRing: false, renewingRing: query.assembly == nil)
+        let probes = sight.probes(for: query.assembly.map(NodeSight.Purpose.visitors) ?? .everything)
+        (check.ways, check.barriers) = await tester.test(Array(probes.prefix(NodeCheck.mostWays)), in: sight)
+        check.omitted = probes.count - check.ways.count
+        if query.assembly == nil { check.disks = await disks() }
+        check.answeredAt = .now
+        return check
+    }
+}
