@@ -123,7 +123,10 @@ package struct IncidentPlanner: Sendable {
             !incident.isSilenced(at: now.wall)
             && incident.told.values.contains { incident.needsReminder(after: $0, at: now.wall) }
         // These causes change only with a new attempt or a moved instance. The others count seconds and restarts.
-        let isSteady = [.jobFailed, .backupFailed, .nodeLost, .controllerFailing].contains(symptom.finding.kind)
+        let steady: [Incident.Kind] = [
+            .jobFailed, .backupFailed, .nodeLost, .controllerFailing, .wayBroken, .networkBroken,
+        ]
+        let isSteady = steady.contains(symptom.finding.kind)
         if isWorse || isReminded || isSteady {
             let affected = incident.finding.affected
             incident.finding = shown(symptom)

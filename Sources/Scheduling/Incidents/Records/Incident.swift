@@ -21,6 +21,8 @@ package struct Incident: Record {
         case doorFailed = "door-failed"
         case diskFilling = "disk-filling"
         case networkBroken = "network-broken"
+        /// A probe keeps failing. It is about a node, or about an assembly whose instance does not listen.
+        case wayBroken = "way-broken"
         case storeNearQuota = "store-near-quota"
         case noSpareVoter = "no-spare-voter"
         case poolBlocked = "pool-blocked"
@@ -32,7 +34,7 @@ package struct Incident: Record {
         package init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
     }
 
-    /// An assembly that stays broken because of a lost node.
+    /// An assembly that stays broken because of a lost node or a broken way.
     package struct Affected: Record {
         package var assembly: String
         package var organisation: String

@@ -2,7 +2,7 @@ import LaunchModel
 
 /// An incident as one reader may see it: in `megam incidents`, on the page, and in a message.
 package struct IncidentReport: Record {
-    /// An assembly that stays broken because of a lost node.
+    /// An assembly that stays broken because of a lost node or a broken way.
     package struct Affected: Record {
         package var assembly: String
         package var text: String
@@ -77,6 +77,7 @@ extension IncidentReport {
         case .doorFailed: "the failure of the door on \(subject)"
         case .diskFilling: "the lack of disk space on \(subject)"
         case .networkBroken: "the fault of the private network"
+        case .wayBroken: organisation == nil ? "the broken way on \(subject)" : "the closed port of \(subject)"
         case .storeNearQuota: "the lack of space in the store"
         case .noSpareVoter: "the lack of a spare voter"
         case .poolBlocked: "the trouble of the pool \(subject)"
@@ -105,6 +106,7 @@ extension Incident.Finding {
         case .doorFailed: "the door on \(subject) has failed"
         case .diskFilling: "the disk of \(subject) is filling"
         case .networkBroken: "the private network is broken"
+        case .wayBroken: organisation == nil ? "a way on \(subject) is broken" : "\(subject) refuses its visitors"
         case .storeNearQuota: "the store is near its quota"
         case .noSpareVoter: "the store has no spare voter"
         case .poolBlocked: "the pool \(subject) cannot make machines"

@@ -11,7 +11,7 @@ extension Examination {
 
     mutating func examineCluster() {
         examineNodes()
-        examineNetwork()
+        examineWays()
         examineStore()
         examineOffsite()
         examinePools()
@@ -50,18 +50,6 @@ extension Examination {
             let finding = Incident.Finding(.doorFailed, node, cause, steps: [NextStep(.readAgentLog, node: node)])
             add("door/\(node)", finding, node == maintainedNode ? .planned : .brief)
         }
-    }
-
-    /// Both ends report a broken tunnel, and the node that lacks the most peers is the likeliest to be at fault.
-    private mutating func examineNetwork() {
-        let causes = view.nodes.compactMap { node, stored in
-            stored.value?.network.flatMap {
-                $0.settings.privateNetwork == .on ? $0.cause(on: node, isAlive: isAlive) : nil
-            }
-        }
-        func weight(_ cause: Cause) -> (Int, String) { (cause.names?.count ?? .max, cause.node ?? "") }
-        guard let worst = causes.max(by: { weight($0) < weight($1) }) else { return }
-        add("network", Incident.Finding(.networkBroken, nil, worst), maintainedNode == nil ? .brief : .planned)
     }
 
     func patience(withLossOf node: String) -> Symptom.Patience {
