@@ -39,7 +39,7 @@ REFUSED = {
     ),
     **_rows(STRANGERS | {VIEWER}, POST="/v2/bundles"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/commands {SHOP}/commands/input"),
-    **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/routes/log {SHOP}/schedules {SHOP}/workflows"),
+    **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/routes/log {SHOP}/ways {SHOP}/schedules {SHOP}/workflows"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/restart {SHOP}/routes", DELETE=f"{SHOP}/routes"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/workflows/{{workflow}}/cancel {SHOP}/workflows/{{workflow}}/run"),
     **_rows(
@@ -78,7 +78,7 @@ REFUSED = {
     **_rows(set(), GET="/v2/authority /v2/recovery"),
     **_rows(
         STRANGERS | {VIEWER, OUTSIDER},
-        GET="/v2/rollout /v2/offsite /v2/network /v2/builder", POST="/v2/builder/renew /v2/upgrade /v2/reboot /v2/offsite/backup /v2/offsite/automatic /v2/recovery/key /v2/errands/{errand}",
+        GET="/v2/rollout /v2/offsite /v2/network /v2/checks /v2/builder", POST="/v2/builder/renew /v2/upgrade /v2/reboot /v2/offsite/backup /v2/offsite/automatic /v2/recovery/key /v2/errands/{errand}",
         PUT="/v2/offsite", DELETE="/v2/rollout /v2/offsite /v2/offsite/automatic", PATCH="/v2/network",
     ),
     **_rows(STRANGERS, GET="/v2/registries /v2/status /v2/what-if /v2/incidents /v2/channels"),

@@ -47,7 +47,7 @@ SUBJECTS = {
     "restore": f"{DATABASE} Launch/Offsite Clouds/CloudOperations/ClusterOperations Operations/Operations/VolumeOperations",
     "builder": "Node/AgentParts/BuildKit Node/AgentParts/ImageBuilds Node/Containers/Docker Launch/Bundles /cluster/builder-image",
     "oracle": "Formats Launch/Bundles Node/AgentParts Node/Containers Operations/AssemblySources /Tests/Oracle",
-    "addresses": "Node/AgentParts/Naming Node/NodeNetwork Node/Containers/Docker Launch/LaunchRecords/Addresses Operations/Caretaker",
+    "addresses": "Node/AgentParts/Naming Node/AgentParts/Ways Scheduling/Planning/Ways Node/NodeNetwork Node/Containers/Docker Launch/LaunchRecords/Addresses Operations/Caretaker",
 }
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
 

@@ -11,7 +11,7 @@ enum KeyVerbs {
         ([.read], ["GET /v2/assemblies", "GET /v2/engine", "GET /v2/requests/{id}", "GET \(one)"]),
         (
             [.read],
-            "backups events feedback file history policies progress progress/stream schedules timeline why workflows"
+            "backups events feedback file history policies progress progress/stream schedules timeline ways why workflows"
                 .split(separator: " ").map { "GET \(one)/\($0)" }
         ),
         ([.logs], ["GET \(one)/logs", "GET \(one)/logs/stream", "GET \(one)/logs/download", "POST /v2/logs/stream"]),

@@ -126,7 +126,8 @@ def test_a_route_carries_grpc(door: Door) -> None:  # noqa: F811
     server = grpc.server(ThreadPoolExecutor(2))
     methods = {"Echo": grpc.stream_stream_rpc_method_handler(lambda requests, _: requests)}
     server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("test.Echo", methods)])
-    site.launch("rpc", component("api", "sleep", "600", ports={"grpc": port}, health={"command": ["true"]}, routes=[plain("rpc.test", protocol="grpc")]))
+    api = component("api", "sleep", "600", ports={"grpc": port}, health={"command": ["true"]}, routes=[plain("rpc.test", protocol="grpc")])
+    site.launch("rpc", api, wait=False)
     wait_until(lambda: "proto h2" in (door.directory / "current/haproxy.cfg").read_text(), "the server")
     server.add_insecure_port(f"127.0.0.1:{port}")
     server.start()

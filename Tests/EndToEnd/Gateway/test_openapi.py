@@ -197,6 +197,7 @@ def tour_upkeep(tour: Tour) -> None:
     for line in ("POST /v2/reboot", "GET /v2/rollout", "DELETE /v2/rollout", "GET /v2/offsite", "DELETE /v2/offsite", "GET /v2/network"):
         tour.call(line)
     tour.call("GET /v2/builder")
+    tour.call("GET /v2/checks")
     tour.call("PATCH /v2/network", {"walls": "off"})
     packages = {"files": [{"name": "gulpd_9_amd64.deb", "sha256": "0" * 64, "bundle": {"digest": "0" * 64, "bytes": 1}}]}
     bucket = {"to": "elsewhere", "accessKey": "dummy", "secretKey": "dummy"}

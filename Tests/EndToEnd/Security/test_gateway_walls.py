@@ -147,7 +147,7 @@ def test_a_key_reaches_nothing_of_its_name_in_another_organisation(platform: Pla
     launched = stranger.ok("POST", "/v2/assemblies", json=upload(name, **fields))
     platform.site.wait_state(name, "running")
     request = stranger.items("/v2/requests", assembly=launched["name"])[0]["id"]
-    reads = "backups events feedback file history policies progress schedules timeline why workflows logs logs/stream logs/download routes/log"
+    reads = "backups events feedback file history policies progress schedules timeline ways why workflows logs logs/stream logs/download routes/log"
     number = platform.site.keys(f"/megam/assemblies/{name}/")[f"/megam/assemblies/{name}/spec"].create_revision
     reads += f" rollback-preview destroy-preview progress/stream?launch={number}&after={number}"
     assert admitted(

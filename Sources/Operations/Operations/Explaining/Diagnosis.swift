@@ -13,17 +13,23 @@ struct Diagnosis {
         var name: String
         var host: String
         var number: Int
+        /// Whether its run has just started.
+        var isYoung: Bool
 
         func finding(_ failure: String) -> Finding {
             let address = Endpoints.Instance(instance: slot.instance, host: host, port: number).address
             let cause = Cause.portUnreachable(
                 instance: slot.instance, node: slot.node, name: name, port: number, detail: "\(address) \(failure)")
-            return Finding(.notReachable, cause)
+            guard isYoung else { return Finding(.notReachable, cause) }
+            return Finding(.waiting, Cause.notListeningYet(instance: slot.instance, node: slot.node, because: cause))
         }
     }
 
     /// Crashes are reported for this long, although the instance runs again.
     private static let recentMilliseconds: Int64 = 600_000
+    /// A program gets this long to open its ports.
+    private static let startMilliseconds: Int64 = 60_000
+    private static let mostWays = 10
 
     private let assembly: Assembly
     private let inventory: Inventory
@@ -34,9 +40,14 @@ struct Diagnosis {
 
     private var name: String { assembly.name }
 
-    /// - Parameter remoteNode: the inventory's ``Inventory/firstRemoteNode``, which takes a look at every node.
+    /// - Parameters:
+    ///   - remoteNode: the inventory's ``Inventory/firstRemoteNode``, which takes a look at every node.
+    ///   - ways: the broken ways of the whole cluster.
+    ///   - isKept: the findings are shown until a record changes, so no way is excused by a start that grows old.
     init(
-        _ assembly: Assembly, _ inventory: Inventory, _ dryRun: DryRun, _ forecast: MachineForecast, remoteNode: String?
+        _ assembly: Assembly, _ inventory: Inventory, _ dryRun: DryRun, _ forecast: MachineForecast,
+        remoteNode: String?,
+        ways: [WayFault], isKept: Bool = false
     ) {
         self.remoteNode = remoteNode
         self.assembly = assembly
@@ -50,6 +61,7 @@ struct Diagnosis {
                 if let cause = Cause.trouble(of: own, at: .now) { add(.failing, cause) }
             }
             examineNetwork(between: Set(instances.flatMap(dryRun.holdings).map(\.node)))
+            examine(ways, excusingStarts: !isKept)
         }
         examineRecord()
         examineLastRuns()
@@ -147,6 +159,30 @@ struct Diagnosis {
                 add(.notReachable, cause)
             }
         }
+    }
+
+    private mutating func examine(_ ways: [WayFault], excusingStarts: Bool) {
+        // A silent overlay has a finding already, to which only its obstacle adds anything.
+        let own = ways.filter { [name, dryRun] in
+            $0.concerns(name, in: dryRun.view) && ($0.hop != .overlay || $0.obstacle != nil)
+        }
+        for fault in own.prefix(Self.mostWays) {
+            let way = fault.result.way
+            if excusingStarts, fault.isOfInstance,
+                let run = way.instance.flatMap(dryRun.holdings)?.first(where: { $0.token == way.token }),
+                isYoung(run)
+            {
+                add(.waiting, Cause.notListeningYet(instance: run.instance, node: run.node, because: fault.cause))
+            } else {
+                add(.notReachable, fault.cause)
+            }
+        }
+    }
+
+    /// Whether a run may still be opening its ports. One with a health check has shown that it is ready.
+    private func isYoung(_ holding: Holding) -> Bool {
+        guard holding.component.health == nil, let report = holding.latest else { return false }
+        return Timestamp.now.milliseconds - (report.startedAt ?? report.since).milliseconds < Self.startMilliseconds
     }
 
     private func isPrivate(_ node: String) -> Bool {
@@ -256,7 +292,7 @@ struct Diagnosis {
         let probed = (report.ports ?? [:]).filter { NetworkPort($0.key) == nil && !(udp + closed).contains($0.key) }
         for (name, number) in probed.sorted(by: { $0.key < $1.key }) where (1...65_535).contains(number) {
             if report.foreignPorts?.contains(number) == true { continue }
-            ports.append(Port(slot: slot, name: name, host: host, number: number))
+            ports.append(Port(slot: slot, name: name, host: host, number: number, isYoung: isYoung(holding)))
         }
     }
 }

@@ -64,7 +64,8 @@ extension LaunchStore {
         let (assembly, inventory) = try await read(name, with: ranges + ofRoutes + Inventory.entranceRanges)
         let dryRun = inventory.dryRun
         let forecast = MachineForecast(dryRun.view, inventory.cloud, at: .now)
-        let diagnosis = Diagnosis(assembly, inventory, dryRun, forecast, remoteNode: inventory.firstRemoteNode)
+        let diagnosis = Diagnosis(
+            assembly, inventory, dryRun, forecast, remoteNode: inventory.firstRemoteNode, ways: dryRun.view.wayFaults())
         let closed = await withTaskGroup(of: Explanation.Finding?.self) { group in
             for port in diagnosis.ports.prefix(256) {
                 group.addTask { await probe(port.host, port.number).map(port.finding) }

@@ -9,6 +9,7 @@ public struct Survey: Sendable {
     private let forecast: MachineForecast
     private let census: AssemblySummary.Census
     private let remoteNode: String?
+    private let ways: [WayFault]
 
     public init(_ inventory: Inventory) {
         self.inventory = inventory
@@ -16,6 +17,7 @@ public struct Survey: Sendable {
         forecast = MachineForecast(dryRun.view, inventory.cloud, at: .now)
         census = AssemblySummary.Census(inventory)
         remoteNode = inventory.firstRemoteNode
+        ways = dryRun.view.wayFaults()
     }
 
     /// Returns the assembly's row of `megam list`.
@@ -30,6 +32,8 @@ public struct Survey: Sendable {
 
     /// Returns the findings of `megam why`, without trying any port.
     public func explanation(of assembly: Assembly) -> Explanation {
-        Explanation(assembly, Diagnosis(assembly, inventory, dryRun, forecast, remoteNode: remoteNode).findings)
+        let diagnosis = Diagnosis(
+            assembly, inventory, dryRun, forecast, remoteNode: remoteNode, ways: ways, isKept: true)
+        return Explanation(assembly, diagnosis.findings)
     }
 }

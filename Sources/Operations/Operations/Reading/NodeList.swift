@@ -61,6 +61,7 @@ extension NodeList {
             // Everybody may list the nodes, and these tell of other organisations.
             node.record.network?.crossings = nil
             node.record.network?.unmarked = nil
+            node.record.ways = nil
             for (slot, assignment) in assignments[name] ?? [] {
                 node.instances += 1
                 // A completed job has given its resources back.

@@ -106,6 +106,7 @@ public struct ClusterSnapshot: Sendable {
             entries[name] = kv.map { Entry(launch: $0.createRevision) }
         default: break
         }
+        let formerWays = ways(in: parsed)
         records.remove(key)
         if let kv { records.add([kv]) }
         // A damaged record must not hand the assembly to `default`. No organisation has the empty name.
@@ -121,8 +122,18 @@ public struct ClusterSnapshot: Sendable {
             if isSettled { unsettled.remove(name) } else { unsettled.insert(name) }
         default: break
         }
-        forgetResults(of: assemblies(concernedBy: parsed))
+        // A broken way may concern the assemblies of any node.
+        let concernsAll = ways(in: parsed) != formerWays || (formerWays != nil && parsed.isPresence)
+        forgetResults(of: concernsAll ? Array(entries.keys) : assemblies(concernedBy: parsed))
         return records.complaints.popLast()
+    }
+
+    /// Returns the report on broken ways of the node that a key is about.
+    private func ways(in key: StoreKey) -> WayReport? {
+        switch key {
+        case .node(let node), .alive(let node): records.nodes[node]?.value.ways
+        default: nil
+        }
     }
 
     private mutating func applySecret(_ kv: KeyValue?, at key: String) {
@@ -186,6 +197,8 @@ public struct ClusterSnapshot: Sendable {
 }
 
 extension StoreKey {
+    fileprivate var isPresence: Bool { if case .alive = self { true } else { false } }
+
     /// Whether a snapshot keeps the key's record. It keeps no private key.
     fileprivate var isShown: Bool {
         switch self {

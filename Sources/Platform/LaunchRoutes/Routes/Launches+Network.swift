@@ -14,7 +14,22 @@ extension Launches {
                 body: NetworkOrder.self, handler: setNetwork
             ).described(
                 "A feature goes `on` only from a `preview` without problems or crossings, unless `force` is set."),
+            .json(
+                .get, "/v2/checks", "Lets all nodes test their ways now, and shows their clocks and disks.",
+                access: .admin
+            ) {
+                call in
+                try await explaining { try await self.store(as: call.caller).checkNodes() }
+            },
+            .json(
+                .get, "/v2/assemblies/{name}/ways", "Tests the ways of an assembly's visitors now.",
+                parameters: [Parameters.name], handler: checkVisitors),
         ]
+    }
+
+    private func checkVisitors(_ call: Call) async throws -> VisitorCheck {
+        let name = call[Parameters.name]
+        return try await read(name, as: call.caller) { try await $0.checkVisitors(of: name) }
     }
 
     private func setNetwork(_ call: Call, _ order: NetworkOrder) async throws -> NetworkStatus {

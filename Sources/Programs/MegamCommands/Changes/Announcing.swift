@@ -29,7 +29,9 @@ extension Session {
         var revised = revised
         await announce(revised.text, warnings: revised.warnings)
         if let request = revised.request {
+            let began = ContinuousClock.now
             revised.request = try await follow(request, waiting)
+            if waiting.wait { try await awaitVisitors(of: revised.name, since: began, limit: waiting.waitTimeout) }
         } else if waiting.wait {
             try await AssemblyWait(
                 session: self, name: revised.name, launch: revised.launch, goal: .settled(revision: revised.revision),

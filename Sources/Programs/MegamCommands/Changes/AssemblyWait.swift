@@ -34,7 +34,16 @@ struct AssemblyWait: Sendable {
     ///   - revision: up to which the assembly's keys have been looked at.
     ///   - limit: after which it fails with ``CommandStatus/timedOut``.
     func run(after revision: Int64, limit: Duration) async throws {
+        let began = ContinuousClock.now
         try await run(from: View(revision: revision), limit: limit)
+        try await awaitVisitors(since: began, limit: limit)
+    }
+
+    private func awaitVisitors(since began: ContinuousClock.Instant, limit: Duration) async throws {
+        switch goal {
+        case .running, .settled: try await session.awaitVisitors(of: name, since: began, limit: limit)
+        case .stopped, .gone: break
+        }
     }
 
     private func run(from first: View, limit: Duration) async throws {
@@ -66,9 +75,12 @@ struct AssemblyWait: Sendable {
 
     /// Returns when the goal is reached, which it may be already.
     func runFromNow(limit: Duration) async throws {
+        let began = ContinuousClock.now
         let now = try await session.cluster.progress(of: name)
-        if try isReached(now.record, isGone: now.launch != launch) { return }
-        try await run(from: View(revision: now.position, record: now.record), limit: limit)
+        if try !isReached(now.record, isGone: now.launch != launch) {
+            try await run(from: View(revision: now.position, record: now.record), limit: limit)
+        }
+        try await awaitVisitors(since: began, limit: limit)
     }
 
     private struct View: Sendable {

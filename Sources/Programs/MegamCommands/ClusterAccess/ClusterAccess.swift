@@ -29,6 +29,7 @@ public protocol Cluster: SecretAccess, RegistryAccess, OrganisationAccess, Workf
     func revisions(of name: String) async throws -> [History.Entry]
     /// A gateway decides by itself about loopback addresses.
     func why(_ name: String, probesLoopback: Bool) async throws -> Explanation
+    func checkVisitors(of name: String) async throws -> VisitorCheck
     func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched
     /// - Parameter organisation: counts only if the assembly is not launched.
     func plan(_ file: GivenFile, organisation: String?) async throws -> Plan

@@ -27,6 +27,10 @@ struct RemoteCluster: Cluster {
         try await gateway.get(["assemblies", name, "why"], query: ["probe": "true"])
     }
 
+    func checkVisitors(of name: String) async throws -> VisitorCheck {
+        try await gateway.get(["assemblies", name, "ways"])
+    }
+
     func cancelUpdate(_ name: String) async throws -> Revised { try await post(name, "cancel") }
     func rollBack(_ name: String, to number: Int?) async throws -> Revised {
         try await post(name, "rollback", RollbackOrder(to: number))

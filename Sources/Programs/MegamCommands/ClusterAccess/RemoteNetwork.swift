@@ -20,3 +20,12 @@ private struct RemoteNetwork: NetworkAccess {
         try await gateway.send(.patch, ["network"], body: order, mayRepeat: true)
     }
 }
+
+extension Session {
+    /// Lets all nodes test their ways now. Through a gateway it is for admins.
+    func checkNodes() async throws -> ClusterCheck {
+        if let gateway { return try await gateway.get(["checks"]) }
+        guard let directStore else { preconditionFailure("a session has a gateway or a store") }
+        return try await directStore.checkNodes()
+    }
+}

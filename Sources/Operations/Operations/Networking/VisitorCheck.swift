@@ -1,0 +1,84 @@
+import EtcdClient
+import LaunchModel
+import Planning
+
+/// The ways of one assembly's visitors, as its nodes and the doors have just found them. `--wait` goes by it.
+public struct VisitorCheck: Codable, Sendable {
+    public var state: AssemblyState?
+    /// The faults by which visitors fail.
+    public var broken: [Explanation.Finding] = []
+    /// The faults of single doors, while another one serves.
+    public var warnings: [Explanation.Finding] = []
+    /// The nodes that could not be asked. Their last stored results count.
+    public var untested: [String] = []
+}
+
+extension LaunchStore {
+    /// This many doors, and as many of the assembly's nodes, are asked.
+    private static let mostAskedNodes = 16
+
+    /// Tests the ways through the doors to an assembly's instances, and between its containers.
+    public func checkVisitors(of name: String) async throws -> VisitorCheck {
+        let first = try await assembly(name)
+        let containers = first.specification.components.filter { $0.container?.network == .bridge }
+        let hasCalls = !containers.isEmpty && first.specification.components.count > 1
+        guard first.record?.state == .running, hasCalls || !first.specification.routes.isEmpty else {
+            return VisitorCheck(state: first.record?.state)
+        }
+        let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges)
+        var query = NodeCheck.Query(assembly: name)
+        var doors: [String] = []
+        var routes: PublishedRoutes?
+        if !assembly.specification.routes.isEmpty, !inventory.liveDoors.isEmpty {
+            let stored = try await client.get(.key(Keys.routes(name))).first
+            doors = inventory.liveDoors
+            query.routesRevision = stored?.modRevision
+            routes = stored.flatMap { try? PublishedRoutes(json: $0.value) }
+        }
+        let hosts = containers.isEmpty ? [] : Set(inventory.slots(of: name).map(\.node)).sorted()
+        let nodes = Set(doors.prefix(Self.mostAskedNodes)).union(hosts.prefix(Self.mostAskedNodes))
+        return VisitorCheck(assembly, inventory, routes, await ask(Array(nodes), in: inventory, query))
+    }
+}
+
+extension VisitorCheck {
+    private static let mostFindings = 10
+
+    init(_ assembly: Assembly, _ inventory: Inventory, _ routes: PublishedRoutes?, _ answers: [String: NodeAnswer]) {
+        let view = inventory.clusterView
+        let faults = view.wayFaults(with: answers.compactMapValues { $0.check?.report }).filter {
+            $0.concerns(assembly.name, in: view)
+        }
+        let ofDoors = faults.filter { [.entrance, .door].contains($0.hop) }
+        let ofInstances = faults.filter { [.port, .route, .name].contains($0.hop) }
+        // An owner may keep a door out of DNS, and its ports closed.
+        let isShutOut = Set(ofDoors.map(\.tester)).isSuperset(of: inventory.liveDoors)
+        func findings(_ faults: [WayFault]) -> [Explanation.Finding] {
+            faults.prefix(Self.mostFindings).map { Explanation.Finding(.notReachable, $0.cause) }
+        }
+        self.init(
+            state: assembly.record?.state, broken: findings(ofInstances + (isShutOut ? ofDoors : [])),
+            warnings: findings(isShutOut ? [] : ofDoors),
+            untested: answers.filter { $0.value.check == nil }.keys.sorted())
+        broken += (routes?.targets ?? []).compactMap { Self.finding(ofEmpty: $0, in: assembly) }.prefix(
+            Self.mostFindings)
+    }
+
+    /// A secure cluster routes to no process that does not listen, so the doors have nothing to test.
+    private static func finding(ofEmpty target: PublishedRoutes.Target, in assembly: Assembly) -> Explanation.Finding? {
+        // The instances may choose their primary at any later time.
+        guard target.servers.isEmpty, target.isExclusive != true,
+            assembly.steered.component(target.component)?.count ?? 0 > 0,
+            let route = target.routes.first(where: { $0.redirectTo == nil })
+        else { return nil }
+        let cause = Cause.routeWithoutInstances(
+            address: route.address, component: target.component, assembly: assembly.name)
+        return Explanation.Finding(.notReachable, cause, steps: [NextStep(.listenForRoute)] + cause.nextSteps)
+    }
+}
+
+extension Inventory {
+    fileprivate var liveDoors: [String] {
+        nodes.filter { presences[$0.key] != nil && admissions.checked($0.value.value, of: $0.key).isDoor }.keys.sorted()
+    }
+}

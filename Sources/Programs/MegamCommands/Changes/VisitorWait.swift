@@ -1,0 +1,54 @@
+import LaunchModel
+import Operations
+import Waiting
+
+extension Session {
+    private static let pauseBetweenChecks = Duration.seconds(1)
+    /// A way that opens within this time is not worth a word.
+    private static let quietTime = Duration.seconds(3)
+
+    /// Waits until no probe finds the way of a running assembly's visitors broken, and says what it waits for.
+    ///
+    /// - Parameter began: the start of the whole wait, which `limit` counts from.
+    func awaitVisitors(of name: String, since began: ContinuousClock.Instant, limit: Duration) async throws {
+        var blocker: String?
+        var shown: String?
+        let quietUntil = ContinuousClock.now + Self.quietTime
+        let isOpen = try await poll(every: Self.pauseBetweenChecks, atMost: max(.zero, limit - (.now - began))) {
+            let check: VisitorCheck
+            do { check = try await cluster.checkVisitors(of: name) } catch {
+                try Task.checkCancellation()
+                if blocker != nil, error.isNotFound { throw CommandFailure(.failed, "\(name) was destroyed meanwhile") }
+                // A gateway of release 0.4 has no such route.
+                if blocker == nil, !error.isNotFound { warn(["the ways to \(name) were not tested: \(error)"]) }
+                return blocker == nil
+            }
+            if let first = check.broken.first {
+                let text = printable("\(first.text); \(first.next)")
+                blocker = text
+                if quietUntil < .now, exchange(&shown, with: text) != text { progress("waiting, because \(text)") }
+                return false
+            }
+            // An instance that has ended has no broken way either.
+            if blocker != nil, check.state != .running {
+                try refuse(check.state, of: name)
+                return false
+            }
+            warn(check.warnings.map { "\($0.text); \($0.next)" })
+            if !check.untested.isEmpty {
+                let nodes = check.untested.joined(separator: ", ")
+                warn(["the ways to \(name) were not tested on \(nodes), where no agent has answered"])
+            }
+            return true
+        }
+        guard !isOpen, let blocker else { return }
+        throw CommandFailure(
+            .timedOut, "\(name) runs, but was not reachable within \(Words.duration(limit)): \(blocker)")
+    }
+
+    private func refuse(_ state: AssemblyState?, of name: String) throws {
+        if state == .stopped { throw CommandFailure(.failed, "\(name) was stopped meanwhile") }
+        guard let state, state == .preerror || state == .posterror else { return }
+        throw CommandFailure(.assemblyError, "\(name) is in \(state): megam why \(name) says more")
+    }
+}
