@@ -8,7 +8,6 @@ package struct ServerBoot {
     package static let folder = "/var/lib/megam-server"
     /// Names the tools that were installed for the cluster, one on each line. All others are the owner's.
     package static let toolsFile = folder + "/tools"
-    /// A shell's test of whether the server runs Docker, which then takes the place of podman.
 
     private var script: BootScript
 
