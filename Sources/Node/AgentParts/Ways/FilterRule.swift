@@ -15,6 +15,13 @@ struct FilterRule: Sendable {
     /// After one of these, a field is not compared with a plain value.
     private static let operators: Set<Substring> = [".", "&", "|", "^", "<", ">", "<=", ">=", "<<", ">>", "set", "map"]
 
+    /// The test in gulp's own rule, as nft prints it for a rule of nftables and for one of iptables.
+    private static let testsOfMark: [[Substring]] = [
+        "ct mark & \(Firewall.mark) != 0x00000000".split(separator: " "),
+        "ct mark and \(Firewall.mark) == \(Firewall.mark)".split(separator: " "),
+        "ct mark & \(Firewall.mark) == \(Firewall.mark)".split(separator: " "),
+    ]
+
     /// A text in quotes is one word, and so is a list in braces.
     private let words: [Substring]
 
@@ -39,6 +46,8 @@ struct FilterRule: Sendable {
 
     /// Returns nil if the rule leaves the packet alone. An action that cannot be read counts as one that may accept it.
     func action(on packet: Packet) -> (Action, isCertain: Bool)? {
+        // That rule is in every chain that drops by default. As one that may match, it would hide each closed port.
+        if packet.isVisitors, Self.testsOfMark.contains(where: { words.starts(with: $0) }) { return nil }
         var rest = words[...]
         var match = Match.yes
         // The next field is part of a longer expression, or one of the connection and not of the packet.

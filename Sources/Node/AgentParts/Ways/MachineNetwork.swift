@@ -101,7 +101,7 @@ struct MachineNetwork: Sendable {
         let verdicts = outerLinks.filter { address == nil || $0.address == address }.map { link in
             let packet = Packet(
                 source: nil, destination: link.address, sourcePort: Self.callersPort, destinationPort: way.port ?? 0,
-                input: link.name, output: nil)
+                input: link.name, output: nil, isVisitors: true)
             return FilterListing.Verdict.worst(of: [packet, packet.answer].map(ruleset.verdict))
         }
         guard !verdicts.isEmpty else { return WayResult(way, .unknown) }

@@ -14,6 +14,8 @@ struct Packet: Hashable {
     var isTranslated = false
     /// Whether it belongs to a connection that the filter knows.
     var isAnswer = false
+    /// Whether its connection comes from outside, and so lacks the mark of containers and nodes.
+    var isVisitors = false
 
     var isForwarded: Bool { input != nil && output != nil }
 
@@ -21,7 +23,8 @@ struct Packet: Hashable {
     var answer: Packet {
         Packet(
             source: destination, destination: source, sourcePort: destinationPort, destinationPort: sourcePort,
-            input: output, output: input, isUDP: isUDP, isTranslated: isTranslated, isAnswer: true)
+            input: output, output: input, isUDP: isUDP, isTranslated: isTranslated, isAnswer: true,
+            isVisitors: isVisitors)
     }
 
     /// The hooks of netfilter that see it with these addresses.

@@ -137,6 +137,18 @@ private struct Scene {
         #expect(scene.network().entrance(way, listeningAt: nil).state == .ok)
     }
 
+    @Test(arguments: [
+        "ct mark and 0x10000000 == 0x10000000  counter accept",
+        "ct mark & 0x10000000 != 0x00000000 accept comment \"gulp\"",
+    ])
+    func ourOwnRuleAdmitsPeersAndNoVisitor(rule: String) {
+        let network = scene.network(listing("ip filter", ["INPUT", hook("input", policy: "drop"), rule]))
+        #expect(network.entrance(Way(.entrance, name: "https", port: 443), listeningAt: nil).state == .broken)
+        var sight = scene.sight
+        sight.agentPort = 2_390
+        #expect(network.barriers(in: sight).isEmpty)
+    }
+
     @Test func aResetEndsANamesWayAndAMachineNeedsNoResolver() throws {
         let (name, resolver) = (try #require(scene.probes(.name).first), try #require(scene.probes(.resolver).first))
         #expect(name.result(of: .refused, obstacle: nil, hasResolved: false).state == .ok)
