@@ -22,6 +22,8 @@ struct MachineNetwork: Sendable {
     var own: IPAddress?
     var isTunnelled = false
     var forwards = true
+    /// Whether iptables-legacy filters too. nft does not list its rules.
+    var hasUnlistedRules = false
     var links: [Link] = []
     /// The name of VXLAN's interface.
     var overlay: String?
@@ -105,7 +107,9 @@ struct MachineNetwork: Sendable {
             return FilterListing.Verdict.worst(of: [packet, packet.answer].map(ruleset.verdict))
         }
         guard !verdicts.isEmpty else { return WayResult(way, .unknown) }
-        guard let obstacle = verdicts.lazy.compactMap(\.obstacle).first else { return WayResult(way, .ok) }
+        guard let obstacle = verdicts.lazy.compactMap(\.obstacle).first else {
+            return WayResult(way, hasUnlistedRules ? .unknown : .ok)
+        }
         return WayResult(way, verdicts.allSatisfy(\.isDropped) ? .broken : .unknown, obstacle: obstacle)
     }
 

@@ -116,6 +116,7 @@ final class WayTester: Sendable {
             filter.withLock { $0 = (listing, ruleset) }
             var network = MachineNetwork(ruleset: ruleset, own: sight.address, isTunnelled: sight.tunnel != nil)
             network.forwards = (try? readSmallFile("/proc/sys/net/ipv4/ip_forward"))?.first != UInt8(ascii: "0")
+            network.hasUnlistedRules = FilterPulse.legacyTables(isSix: false).contains("filter")
             Self.addInterfaces(to: &network)
             return network
         }

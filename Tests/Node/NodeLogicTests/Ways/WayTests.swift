@@ -134,7 +134,10 @@ private struct Scene {
         network.links.append(.init(name: "vpn0", address: address("100.64.0.1"), prefix: 32))
         #expect(network.entrance(way, listeningAt: nil).state == .unknown)
         #expect(dropping("tcp sport 443 drop", at: "output").entrance(way, listeningAt: nil).state == .broken)
-        #expect(scene.network().entrance(way, listeningAt: nil).state == .ok)
+        network = scene.network()
+        #expect(network.entrance(way, listeningAt: nil).state == .ok)
+        network.hasUnlistedRules = true
+        #expect(network.entrance(way, listeningAt: nil).state == .unknown)
     }
 
     @Test(arguments: [
