@@ -10,8 +10,8 @@ import Synchronization
 final class WayTester: Sendable {
     private let context: NodeContext
     private let engine: ContainerEngine?
-    /// The last output of nft, which is parsed again only when it changes.
-    private let filter = Mutex<(listing: [UInt8], ruleset: FilterListing)?>(nil)
+    /// The packet filter, which is listed again only after a change.
+    private let filter = Mutex<(pulse: FilterPulse, ruleset: FilterListing)?>(nil)
     private let hasResolved: Mutex<Bool>
 
     /// This file says that a resolver has once answered a container of this node.
@@ -107,19 +107,27 @@ final class WayTester: Sendable {
 
     /// Returns nil for an agent that may not read the packet filter.
     private func inspect(_ sight: NodeSight) async -> MachineNetwork? {
-        guard PacketFilter.isUsable,
-            let listing = try? await NetworkTool.nft("--stateless", "--terse", "list", "ruleset")
-        else { return nil }
-        return try? await DispatchQueue.global().result { [self] in
-            let known = filter.withLock { $0?.listing == listing ? $0?.ruleset : nil }
-            let ruleset = known ?? FilterListing(String(decoding: listing, as: UTF8.self))
-            filter.withLock { $0 = (listing, ruleset) }
+        guard PacketFilter.isUsable, let ruleset = await readFilter() else { return nil }
+        return try? await DispatchQueue.global().result {
             var network = MachineNetwork(ruleset: ruleset, own: sight.address, isTunnelled: sight.tunnel != nil)
             network.forwards = (try? readSmallFile("/proc/sys/net/ipv4/ip_forward"))?.first != UInt8(ascii: "0")
             network.hasUnlistedRules = FilterPulse.legacyTables(isSix: false).contains("filter")
             Self.addInterfaces(to: &network)
             return network
         }
+    }
+
+    private func readFilter() async -> FilterListing? {
+        // The pulse comes first, so a change during the listing causes another one.
+        let pulse = FilterPulse()
+        if let known = filter.withLock({ $0 }), pulse.isReadable, known.pulse == pulse { return known.ruleset }
+        guard let listing = try? await NetworkTool.nft("--stateless", "--terse", "list", "ruleset") else { return nil }
+        let parsed: FilterListing? = try? await DispatchQueue.global().result {
+            FilterListing(String(decoding: listing, as: UTF8.self))
+        }
+        guard let ruleset = parsed else { return nil }
+        filter.withLock { $0 = (pulse, ruleset) }
+        return ruleset
     }
 
     private static func addInterfaces(to network: inout MachineNetwork) {
