@@ -20,10 +20,33 @@ extension Ruleset {
                 let saver = NetworkTool.iptablesPrograms(isLegacy: tool == .legacyIPTables, isSix: isSix).save
                 // A machine without iptables has only tables of nftables.
                 guard saver.isInstalled else { continue }
-                ruleset.add(saved: String(decoding: try await saver(), as: UTF8.self), by: tool, isSix: isSix)
+                let saved: [UInt8]
+                if tool == .iptables {
+                    saved = try await ruleset.save(family: isSix ? "ip6" : "ip", by: saver)
+                } else {
+                    saved = try await saver()
+                }
+                ruleset.add(saved: String(decoding: saved, as: UTF8.self), by: tool, isSix: isSix)
             }
         }
         return ruleset
+    }
+
+    /// iptables gives up at some rules that nft has written into a table with one of its names. That table stays nft's.
+    private func save(family: String, by saver: NetworkTool) async throws(AgentError) -> [UInt8] {
+        if let all = try? await saver() { return all }
+        let names = ["filter", "nat", "mangle", "raw", "security"]
+        var saved: [UInt8] = []
+        for table in tables where table.family == family && names.contains(table.name) {
+            let arguments = ["--table", table.name]
+            if table.chains.flatMap(\.rules).contains(where: { $0.author == .iptables }) {
+                let text = try await saver.run(arguments)
+                saved += text
+            } else if let text = try? await saver.run(arguments) {
+                saved += text
+            }
+        }
+        return saved
     }
 
     /// The tables of nftables, as ``OwnTables`` compares them.

@@ -177,6 +177,26 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(FirewallEdit.all(for: ruleset, facts) == [.nft(insertion)])
     }
 
+    @Test func aTableThatBothProgramsUseIsChangedByEachInItsOwnChains() throws {
+        var ruleset = try listed(byHand.replacing(#""inet""#, with: #""ip""#))
+        ruleset.tables[0].chains.append(.init(name: "FORWARD", hook: .forward, hasDropPolicy: true))
+        ruleset.add(saved: "*filter\n:INPUT ACCEPT [0:0]\n:FORWARD DROP [0:0]\nCOMMIT", by: .iptables, isSix: false)
+        let overlay = "-I FORWARD 2 -i gulpv+ -m comment --comment gulp -j ACCEPT"
+        let wanted: [FirewallEdit] = [
+            .nft("insert rule ip filter in position 4 ct mark & 0x10000000 != 0 accept comment \"gulp\"\n"),
+            .iptables(isLegacy: false, isSix: false, table: "filter", lines: ["-I FORWARD 1 \(accepting)", overlay]),
+        ]
+        #expect(FirewallEdit.all(for: ruleset, facts) == wanted)
+    }
+
+    @Test func aSetThatIPTablesLeavesOutStillCounts() throws {
+        var ruleset = try listed(byHand.replacing(#""inet""#, with: #""ip""#).replacing(#""in""#, with: #""INPUT""#))
+        let text = "*filter\n:INPUT ACCEPT [0:0]\n-A INPUT\n-A INPUT -i eth1 -p tcp -j ACCEPT\n-A INPUT -j REJECT\nCOMMIT"
+        ruleset.add(saved: text, by: .iptables, isSix: false)
+        #expect(ruleset.tables.count == 1 && exposure(8080, in: ruleset, at: "eth1") == .open)
+        #expect(exposure(9000, in: ruleset, at: "eth1") != .open)
+    }
+
     @Test func aLockedFirewalldIsAskedToTrustOurInterfaces() throws {
         let text = byHand.replacing(#""name": "filter""#, with: #""name": "firewalld", "flags": ["owner", "persist"]"#)
             .replacing(#""table": "filter""#, with: #""table": "firewalld""#).replacing("eth1", with: "gulp0")

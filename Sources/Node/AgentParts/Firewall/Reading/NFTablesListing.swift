@@ -71,7 +71,9 @@ struct NFTablesListing {
             } else if let chain = tables[table].chains.lastIndex(where: { $0.name == part["chain"] as? String }) {
                 var rule = Ruleset.Rule(handle: part["handle"] as? Int)
                 rule.isOurs = part["comment"] as? String == Firewall.comment
-                if !tables[table].isGulps { rule.branches = branches(part["expr"] as? [Object] ?? [], family, name) }
+                let statements = part["expr"] as? [Object] ?? []
+                rule.author = Self.author(of: statements)
+                if !tables[table].isGulps { rule.branches = branches(statements, family, name) }
                 tables[table].chains[chain].rules.append(rule)
             }
         }
@@ -90,6 +92,17 @@ struct NFTablesListing {
     }
 
     // MARK: Rules
+
+    /// Only iptables writes extensions, and only nft writes sets and maps.
+    private static func author(of statements: [Object]) -> Ruleset.Tool? {
+        if statements.contains(where: { $0["xt"] != nil }) { return .iptables }
+        for statement in statements {
+            let operand = (statement["match"] as? Object)?["right"]
+            let isNamedSet = (operand as? String)?.hasPrefix("@") == true
+            if isNamedSet || (operand as? Object)?["set"] != nil || statement["vmap"] != nil { return .nft }
+        }
+        return nil
+    }
 
     private func branches(_ statements: [Object], _ family: String, _ table: String) -> [Ruleset.Branch] {
         func members(of value: Any?, isMap: Bool) -> [Any]? {

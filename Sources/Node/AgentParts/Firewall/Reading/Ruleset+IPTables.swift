@@ -8,9 +8,25 @@ extension Ruleset {
                 tables.append(table)
                 continue
             }
-            // A person may give a table of nftables one of iptables' names.
-            if tables[listed].chains.allSatisfy({ table.chain($0.name)?.hook == $0.hook }) { tables[listed] = table }
+            // A person may give a table of nftables one of iptables' names, and so share it with Docker or ufw. Each of
+            // the kernel's chains is changed by its own program, because iptables refuses a chain with a rule of nft's.
+            var native = tables[listed]
+            tables[listed] = Self.completing(table, from: native)
+            native.chains.removeAll { $0.hook != nil && table.chain($0.name)?.hook == $0.hook }
+            if native.chains.contains(where: { $0.hook != nil }) { tables.append(native) }
         }
+    }
+
+    /// iptables prints a rule with a set as if it had no such test, so `tcp dport { 22, 80 } accept` would open all ports.
+    private static func completing(_ saved: Table, from native: Table) -> Table {
+        var table = saved
+        for (place, chain) in saved.chains.enumerated() {
+            guard let rules = native.chain(chain.name)?.rules, rules.count == chain.rules.count else { continue }
+            for (index, rule) in rules.enumerated() where rule.author == .nft {
+                table.chains[place].rules[index] = rule
+            }
+        }
+        return table
     }
 
     private static func tables(in text: String, tool: Tool, family: String) -> [Table] {

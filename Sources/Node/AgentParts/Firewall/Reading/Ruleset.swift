@@ -70,6 +70,8 @@ struct Ruleset: Equatable, Sendable {
         /// Its line in the output of `iptables-save`.
         var line: String?
         var isOurs = false
+        /// Set by nftables' listing if only that program can have written it.
+        var author: Tool?
         /// A rule with a map, or with a set of tuples, has one for each element.
         var branches: [Branch] = []
     }
