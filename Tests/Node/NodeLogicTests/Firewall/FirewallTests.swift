@@ -159,6 +159,15 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(exposure(after: "-o gulpb+") != .open)
     }
 
+    @Test func aPortThatIsKeptForAnIPSetIsClosed() {
+        func ruleset(_ match: String) -> Ruleset {
+            saved("*filter\n:INPUT ACCEPT [0:0]\n-A INPUT -p tcp -m tcp --dport 8080 -m set \(match) -j DROP\nCOMMIT")
+        }
+        #expect(exposure(8080, in: ruleset("! --match-set admins src")) != .open)
+        #expect(exposure(8081, in: ruleset("! --match-set admins src")) == .open)
+        #expect(exposure(8080, in: ruleset("--match-set banned src")) == .open)
+    }
+
     @Test func aPortThatOnlyTheOwnersForwardingClosesStaysClosed() {
         let owners = saved("*filter\n:FORWARD DROP [0:0]\nCOMMIT")
         #expect(exposure(8080, in: owners).rule?.chain == "FORWARD")

@@ -92,7 +92,9 @@ extension Ruleset {
                 break
             }
             if option == "--comment", values == [Firewall.comment] { rule.isOurs = true }
-            if let condition = condition(option, values) {
+            // A rule that drops all but an ipset's members closes a port. We cannot read the set, so we admit nobody.
+            let sparesSet = option == "--match-set" && isNegated && (rest.contains("DROP") || rest.contains("REJECT"))
+            if !sparesSet, let condition = condition(option, values) {
                 branch.tests.append(Test(condition: condition, isNegated: isNegated))
             }
             isNegated = false
