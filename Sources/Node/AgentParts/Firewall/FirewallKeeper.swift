@@ -62,7 +62,8 @@ struct FirewallKeeper {
     /// The last script of our table; nil before the first.
     private var script: String?
     private(set) var facts = HostFacts()
-    private(set) var hasFirewall = false
+    private var hasFirewall = false
+    private(set) var needsNodes = false
 
     private var notePath: String { "\(context.data.path)/firewall" }
     private var table: String { "gulp_host_\(context.data.identity)" }
@@ -140,6 +141,7 @@ struct FirewallKeeper {
             HostPlan(ruleset, facts, lostBefore: lostBridges)
         }
         (hasFirewall, lostBridges, carriesPorts) = (plan.hasFirewall, plan.lostBridges, !plan.lostMappings.isEmpty)
+        needsNodes = plan.needsNodes
         try await install(plan.chains, isPresent: ruleset.tables.contains { $0.name == table })
         let isDocker = facts.engineBridges.contains("docker0")
         note.docker = isDocker ? DockerChains(in: ruleset) ?? note.docker : nil

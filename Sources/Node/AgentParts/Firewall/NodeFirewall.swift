@@ -96,7 +96,7 @@ package final class NodeFirewall: AgentPart {
                     ($0.served, $0.concernsContainers, $0.facts) = (requests, keeper.concernsContainers, keeper.facts)
                 }
                 // Without a firewall the node's work must not grow with the fleet.
-                if keeper.hasFirewall, following == nil { following = Task { await self.followNodes() } }
+                if keeper.needsNodes, following == nil { following = Task { await self.followNodes() } }
             }
             try await keeper.keep(admitted: admitted, nodes: nodes, requests: requests)
             return .after(Self.pulseInterval, gap: .milliseconds(250))

@@ -108,6 +108,13 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(FirewallEdit.all(for: saved(engine), facts).isEmpty)
     }
 
+    @Test func dockersDefaultAloneNeedsNoListOfTheNodes() {
+        let forwarding = "*filter\n:FORWARD DROP [0:0]\nCOMMIT"
+        let dockers = forwarding.replacing("COMMIT", with: ":DOCKER-USER - [0:0]\nCOMMIT")
+        let needs = [engine, dockers, forwarding, ufw].map { HostPlan(saved($0), facts).needsNodes }
+        #expect(needs == [false, false, true, true])
+    }
+
     @Test func ourRulesComeAfterTheOwnersAndBeforeTheLog() {
         let overlay = "-I FORWARD 3 -i gulpv+ -m comment --comment gulp -j ACCEPT"
         let wanted = [["-I INPUT 2 \(accepting)"], ["-I FORWARD 2 \(accepting)", overlay]]

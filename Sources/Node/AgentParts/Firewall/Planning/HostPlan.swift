@@ -15,8 +15,10 @@ struct HostPlan: Sendable {
     private(set) var lostMappings: [HostFacts.Mapping] = []
     /// The bridges whose containers have lost their way out.
     private(set) var lostBridges: [HostFacts.Bridge] = []
-    /// Whether the owner's firewall drops anything that matters here, so that the rules depend on the other nodes.
+    /// Whether the owner's firewall drops anything that matters here.
     private(set) var hasFirewall: Bool
+    /// Whether the other nodes may do more than strangers. Docker's own default for forwarded packets gives them no more.
+    private(set) var needsNodes: Bool
 
     /// - Parameter lostBefore: a bridge stays lost while it is up. The engine's rules for a new container would hide the loss
     ///   of those for a builder.
@@ -25,6 +27,10 @@ struct HostPlan: Sendable {
         self.ruleset = ruleset
         isClosed = [.input, .forward, .output].flatMap(ruleset.filters).contains { $0.closingPlace(in: $1) != nil }
         hasFirewall = isClosed
+        let closesNode = [Ruleset.Hook.input, .output].flatMap(ruleset.filters).contains {
+            $0.table.closingPlace(in: $0.chain) != nil
+        }
+        needsNodes = closesNode || !OutsideAccess(ruleset, facts).opensForwarding
         lostMappings = facts.mappings.filter(isLost).sorted { $0.port < $1.port }
         lostBridges = facts.bridges.filter { lostBefore.contains($0) || isLost($0) }
         addOutsideRules()
@@ -52,6 +58,7 @@ struct HostPlan: Sendable {
                     continue
                 }
                 hasFirewall = true
+                needsNodes = true
                 outsideRules += rule(over: callers.ranges.map(Self.element)) {
                     "\(match) ip saddr \($0) \(admission)"
                 }
