@@ -230,6 +230,12 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(outdated.lostBridges.isEmpty)
     }
 
+    @Test mutating func anAddressWithMoreTextStaysOutOfTheRules() {
+        let before = HostPlan(saved(ufw), facts).chains
+        facts.nodes?.append("203.0.113.3\0 more")
+        #expect(HostPlan(saved(ufw), facts).chains == before)
+    }
+
     @Test func dockerGetsItsChainsBack() throws {
         let whole = saved(engine + "*filter\n:DOCKER - [0:0]\nCOMMIT")
         let chains = try #require(DockerChains(in: whole))

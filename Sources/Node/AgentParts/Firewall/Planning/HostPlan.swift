@@ -76,8 +76,10 @@ struct HostPlan: Sendable {
 
     /// Returns a rule for each family of the other nodes' addresses.
     private func nodeRules(_ field: String, _ action: String) -> [String] {
-        [("ip", false), ("ip6", true)].flatMap { family, isSix in
-            rule(over: (facts.nodes ?? []).filter { $0.contains(":") == isSix }) {
+        // A worker names its own address, and the system's check of one ends at a null character.
+        let nodes = (facts.nodes ?? []).filter { !$0.utf8.contains(0) }
+        return [("ip", false), ("ip6", true)].flatMap { family, isSix in
+            rule(over: nodes.filter { $0.contains(":") == isSix }) {
                 "\(family) \(field) \($0) \(action)"
             }
         }
