@@ -17,7 +17,7 @@ final class CheckService: RPCLoopService {
             let answer = call.eventLoop.makeFutureWithTask { [ways] in await ways.check(query)?.json }
             answer.assumeIsolated().whenSuccess { json in
                 guard let json else {
-                    return call.finish(code: .resourceExhausted, message: "the agent is busy with other checks")
+                    return call.finish(code: .resourceExhausted, message: "the agent is busy")
                 }
                 call.respond { $0.writeBytes(json) }
             }

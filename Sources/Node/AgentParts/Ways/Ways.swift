@@ -90,7 +90,7 @@ package final class Ways: AgentPart {
 
     /// Tests the ways now. The report stays as it is, so a caller cannot make the node write.
     ///
-    /// - Returns: nil if too many checks are under way.
+    /// - Returns: nil if too many checks are under way, or the door has yet to learn of the routes in question.
     func check(_ query: NodeCheck.Query) async -> NodeCheck? {
         let open = openChecks.withLock { count in
             count += 1
@@ -99,12 +99,16 @@ package final class Ways: AgentPart {
         defer { openChecks.withLock { $0 -= 1 } }
         guard open <= Self.mostChecksAtOnce else { return nil }
         var check = NodeCheck(at: .now)
+        var isBehind = false
         if let revision = query.routesRevision, context.configuration.isDoor {
             _ = try? await poll(every: .milliseconds(20), atMost: Self.doorPatience) { survey.doorRevision >= revision }
+            isBehind = survey.doorRevision < revision
         }
         let sight = await survey.sight(doubtingRing: false, renewingRing: query.assembly == nil)
         let probes = sight.probes(for: query.assembly.map(NodeSight.Purpose.visitors) ?? .everything)
         (check.ways, check.barriers) = await tester.test(Array(probes.prefix(NodeCheck.mostWays)), in: sight)
+        // A door without the routes has not tested them, so its answer must not pass for a success.
+        if isBehind, check.report.broken.isEmpty { return nil }
         check.omitted = probes.count - check.ways.count
         if query.assembly == nil { check.disks = await disks() }
         check.answeredAt = .now
