@@ -113,13 +113,11 @@ def test_a_rule_on_the_calling_node_is_named(shop: Shop, number: int, hook: str,
         shop.await_fault(host.name, rule)
 
 
-def test_a_node_that_forwards_nothing_is_named(shop: Shop) -> None:
-    inside(shop.near, "sysctl", "net.ipv4.ip_forward=0")
-    try:
-        shop.await_fault("vm2", "forwarding-off")
-    finally:
-        inside(shop.near, "sysctl", "net.ipv4.ip_forward=1")
-    shop.await_calm()
+def test_a_port_that_only_a_default_closes_is_named(shop: Shop) -> None:
+    """gulpd adds its own rule to that chain, which admits the other nodes and no visitor."""
+    with shop.dropping(shop.first, "input", "policy drop; iif lo accept; ct state established,related accept"):
+        wait_until(lambda: '"gulp"' in inside(shop.first, "nft", "list table inet own"), "gulp's rule")
+        shop.await_fault("vm1", "policy drop")
 
 
 def test_a_frozen_container_engine_is_named(shop: Shop) -> None:
