@@ -207,7 +207,8 @@ private func listed(_ text: String) throws -> Ruleset {
 
     @Test func aSetThatIPTablesLeavesOutStillCounts() throws {
         var ruleset = try listed(byHand.replacing(#""inet""#, with: #""ip""#).replacing(#""in""#, with: #""INPUT""#))
-        let text = "*filter\n:INPUT ACCEPT [0:0]\n-A INPUT\n-A INPUT -i eth1 -p tcp -j ACCEPT\n-A INPUT -j REJECT\nCOMMIT"
+        let text =
+            "*filter\n:INPUT ACCEPT [0:0]\n-A INPUT\n-A INPUT -i eth1 -p tcp -j ACCEPT\n-A INPUT -j REJECT\nCOMMIT"
         ruleset.add(saved: text, by: .iptables, isSix: false)
         #expect(ruleset.tables.count == 1 && exposure(8080, in: ruleset, at: "eth1") == .open)
         #expect(exposure(9000, in: ruleset, at: "eth1") != .open)

@@ -19,7 +19,9 @@ struct OutsideAccess {
         func closed(_ hook: Ruleset.Hook) -> [Ruleset.Table] {
             ruleset.filters(at: hook).filter { $0.filters(isSix: false) && $0.closingPlace(in: $1) != nil }.map(\.table)
         }
-        opensForwarding = !closed(.input).isEmpty || closed(.forward).allSatisfy { $0.chain("DOCKER-USER") != nil }
+        // Docker makes no chain through nft, also if it shares the owner's table.
+        let isDockers = closed(.forward).allSatisfy { $0.tool != .nft && $0.chain("DOCKER-USER") != nil }
+        opensForwarding = !closed(.input).isEmpty || isDockers
     }
 
     /// The interfaces that the owner's rules name, the more exact ones first.
