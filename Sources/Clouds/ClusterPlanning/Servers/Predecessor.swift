@@ -1,6 +1,7 @@
 /// The former node of a server that was installed anew. The server takes its name and its place.
 ///
-/// A host name proves nothing, since providers give all servers the same one. A private address alone does not either.
+/// A host name proves nothing, since providers give all servers the same one. An address alone does not either:
+/// a server can give itself any, and a voter's place comes with the cluster's keys. So the person's SSH must lead there too.
 package struct Predecessor: Hashable, Sendable {
     package var name: String
     package var address: String
@@ -11,17 +12,19 @@ package struct Predecessor: Hashable, Sendable {
     ///
     /// - Parameter facts: those of a server without a mark and without data.
     init?(of facts: ServerFacts, in record: ClusterRecord, _ roster: NodeRoster) {
+        func isDialled(_ address: String) -> Bool {
+            guard !ServerFacts.isPrivate(address), let own = facts.own(address) else { return false }
+            return facts.dialled.flatMap(facts.own) == own
+        }
         let recorded = record.servers?.last { server in
             // Another computer may have given the name to another server since.
             if let node = roster.node(server.name), node.record.address != server.address { return false }
             let isSameDestination = server.destination == facts.destination
             guard facts.own(server.address) != nil else { return isSameDestination && !roster.knows(server.name) }
-            return isSameDestination || !ServerFacts.isPrivate(server.address)
+            return isSameDestination || isDialled(server.address)
                 || (facts.dialled != nil && facts.dialled == server.publicAddress)
         }
-        let unrecorded = roster.nodes.map(\.record).first {
-            !ServerFacts.isPrivate($0.address) && facts.own($0.address) != nil
-        }
+        let unrecorded = roster.nodes.map(\.record).first { isDialled($0.address) }
         if let recorded {
             name = recorded.name
             address = recorded.address

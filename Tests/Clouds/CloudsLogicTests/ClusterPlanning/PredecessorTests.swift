@@ -51,7 +51,7 @@ import Testing
     @Test(arguments: ["root@s2", "admin@203.0.113.2"])
     mutating func aServerAtADeadNodesAddressTakesItsNameAndItsRole(destination: String) throws {
         try found(in: "203.0.113")
-        let admitted = try admit(serverFacts(destination, ["203.0.113.2"]))
+        let admitted = try admit(serverFacts(destination, ["203.0.113.2"], dialled: "203.0.113.2"))
         #expect(admitted.map(\.name) == ["s2"] && admitted.map(\.isVoter) == [true])
         record.enter(admitted)
         #expect(record.servers?.map(\.destination) == ["root@s1", destination, "root@s3"])
@@ -71,6 +71,15 @@ import Testing
         try found(in: "203.0.113")
         let admitted = try admit(serverFacts("root@new", ["203.0.113.9"], ["host": "s2"]))
         #expect(admitted.map(\.name) == ["s2-2"] && admitted.map(\.isVoter) == [false])
+    }
+
+    @Test(arguments: [true, false]) mutating func aServersOwnWordMakesNoSuccessor(isRecorded: Bool) throws {
+        try found(in: "203.0.113")
+        if !isRecorded { record.servers?.remove(at: 1) }
+        let claimant = serverFacts("root@new", ["203.0.113.9", "203.0.113.2"], dialled: "203.0.113.9")
+        #expect(try admit(claimant).map(\.isVoter) == [false])
+        #expect(complaint(about: serverFacts("root@new", ["203.0.113.2"])).contains("megam nodes forget s2"))
+        #expect(try admit(serverFacts("root@new", ["203.0.113.2"], dialled: "203.0.113.2")).map(\.name) == ["s2"])
     }
 
     @Test mutating func aNodeThatMayOnlyBeSwitchedOffNeedsAPersonsWord() throws {
