@@ -15,8 +15,6 @@ package struct ServerFacts: Sendable {
     static let directPorts = [2379, 2380, 2390]
     /// The ports of the gateway and the analytics.
     private static let servicePorts = [9000, 9010]
-    /// It stands for all ports that the servers call through the tunnel.
-    static let innerPort = 61_000
     private static let leastFreeGiB = 5
     private static let leastMemoryMiB = 900
     private static let mostClockSeconds = 30
@@ -46,7 +44,7 @@ package struct ServerFacts: Sendable {
 
     /// The TCP ports that other servers try.
     package static func ports(ofVoter isVoter: Bool) -> [Int] {
-        directPorts.filter { isVoter || $0 != 2380 } + [innerPort]
+        directPorts.filter { isVoter || $0 != 2380 }
     }
 
     static func isPrivate(_ address: String) -> Bool { privateRanges.contains { $0.contains(address) } }

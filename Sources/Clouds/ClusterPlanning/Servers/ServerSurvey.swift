@@ -99,7 +99,7 @@ package struct ServerSurvey: Sendable {
             ports.map { Probe(from: origin, to: facts.destination, address: address, port: $0, expectsAnswer: true) }
         }
         // The programs of one server call each other at its address too.
-        if isAlone { return connections(from: facts.destination).filter { $0.port != ServerFacts.innerPort } }
+        if isAlone { return connections(from: facts.destination) }
         return (newcomers.map(\.destination) + members.map(\.destination)).filter { $0 != facts.destination }.flatMap {
             other in
             let tunnel = Probe(
@@ -152,7 +152,7 @@ package struct ServerSurvey: Sendable {
                 continue
             }
             let failed = probes(to: facts, at: address).filter { !reached.contains($0) }
-            complaints += self.complaints(about: failed.filter { $0.port != ServerFacts.innerPort }, reached)
+            complaints += self.complaints(about: failed, reached)
             let name = former?.name ?? record.nodeName(forHost: facts.hostName, besides: taken)
             taken.insert(name)
             // DNS must not mix addresses that the internet reaches with others.

@@ -119,8 +119,8 @@ func serverFacts(_ name: String, _ addresses: [String], _ changes: [String: Stri
     }
 
     @Test func noFirewallMustOpenThePortsInsideTheTunnel() throws {
-        let passes = { (probe: ServerSurvey.Probe) in probe.port != ServerFacts.innerPort }
         let a = serverFacts("a", ["10.0.0.1"])
+        let passes = { (probe: ServerSurvey.Probe) in [2379, 2380, 2390].contains(probe.port) }
         #expect(try admit([a, serverFacts("b", ["10.0.0.2"])], passes: passes).count == 2)
         #expect(
             complaints { try admit([a, serverFacts("b", ["10.0.0.2"])]) { !$0.isUDP } }.joined().contains("UDP 2390"))
