@@ -44,8 +44,7 @@ package struct RemoteShell: Sendable {
 
     /// Runs a boot script. It travels on standard input, because it has secrets.
     func boot(_ script: String) async throws(BuildProblem) {
-        try await run(
-            "install and start the packages", "sh -s >&2", input: Array(script.utf8), seconds: 1_800, usesDpkg: true)
+        try await run("install and start the packages", "sh -s >&2", input: Array(script.utf8), seconds: 1_800)
     }
 
     /// Puts the packages into the machine's folder, unless they are there.
@@ -85,17 +84,15 @@ package struct RemoteShell: Sendable {
 
     /// Returns the standard output of a script.
     ///
-    /// - Parameters:
-    ///   - task: completes "has failed to".
-    ///   - usesDpkg: a server then reports a wait for dpkg's lock.
+    /// - Parameter task: completes "has failed to".
     @discardableResult
-    func run(_ task: String, _ script: String, input: [UInt8] = [], seconds: Int = 120, usesDpkg: Bool = false)
+    func run(_ task: String, _ script: String, input: [UInt8] = [], seconds: Int = 120)
         async throws(BuildProblem) -> String
     {
         var process = ChildProcess("ssh", environment: shell.environment)
         if target.isServer {
             process.arguments = try await shell.arguments(ofSessionOn: target)
-            process.input = ShellSession.input(running: script, with: input, mark: target.mark, watchesDpkg: usesDpkg)
+            process.input = ShellSession.input(running: script, with: input, mark: target.mark)
         } else {
             // The lock makes a command wait for the one that a killed creator has left running.
             let command = "flock --close /run/megam-clusters.lock sh -ec \(script.quotedForShell)"

@@ -20,12 +20,10 @@ enum ShellSession {
     static let command = "/bin/sh -c '\(reader)'"
 
     /// Returns the standard input for ``command``.
-    static func input(running script: String, with input: [UInt8], mark: String?, watchesDpkg: Bool) -> [UInt8] {
+    static func input(running script: String, with input: [UInt8], mark: String?) -> [UInt8] {
         // A start-up file may read some lines, or start another shell that takes this input for its commands.
         let lead = String(repeating: "\n", count: 8) + "exec \(command)\n"
-        let scripts = [
-            Script.becomingRoot(for: reader), .session(running: script, mark: mark, watchesDpkg: watchesDpkg),
-        ]
+        let scripts = [Script.becomingRoot(for: reader), .session(running: script, mark: mark)]
         return Array((lead + scripts.map { "megam-script \($0.text.utf8.count)\n\($0.text)" }.joined()).utf8) + input
     }
 

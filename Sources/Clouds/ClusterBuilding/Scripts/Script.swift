@@ -26,10 +26,8 @@ struct Script {
         Script(PackageResources.root_sh, variables: ["reader": reader])
     }
 
-    static func session(running script: String, mark: String?, watchesDpkg: Bool) -> Script {
-        Script(
-            PackageResources.session_sh,
-            variables: ["script": script, "mark": mark ?? "", "mark_file": markFile, "watches_dpkg": "\(watchesDpkg)"])
+    static func session(running script: String, mark: String?) -> Script {
+        Script(PackageResources.session_sh, variables: ["script": script, "mark": mark ?? "", "mark_file": markFile])
     }
 
     static func closingConnections(in folder: String) -> Script {

@@ -20,6 +20,15 @@ known() {
     done
 }
 
+# debconf fails at once while another program installs packages, and apt would wait in silence.
+for _ in $(seq 450); do
+    holder=$(lslocks -nru -o PATH,COMMAND,PID 2>/dev/null | awk '/^\/var\/lib\/dpkg\/lock/ { print $2 " (process " $3 ")"; exit }')
+    [ -n "$holder" ] || break
+    [ "$holder" = "${last_holder:-}" ] || step "waiting for $holder, which has the lock of dpkg"
+    last_holder=$holder
+    sleep 2
+done
+
 step "stopping the applications, and removing gulp's packages"
 for unit in megamd megam-gateway megam-analytics gulp-door; do systemctl stop $unit 2>/dev/null || true; done
 echo gulpd gulpd/purge-data boolean false | debconf-set-selections

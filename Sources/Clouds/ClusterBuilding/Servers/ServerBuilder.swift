@@ -235,7 +235,7 @@ package struct ServerBuilder: Sendable {
         try advance(to: .deleting)
         let (all, script) = (servers, Script.removing(record, deletingData: deletingData).text)
         let results = await onEach(all) { [self] server throws(BuildProblem) in
-            try await remote(server).run("remove the packages", script, seconds: 1_800, usesDpkg: true)
+            try await remote(server).run("remove the packages", script, seconds: 1_800)
         }
         record.servers = zip(all, results).filter { (try? $1.get()) == nil }.map(\.0)
         if !servers.isEmpty { try save(record) }
