@@ -21,8 +21,12 @@ if [ -n "$mark" ] && [ "$(cat "$mark_file" 2>/dev/null)" != "$mark" ]; then
 fi
 
 # One write at the end keeps the words of the login's background jobs out of the answer.
+# The second cat reads on when the connection is lost, so that no broken pipe ends dpkg halfway.
 answer=$(
-    /bin/sh -ec "$script" 9>&-
-    printf '\nmegam-end %s' $?
+    exec 3>&1 9>&-
+    {
+        /bin/sh -ec "$script" 2>&1 >&3 3>&-
+        printf '\nmegam-end %s' $? >&3
+    } | { cat >&2 || cat >/dev/null; } 3>&-
 )
 printf '\nmegam-answer\n%s\n' "$answer"
