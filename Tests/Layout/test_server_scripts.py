@@ -1,11 +1,37 @@
 """The scripts for a person's own server, which travel alone and so cannot share their code."""
 
 import os
+import re
 import subprocess
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 SCRIPTS = ROOT / "Sources/Clouds/ClusterBuilding/Scripts"
+# The owner's firewall and scripts use these without a dependency that would keep them.
+LASTING_TOOLS = {"ca-certificates", "curl", "iptables"}
+
+
+def function(name: str, file: Path) -> str:
+    [text] = re.findall(rf"(?ms)^{name}\(\) \{{$.*?^\}}$", file.read_text())
+    return text
+
+
+def packages(pattern: str, text: str) -> set[str]:
+    return {word for words in re.findall(pattern, text) for word in words.split() if not word.startswith("$")}
+
+
+def test_a_server_is_rid_of_the_tools_that_it_was_given() -> None:
+    setup = ROOT / "Sources/Clouds/MachineBoot/Files/setup.sh"
+    common = packages(r'(?m)^ +"\$1" ".*" (.*)', function("for_each_tool", setup)) | packages(r"apt_get [-a-z ]*install ([a-z][-a-z]*)", setup.read_text())
+    podmans = packages(r"""podman_packages=['"](.*)['"]""", function("choose_podman_packages", setup))
+    claim = (SCRIPTS / "claim.sh").read_text()
+    assert packages(r"tools='(.*)'", claim) == common - LASTING_TOOLS
+    assert packages(r'tools="(.*)"', claim) == podmans - LASTING_TOOLS
+    assert packages(r"grep -x((?: -e \S+)+)", (SCRIPTS / "remove.sh").read_text()) - {"-e"} == common - LASTING_TOOLS
+
+
+def test_a_removal_undoes_the_set_up_as_a_purge_does() -> None:
+    assert function("undo_setup", SCRIPTS / "remove.sh") == function("undo_setup", ROOT / "cluster/debian/gulpd/postrm")
 
 
 def start_session(script: str, folder: Path) -> subprocess.Popen[bytes]:

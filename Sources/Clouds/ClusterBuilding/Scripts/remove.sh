@@ -20,6 +20,20 @@ known() {
     done
 }
 
+# As in gulpd's postrm. That of release 0.4 lacks it, although a copy of gulp-setup may have set the server up.
+undo_setup() {
+    state=/var/lib/gulpd-setup
+    find $state/written -type f -printf '/%P\n' 2>/dev/null | while read -r file; do
+        if cmp -s "$file" "$state/written$file"; then rm "$file"; fi
+    done
+    find $state/set-aside -type f -printf '/%P\n' 2>/dev/null | while read -r file; do
+        # Its own package may have been purged first.
+        if [ ! -e "$file" ] && dpkg-query --search "$file" >/dev/null 2>&1; then install -D -m 644 "$state/set-aside$file" "$file"; fi
+    done
+    [ ! -e $state/masked-haproxy ] || systemctl --quiet unmask haproxy.service || true
+    rm -rf $state
+}
+
 # debconf fails at once while another program installs packages, and apt would wait in silence.
 for _ in $(seq 450); do
     holder=$(lslocks -nru -o PATH,COMMAND,PID 2>/dev/null | awk '/^\/var\/lib\/dpkg\/lock/ { print $2 " (process " $3 ")"; exit }')
@@ -29,6 +43,7 @@ for _ in $(seq 450); do
     sleep 2
 done
 
+# The package gulpd takes its rules out of the owner's firewall as it goes.
 step "stopping the applications, and removing gulp's packages"
 for unit in megamd megam-gateway megam-analytics gulp-door; do systemctl stop $unit 2>/dev/null || true; done
 echo gulpd gulpd/purge-data boolean false | debconf-set-selections
@@ -36,6 +51,8 @@ ours=$(printf '%s\n' megam-analytics megam-gateway megam gulpd | known)
 # shellcheck disable=SC2086 # It is a list of words.
 [ -z "$ours" ] || apt-get -q -y -o DPkg::Lock::Timeout=300 purge $ours || dpkg --purge $ours
 nft list tables 2>/dev/null | grep '^table inet gulp_' | while read -r _ _ table; do nft delete table inet "$table"; done
+undo_setup
+# Release 0.4 has kept no note of these.
 rm -f /etc/containers/containers.conf.d/00-megam.conf /etc/containers/registries.conf.d/00-megam.conf
 
 step "removing the tools that were installed for the cluster"
@@ -43,7 +60,7 @@ tools=$(known <"$tools_file")
 if echo "$tools" | grep -qx podman; then
     if [ -n "$(podman ps --all --quiet 2>/dev/null; ls -d /home/*/.local/share/containers 2>/dev/null)" ]; then
         echo "megam-warning: podman stays installed, because it has containers of others" >&2
-        tools=$(echo "$tools" | grep -x -e restic -e haproxy -e ansible-core -e 'wireguard-.*' || true)
+        tools=$(echo "$tools" | grep -x -e restic -e haproxy -e ansible-core -e wireguard-tools -e wireguard-go || true)
     else
         systemctl stop podman.socket podman.service || true
         rm -f /etc/containers/networks/podman.json
