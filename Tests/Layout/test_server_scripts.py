@@ -22,7 +22,8 @@ def packages(pattern: str, text: str) -> set[str]:
 
 def test_a_server_is_rid_of_the_tools_that_it_was_given() -> None:
     setup = ROOT / "Sources/Clouds/MachineBoot/Files/setup.sh"
-    common = packages(r'(?m)^ +"\$1" ".*" (.*)', function("for_each_tool", setup)) | packages(r"apt_get [-a-z ]*install ([a-z][-a-z]*)", setup.read_text())
+    common = packages(r'(?m)^ +"\$1" ".*" (.*)', function("for_each_tool", setup))
+    common |= packages(r"apt_get [-a-z ]*install ([a-z][-a-z]*)", setup.read_text())
     podmans = packages(r"""podman_packages=['"](.*)['"]""", function("choose_podman_packages", setup))
     claim = (SCRIPTS / "claim.sh").read_text()
     assert packages(r"tools='(.*)'", claim) == common - LASTING_TOOLS
