@@ -5,6 +5,8 @@ import re
 import subprocess
 from pathlib import Path
 
+import pytest
+
 ROOT = Path(__file__).resolve().parents[2]
 SCRIPTS = ROOT / "Sources/Clouds/ClusterBuilding/Scripts"
 # The owner's firewall and scripts use these without a dependency that would keep them.
@@ -54,3 +56,23 @@ def test_a_script_outlasts_its_connection(tmp_path: Path) -> None:
         session.stderr.close()
         session.stdin.write(b"go\n")
     assert (tmp_path / "done").exists()
+
+
+@pytest.mark.parametrize(
+    ("version", "state", "calls"),
+    [
+        ("0.4.0+git1", "active", ["stop gulpd.service", "downgrade", "--no-block start gulpd.service"]),
+        ("0.4.0+git1", "inactive", ["downgrade"]),
+        ("0.5.0~quick", "active", []),
+    ],
+)
+def test_only_a_downgrade_clears_the_firewall_and_the_agent_is_stopped_meanwhile(tmp_path: Path, version: str, state: str, calls: list[str]) -> None:
+    (tmp_path / "systemd/system").mkdir(parents=True)
+    (tmp_path / "calls").touch()
+    for name in ("systemctl", "deb-systemd-invoke", "gulpd-prepare"):
+        (tmp_path / name).write_text(f'#!/bin/sh\ncase $1 in is-active) echo {state} ;; --system) ;; *) echo "$*" >>{tmp_path}/calls ;; esac\n')
+        (tmp_path / name).chmod(0o755)
+    for name in ("prerm", "postrm"):
+        text = re.sub("/run/|/usr/libexec/", f"{tmp_path}/", (ROOT / "cluster/debian/gulpd" / name).read_text())
+        subprocess.run(["sh", "-c", text, name, "upgrade", version], env={"PATH": f"{tmp_path}:{os.defpath}"}, check=True)
+    assert (tmp_path / "calls").read_text().splitlines() == calls
