@@ -86,9 +86,12 @@ def test_a_bare_server_gets_its_tools_when_the_lock_is_free(tmp_path: Path) -> N
             pathlib.Path("/held").touch()
             while "megam-step: waiting" not in pathlib.Path("/said").read_text(): time.sleep(0.1)
     """)
+    # A power cut has left dpkg's journal.
+    machine.write("/var/lib/dpkg/updates/0000", "")
     done = machine.run("touch /said; timeout 300 python3 /hold.py & until [ -e /held ]; do sleep 0.1; done; sh /source/setup.sh /gulpd.deb 2>/said")
     said = machine.run("cat /said").stdout
     assert done.stdout == SOCKET and any(step.startswith("waiting for python3") for step in marked(said, "megam-step"))
+    assert marked(said, "megam-step").count("finishing an interrupted run of dpkg") == 1
     # The mirror lacks it.
     assert [warning.partition(",")[0] for warning in marked(said, "megam-warning")] == ["cannot install ansible-core"]
     assert machine.run(f"{MTU}; test -e {REGISTRIES}; test ! -e {SHORT_NAMES}; which restic haproxy wg >&2").stdout == "1400\n"

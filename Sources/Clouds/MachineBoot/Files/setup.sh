@@ -56,6 +56,11 @@ await_locks() {
 
 apt_get() {
     await_locks
+    # apt refuses to work while dpkg has the journal of an interrupted run. It then installs the dependencies that dpkg misses.
+    if [ -n "$(find /var/lib/dpkg/updates -name '[0-9]*' 2>/dev/null)" ]; then
+        step "finishing an interrupted run of dpkg"
+        dpkg --force-confold --configure --pending || true
+    fi
     apt-get -q -y -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 --no-install-recommends "$@"
 }
 
