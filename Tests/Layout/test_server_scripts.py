@@ -37,6 +37,17 @@ def test_a_removal_undoes_the_set_up_as_a_purge_does() -> None:
     assert function("undo_setup", SCRIPTS / "remove.sh") == function("undo_setup", ROOT / "cluster/debian/gulpd/postrm")
 
 
+@pytest.mark.parametrize("addition", ["", "# mine\n"])
+def test_a_removal_keeps_the_settings_that_the_owner_has_changed(tmp_path: Path, addition: str) -> None:
+    texts = {"containers": "[engine]\nservice_timeout=0\nexit_command_delay=30\n", "registries": 'unqualified-search-registries=["docker.io"]\n'}
+    for name, text in texts.items():
+        (tmp_path / f"{name}.conf.d").mkdir()
+        (tmp_path / f"{name}.conf.d/00-megam.conf").write_text(text + addition)
+    script = function("undo_old_setup", SCRIPTS / "remove.sh").replace("/etc/containers/", f"{tmp_path}/")
+    subprocess.run(["sh", "-ec", script + "; undo_old_setup"], check=True)
+    assert [(tmp_path / f"{name}.conf.d/00-megam.conf").exists() for name in texts] == [bool(addition)] * 2
+
+
 def start_session(script: str, folder: Path) -> subprocess.Popen[bytes]:
     text = (SCRIPTS / "session.sh").read_text().replace("/run/", f"{folder}/")
     variables = {"PATH": os.defpath, "script": script, "mark": "", "mark_file": "unused"}

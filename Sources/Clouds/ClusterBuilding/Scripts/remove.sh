@@ -34,6 +34,14 @@ undo_setup() {
     rm -rf $state
 }
 
+# Release 0.4 has kept no copies of its settings. Any other text is the owner's.
+undo_old_setup() {
+    file=/etc/containers/containers.conf.d/00-megam.conf
+    if printf '%s\n' '[engine]' service_timeout=0 exit_command_delay=30 | cmp -s - $file; then rm $file; fi
+    file=/etc/containers/registries.conf.d/00-megam.conf
+    if echo 'unqualified-search-registries=["docker.io"]' | cmp -s - $file; then rm $file; fi
+}
+
 # debconf fails at once while another program installs packages, and apt would wait in silence.
 for _ in $(seq 450); do
     holder=$(lslocks -nru -o PATH,COMMAND,PID 2>/dev/null | awk '/^\/var\/lib\/dpkg\/lock/ { print $2 " (process " $3 ")"; exit }')
@@ -52,8 +60,7 @@ ours=$(printf '%s\n' megam-analytics megam-gateway megam gulpd | known)
 [ -z "$ours" ] || apt-get -q -y -o DPkg::Lock::Timeout=300 purge $ours || dpkg --purge $ours
 nft list tables 2>/dev/null | grep '^table inet gulp_' | while read -r _ _ table; do nft delete table inet "$table"; done
 undo_setup
-# Release 0.4 has kept no note of these.
-rm -f /etc/containers/containers.conf.d/00-megam.conf /etc/containers/registries.conf.d/00-megam.conf
+undo_old_setup
 
 step "removing the tools that were installed for the cluster"
 tools=$(known <"$tools_file")
