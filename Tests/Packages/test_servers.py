@@ -212,6 +212,8 @@ def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(l
     two.run("nft", "delete table inet own")
     assert "no seat" not in laptop.megam("nodes", "add", "root@three", "--voter").stderr
     wipe(two)
+    assert "megam nodes forget two" in laptop.megam("nodes", "add", "root@two", code=1).stderr
+    wait_until(lambda: laptop.megam("nodes", "forget", "two", code=None).returncode == 0, "two to be forgotten", seconds=PATIENCE)
     assert "takes the place of the voter two" in laptop.megam("nodes", "add", "root@two").stderr
     assert roles(laptop) == dict.fromkeys(["one", "two", "three"], "voter")
     laptop.megam("nodes", "add", "root@hand")

@@ -79,10 +79,9 @@ struct Script {
             ])
     }
 
-    static func forgetting(_ node: Predecessor, isKnown: Bool) -> Script {
+    static func forgetting(_ node: Predecessor) -> Script {
         let host = node.address.contains(":") ? "[\(node.address)]" : node.address
-        return Script(
-            PackageResources.forget_sh, variables: ["name": node.name, "host": host, "is_known": "\(isKnown)"])
+        return Script(PackageResources.forget_sh, variables: ["name": node.name, "host": host])
     }
 
     static func finding(_ file: PackageSource.File) -> Script { Script(PackageResources.find_sh, about: file) }

@@ -12,7 +12,7 @@ package struct ServerBuilder: Sendable {
         package var lines: [String]
     }
 
-    /// The time for the lease of a former node to end, and for a new voter to catch up.
+    /// The time for the store to free a former node's seat, and for a new voter to catch up.
     private static let handOverLimit = Duration.seconds(180)
 
     /// Where a destroyed cluster's data stays on each server.
@@ -52,8 +52,10 @@ package struct ServerBuilder: Sendable {
     package mutating func admit(_ destinations: [String], at addresses: [String: String]) async throws {
         let architectures = try await packages().architectures
         let (facts, complaints) = await describe(destinations, at: addresses)
-        try await admit(
-            survey(facts, besides: complaints, joining: NodeRoster(), asVoters: true, architectures: architectures))
+        let survey = try survey(
+            facts, besides: complaints, joining: NodeRoster(), asVoters: true, architectures: architectures)
+        let admitted = try await survey.servers(after: inspector.reached(in: survey))
+        try enter(admitted, of: survey)
         guard facts.count == 1, addresses.isEmpty, let only = servers.first else { return }
         if case let others = facts[0].addresses.filter({ $0 != only.address }), !others.isEmpty {
             let choice = "--address would choose \(others.joined(separator: " or "))"
@@ -88,8 +90,8 @@ package struct ServerBuilder: Sendable {
         return survey
     }
 
-    private mutating func admit(_ survey: ServerSurvey) async throws {
-        record.enter(try await survey.servers(after: inspector.reached(in: survey)))
+    private mutating func enter(_ admitted: [Server], of survey: ServerSurvey) throws {
+        record.enter(admitted)
         if record.step == .checking { record.step = .installing }
         try save(record)
         for facts in survey.newcomers {
@@ -140,7 +142,7 @@ package struct ServerBuilder: Sendable {
     }
 
     /// Makes servers nodes of a cluster that is ready, and returns them. Those of an interrupted call go on where they were,
-    /// and one that was installed anew takes the place of its former node.
+    /// and one that was installed anew takes the place of its former node, which a person must have given up.
     package mutating func add(_ destinations: [String], at addresses: [String: String], asVoters: Bool) async throws
         -> [Server]
     {
@@ -158,10 +160,12 @@ package struct ServerBuilder: Sendable {
             let architectures = try await packages().architectures
             let survey = try survey(
                 new, besides: complaints, joining: roster, asVoters: asVoters, architectures: architectures)
+            // The probes come first, so that an unfit server changes nothing in the cluster.
+            let admitted = try await survey.servers(after: inspector.reached(in: survey))
             for (destination, former) in survey.predecessors.sorted(by: { $0.key < $1.key }) {
-                try await forget(former, for: destination, through: voter)
+                try await clearPlace(of: former, for: destination, through: voter)
             }
-            try await admit(survey)
+            try enter(admitted, of: survey)
         }
         let names = destinations.compactMap { destination in servers.last { $0.destination == destination }?.name }
         let wanted = servers.filter { names.contains($0.name) }
@@ -184,12 +188,12 @@ package struct ServerBuilder: Sendable {
         guard complaints.isEmpty else { throw ServerSurvey.Unfit(complaints) }
     }
 
-    /// Frees the name, the address and the seat of a former node. The cluster refuses that while the node runs.
-    private func forget(_ former: Predecessor, for destination: String, through voter: RemoteShell) async throws {
+    /// Frees the name and the seat that a forgotten or retired node may have left.
+    private func clearPlace(of former: Predecessor, for destination: String, through voter: RemoteShell) async throws {
         let deadline = SuspendingClock.now + Self.handOverLimit
-        if try await voter.roster().knows(former.name) {
+        if servers.contains(where: { $0.name == former.name && $0.hasJoined }) {
             let role = former.leavesVotersPlace ? "voter" : "node"
-            shell.onNews(destination, .step("it was installed anew, and takes the place of the \(role) \(former.name)"))
+            shell.onNews(destination, .step("it takes the place of the \(role) \(former.name)"))
             shell.onNews(
                 destination,
                 .warning(
@@ -198,8 +202,7 @@ package struct ServerBuilder: Sendable {
         }
         try await poll(every: .seconds(2)) {
             do throws(BuildProblem) {
-                let script = try await Script.forgetting(former, isKnown: voter.roster().knows(former.name))
-                try await voter.run("forget the former node \(former.name)", script.text)
+                try await voter.run("free the name \(former.name)", Script.forgetting(former).text)
                 return true
             } catch {
                 guard .now < deadline, error.shellFailure == nil else { throw error }

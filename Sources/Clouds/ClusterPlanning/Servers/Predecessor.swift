@@ -1,4 +1,5 @@
-/// The former node of a server that was installed anew. The server takes its name and its place.
+/// The former node of a server that was installed anew. The server takes its name and its place,
+/// once a person has forgotten or retired that node: its machine may only be switched off, while its address has moved.
 ///
 /// A host name proves nothing, since providers give all servers the same one. An address alone does not either:
 /// a server can give itself any, and a voter's place comes with the cluster's keys. So the person's SSH must lead there too.
@@ -35,6 +36,15 @@ package struct Predecessor: Hashable, Sendable {
             return nil
         }
         let hasVoted = recorded?.isVoter == true && recorded?.hasJoined == true
-        leavesVotersPlace = roster.mayVote(name) || (hasVoted && roster.hasFreeSeat)
+        // Release 0.4 leaves a forgotten voter its seat.
+        let hasSeat = roster.hasFreeSeat || roster.seat(of: name) == .taken
+        leavesVotersPlace = roster.mayVote(name) || (hasVoted && hasSeat)
+    }
+
+    /// Tells a person how to give up a node that the cluster still has.
+    var requestToForget: String {
+        "it answers at the address of the node \(name), but lacks its data. If only the address has moved, give that back to "
+            + "\(name)'s machine. If that was installed anew or is gone for good, run megam nodes forget \(name), "
+            + "which cannot be undone, and add the server again\(leavesVotersPlace ? " with --voter" : "")"
     }
 }

@@ -24,7 +24,7 @@ package struct ServerSurvey: Sendable {
     private static let portsOfMembers = [2379, 2390]
 
     package let newcomers: [ServerFacts]
-    /// The former nodes of the newcomers that were installed anew, by destination. They must be gone before the probes.
+    /// The former nodes of the newcomers that were installed anew, by destination. The cluster has none of them any more.
     package let predecessors: [String: Predecessor]
     private let record: ClusterRecord
     private let roster: NodeRoster
@@ -49,9 +49,10 @@ package struct ServerSurvey: Sendable {
             if let twin = newcomers.prefix(index).first(where: { $0.boot != nil && $0.boot == facts.boot }) {
                 own = ["it is the same machine as \(twin.destination); name each one once"]
             }
+            if own.isEmpty, let former, roster.knows(former.name) { own = [former.requestToForget] }
             // The name may lead to another machine now, while the former one is only switched off.
             let namesake = record.servers?.last {
-                $0.destination == facts.destination && roster.knows($0.name) && $0.name != former?.name
+                $0.destination == facts.destination && roster.knows($0.name)
             }
             if own.isEmpty, let namesake {
                 own = [
@@ -66,8 +67,7 @@ package struct ServerSurvey: Sendable {
         self.predecessors = predecessors
         self.record = record
         self.roster = roster
-        // The lease of a former node may not have ended yet.
-        self.members = members.filter { member in !predecessors.values.contains { $0.name == member.name } }
+        self.members = members
         areVoters = asVoters
     }
 
@@ -141,8 +141,7 @@ package struct ServerSurvey: Sendable {
             let likeliest = members.isEmpty && facts.wantedAddress == nil ? facts.mostReachableAddress : nil
             guard let address = shared ?? likeliest ?? candidates(of: facts).first else { continue }
             let former = predecessors[facts.destination]
-            if let holder = roster.nodes.first(where: { $0.record.address == address && $0.record.name != former?.name }
-            ) {
+            if let holder = roster.nodes.first(where: { $0.record.address == address }) {
                 let name = holder.record.name
                 complaints.append(
                     "\(facts.destination): the node \(name) has its address \(address) too; "

@@ -49,22 +49,27 @@ import Testing
     }
 
     @Test(arguments: ["root@s2", "admin@203.0.113.2"])
-    mutating func aServerAtADeadNodesAddressTakesItsNameAndItsRole(destination: String) throws {
+    mutating func aServerAtAForgottenNodesAddressTakesItsNameAndItsRole(destination: String) throws {
         try found(in: "203.0.113")
-        let admitted = try admit(serverFacts(destination, ["203.0.113.2"], dialled: "203.0.113.2"))
+        let facts = serverFacts(destination, ["203.0.113.2"], dialled: "203.0.113.2")
+        // The address may have moved from a machine that is only switched off.
+        let request = complaint(about: facts)
+        #expect(request.contains("megam nodes forget s2") && request.hasSuffix("with --voter"))
+        forget()
+        let admitted = try admit(facts)
         #expect(admitted.map(\.name) == ["s2"] && admitted.map(\.isVoter) == [true])
         record.enter(admitted)
         #expect(record.servers?.map(\.destination) == ["root@s1", destination, "root@s3"])
     }
 
-    @Test mutating func itDoesSoBeforeTheLeaseHasEndedAndAfterTheNodeWasForgotten() throws {
+    @Test mutating func itVotesUnaskedOnlyIfThereIsASeatForIt() throws {
         try found(in: "203.0.113")
-        roster.nodes[1].up = true
-        #expect(try admit(serverFacts("root@s2", ["203.0.113.2"])).map(\.name) == ["s2"])
         forget()
         #expect(try admit(serverFacts("root@s2", ["203.0.113.2"])).map(\.isVoter) == [true])
         roster.store?.wanted = 2
         #expect(try admit(serverFacts("root@s2", ["203.0.113.2"])).map(\.isVoter) == [false])
+        roster.store = .init(wanted: 3, voters: ["s1", "s2", "s3"])
+        #expect(try admit(serverFacts("root@s2", ["203.0.113.2"])).map(\.isVoter) == [true])
     }
 
     @Test mutating func aHostNameMakesNoSuccessor() throws {
@@ -79,7 +84,8 @@ import Testing
         let claimant = serverFacts("root@new", ["203.0.113.9", "203.0.113.2"], dialled: "203.0.113.9")
         #expect(try admit(claimant).map(\.isVoter) == [false])
         #expect(complaint(about: serverFacts("root@new", ["203.0.113.2"])).contains("megam nodes forget s2"))
-        #expect(try admit(serverFacts("root@new", ["203.0.113.2"], dialled: "203.0.113.2")).map(\.name) == ["s2"])
+        let dialled = serverFacts("root@new", ["203.0.113.2"], dialled: "203.0.113.2")
+        #expect(complaint(about: dialled).contains("megam nodes forget s2"))
     }
 
     @Test mutating func aNodeThatMayOnlyBeSwitchedOffNeedsAPersonsWord() throws {
@@ -87,8 +93,10 @@ import Testing
         let (stranger, moved) = (serverFacts("root@new", ["10.0.0.2"]), serverFacts("root@s2", ["10.0.0.9"]))
         #expect(complaint(about: stranger).contains("megam nodes forget s2"))
         #expect(complaint(about: moved).contains("megam nodes forget s2"))
-        #expect(try admit(serverFacts("root@new", ["10.0.0.2"], dialled: "203.0.113.2")).map(\.name) == ["s2"])
+        let floating = serverFacts("root@s2", ["10.0.0.2"], dialled: "203.0.113.2")
+        #expect(complaint(about: floating).contains("megam nodes forget s2"))
         forget()
+        #expect(try admit(serverFacts("root@new", ["10.0.0.2"], dialled: "203.0.113.2")).map(\.name) == ["s2"])
         #expect(try admit(moved).map(\.name) == ["s2"])
     }
 
