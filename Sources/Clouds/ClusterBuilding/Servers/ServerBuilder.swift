@@ -179,8 +179,7 @@ package struct ServerBuilder: Sendable {
     private static func requireSame(_ begun: [Server], at addresses: [String: String], asVoters: Bool) throws {
         let complaints = begun.compactMap { server -> String? in
             let start = "\(server.destination): it was added"
-            // A server that is taking a former voter's place has needed no --voter.
-            if server.isVoter != asVoters, server.hasJoined || asVoters {
+            guard server.agrees(asVoter: asVoters) else {
                 return "\(start) as a \(server.isVoter ? "voter" : "worker"), which cannot be changed"
             }
             return server.agrees(with: addresses) ? nil : "\(start) at \(server.address), which cannot be changed"

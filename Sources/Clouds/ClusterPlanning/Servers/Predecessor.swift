@@ -38,7 +38,9 @@ package struct Predecessor: Hashable, Sendable {
         let hasVoted = recorded?.isVoter == true && recorded?.hasJoined == true
         // Release 0.4 leaves a forgotten voter its seat.
         let hasSeat = roster.hasFreeSeat || roster.seat(of: name) == .taken
-        leavesVotersPlace = roster.mayVote(name) || (hasVoted && hasSeat)
+        // An interrupted command has put the server's own entry in the former node's place.
+        let hasInherited = recorded?.inheritsVote == true && recorded?.hasJoined == false
+        leavesVotersPlace = roster.mayVote(name) || hasInherited || (hasVoted && hasSeat)
     }
 
     /// Tells a person how to give up a node that the cluster still has.

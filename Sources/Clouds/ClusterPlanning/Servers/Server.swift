@@ -17,6 +17,11 @@ package struct Server: Record {
     package var hasJoined = false
     /// Set once its node is forgotten or retired. It still has the packages and its data, so `destroy` must know it.
     package var hasLeft: Bool?
+    /// Set if it has taken a former voter's place, for which it needs no `--voter`.
+    package var inheritsVote: Bool?
+
+    /// Whether a repeated command asks for no other role for it.
+    package func agrees(asVoter: Bool) -> Bool { isVoter == asVoter || inheritsVote == true }
 
     /// Whether a repeated command names no other address for it.
     ///

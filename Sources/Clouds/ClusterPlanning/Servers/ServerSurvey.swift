@@ -160,7 +160,8 @@ package struct ServerSurvey: Sendable {
             servers.append(
                 Server(
                     destination: facts.destination, name: name, address: address,
-                    publicAddress: isVoter(facts.destination) ? outer : nil, isVoter: isVoter(facts.destination)))
+                    publicAddress: isVoter(facts.destination) ? outer : nil, isVoter: isVoter(facts.destination),
+                    inheritsVote: former?.leavesVotersPlace == true ? true : nil))
         }
         guard complaints.isEmpty else { throw Unfit(complaints) }
         return servers

@@ -72,6 +72,22 @@ import Testing
         #expect(try admit(serverFacts("root@s2", ["203.0.113.2"])).map(\.isVoter) == [true])
     }
 
+    @Test mutating func anInterruptedReplacementStaysAVoter() throws {
+        try found(in: "203.0.113")
+        forget()
+        let facts = serverFacts("root@s2", ["203.0.113.2"])
+        let first = try admit(facts)
+        record.enter(first)
+        let second = try admit(facts)
+        #expect(second == first && second.map(\.isVoter) == [true])
+        #expect(second.map { $0.agrees(asVoter: false) && $0.agrees(asVoter: true) } == [true])
+    }
+
+    @Test(arguments: [true, false]) func anyOtherServerMustBeRepeatedInItsRole(isVoter: Bool) {
+        let server = Server(destination: "root@s4", name: "s4", address: "203.0.113.4", isVoter: isVoter)
+        #expect(server.agrees(asVoter: isVoter) && !server.agrees(asVoter: !isVoter))
+    }
+
     @Test mutating func aHostNameMakesNoSuccessor() throws {
         try found(in: "203.0.113")
         let admitted = try admit(serverFacts("root@new", ["203.0.113.9"], ["host": "s2"]))
