@@ -19,6 +19,8 @@ package struct ServerBuilder: Sendable {
     package static let keptFolder = Script.keptFolder
 
     package private(set) var record: ClusterRecord
+    /// The number of the store's voters before servers were added.
+    package private(set) var takenSeats = 0
     private let shell: SecureShell
     /// nil until it is needed, because it hashes the files.
     private var source: PackageSource?
@@ -149,6 +151,7 @@ package struct ServerBuilder: Sendable {
         let voter = try await RemoteShell(voter(), shell)
         let roster = try await voter.roster()
         record.follow(roster)
+        takenSeats = roster.takenSeats
         let (facts, complaints) = await describe(destinations, at: addresses)
         // Only the mark shows that a destination still leads to the installation that the record means.
         let begun = facts.filter { $0.clusterMark == record.serverMark }.compactMap { facts in

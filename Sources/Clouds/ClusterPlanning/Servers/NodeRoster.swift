@@ -36,7 +36,9 @@ package struct NodeRoster: Record {
 
     /// The number of voters that the store's leader keeps.
     package var wantedSeats: Int { store?.wanted ?? 0 }
-    var hasFreeSeat: Bool { (store?.voters.count ?? 0) < wantedSeats }
+    /// The number of voters that the store has.
+    package var takenSeats: Int { store?.voters.count ?? 0 }
+    var hasFreeSeat: Bool { takenSeats < wantedSeats }
     /// The number of running nodes that may vote.
     package var liveVoters: Int { nodes.count { $0.up && mayVote($0.record.name) } }
     /// The names that a new node cannot have.

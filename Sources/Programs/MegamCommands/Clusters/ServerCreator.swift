@@ -84,7 +84,7 @@ struct ServerCreator {
     func build(_ start: ClusterRecord, on choice: Choice) async throws -> ClusterRecord {
         var builder = try builder(for: start)
         if start.servers == nil {
-            if choice.destinations.count == 2 { warnOfOneVote() }
+            if choice.destinations.count == 2 { warnOfTwoVoters(seats: 1) }
             progress.tell("checking \(some(choice.destinations))")
             try await explaining {
                 try await builder.admit(choice.destinations, at: choice.addresses)
@@ -120,7 +120,7 @@ struct ServerCreator {
                 try await builder.add(choice.destinations, at: choice.addresses, asVoters: asVoters)
             }
             let voters = builder.record.servers?.count { $0.isVoter && $0.hasLeft != true }
-            if voters == 2, !added.contains(where: \.isVoter) { warnOfOneVote() }
+            if voters == 2, !added.contains(where: \.isVoter) { warnOfTwoVoters(seats: builder.takenSeats) }
             for warning in DoorSighting.warnings(about: await builder.lookAtDoors(of: added)) {
                 desk.console.complain(printable("warning: \(warning)"))
             }
@@ -157,10 +157,13 @@ struct ServerCreator {
         }
     }
 
-    private func warnOfOneVote() {
-        desk.console.complain(
-            "warning: of two voters only one gets a seat, so the cluster does not survive its loss; megam nodes add --voter adds a third"
-        )
+    /// Both have a seat if they are left of three.
+    private func warnOfTwoVoters(seats: Int) {
+        let risk =
+            seats == 1
+            ? "of two voters only one gets a seat, so the cluster does not survive its loss"
+            : "only two voters are left, so the store stops if either is lost"
+        desk.console.complain("warning: \(risk); megam nodes add --voter adds a third")
     }
 
     private func builder(for record: ClusterRecord) throws -> ServerBuilder {
