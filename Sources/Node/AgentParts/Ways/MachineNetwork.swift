@@ -11,7 +11,7 @@ struct MachineNetwork: Sendable {
 
     private static let loopback = "lo"
     /// No visitor arrives at an interface whose name begins with one of these.
-    private static let innerPrefixes = ["gulp", "br-", "virbr"] + FirewallSurvey.engineBridges
+    private static let innerPrefixes = ["gulp", "br-", "virbr"] + Ruleset.engineBridges
     /// Stands for the port that the kernel chooses for a caller.
     private static let callersPort = 45_000
     /// The calls to this many of the node's runs stand for all.

@@ -237,6 +237,20 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(HostPlan(saved(ufw), facts).chains == before)
     }
 
+    @Test(arguments: [
+        ("-A own -i podman0 -j ACCEPT\n-A own -j DROP", false),
+        ("-A own -i podman0 -p tcp --dport 25 -j DROP", true),
+        ("-A own -s 172.17.0.0/16 -j REJECT", true),
+        ("-A own -i docker0 -j DROP\n-A own -i gulpb+ -j DROP", false),
+        ("-A DOCKER -o docker0 -j DROP", false),
+    ])
+    func aBanThatNamesOnlyTheEnginesBridgeKeepsContainersThere(rules: String, isObstacle: Bool) {
+        var ruleset = saved("*filter\n:FORWARD DROP [0:0]\n:own - [0:0]\n:DOCKER - [0:0]\n\(rules)\nCOMMIT")
+        #expect(ruleset.tableBanningOnlyEngineBridges == (isObstacle ? "ip filter" : nil))
+        ruleset.tables[0].family = "ip6"
+        #expect(ruleset.tableBanningOnlyEngineBridges == nil)
+    }
+
     @Test func dockerGetsItsChainsBack() throws {
         let whole = saved(engine + "*filter\n:DOCKER - [0:0]\nCOMMIT")
         let chains = try #require(DockerChains(in: whole))

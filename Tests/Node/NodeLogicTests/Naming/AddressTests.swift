@@ -189,31 +189,6 @@ private struct Scene {
         #expect(proofs.silent(at: start + .seconds(22)).isEmpty)
     }
 
-    @Test(arguments: [
-        ("FORWARD", "type filter hook forward priority filter; policy drop;", false),
-        ("own", "type filter hook forward priority 0; policy accept;\n\t\tiifname \"podman0\" accept\n\t\tdrop", false),
-        ("own", "iifname \"podman0\" tcp dport 25 drop", true),
-        ("ufw-user-input", "ip saddr 172.17.0.0/16 counter packets 0 bytes 0 reject", true),
-        ("own", "iifname \"docker0\" drop\n\t\tiifname \"gulpb*\" drop", false),
-        ("DOCKER", "oifname \"docker0\" drop", false),
-    ])
-    func aBanThatNamesOnlyTheEnginesBridgeKeepsContainersThere(chain: String, rules: String, isObstacle: Bool) {
-        func ruleset(_ table: String) -> String { "table \(table) {\n\tchain \(chain) {\n\t\t\(rules)\n\t}\n}\n" }
-        #expect((FirewallSurvey.obstacle(in: ruleset("ip filter")) != nil) == isObstacle)
-        #expect(FirewallSurvey.obstacle(in: ruleset("ip6 filter") + ruleset("inet gulp_names_1")) == nil)
-    }
-
-    @Test func anyTextSurvivesTheSurvey() {
-        var random = SplitMix64(seed: 122)
-        let pieces = ["table ", "ip ", "\tchain ", "\t}", "\n", "hook forward ", "policy drop;", "docker0 ", "\"", "é"]
-        for _ in 0..<2_000 {
-            let text = (0..<Int.random(in: 0...16, using: &random)).compactMap { _ in
-                pieces.randomElement(using: &random)
-            }.joined()
-            #expect(FirewallSurvey.obstacle(in: text) == nil || text.contains("docker0"))
-        }
-    }
-
     @Test func theStateOfTheLastReleaseOpens() throws {
         let stored =
             #"{"records":{},"members":["shop.web.0",{"run":"1.1","isContainer":true,"privatePorts":[]}],"addresses":{"web.shop":{"bits":4060086273}},"resolved":{}}"#

@@ -18,7 +18,7 @@ extension OverlayPlan {
         return FilterChain(
             "subnets", hook: "filter hook forward priority -15",
             ["oifname != \"\(ContainerSubnet.bridgePrefix)*\" accept", known, "ct status dnat accept"]
-                + (ours + FirewallSurvey.engineBridges).map { "iifname \"\($0)*\" accept" } + ["drop"])
+                + (ours + Ruleset.engineBridges).map { "iifname \"\($0)*\" accept" } + ["drop"])
     }
 
     /// Keeps a node's components from sending VXLAN in its name. Other nodes trust it as soon as it has an assignment, which

@@ -43,9 +43,10 @@ final class SubnetBridge: Sendable {
         }
         let hasOwnersChain = (try? await NetworkTool.iptables("--wait", "--list-rules", "DOCKER-USER")) != nil
         try await engine.provideNetwork(for: subnet, hasOwnersChain: hasOwnersChain, mtu: Self.uplinkMTU)
-        let ruleset = try await NetworkTool.nft("--terse", "list", "ruleset")
-        if let obstacle = FirewallSurvey.obstacle(in: String(decoding: ruleset, as: UTF8.self)) {
-            throw AgentError("\(obstacle), and restart its assemblies")
+        if let table = try await Ruleset.read(isBrief: true).tableBanningOnlyEngineBridges {
+            throw AgentError(
+                "its firewall drops packets of the container engine's own bridge (table \(table)); "
+                    + "repeat those rules for the interfaces \(ContainerSubnet.bridgePrefix)*, and restart its assemblies")
         }
     }
 
