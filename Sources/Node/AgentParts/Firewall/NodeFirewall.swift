@@ -20,11 +20,19 @@ package final class NodeFirewall: AgentPart {
         var facts = HostFacts()
     }
 
+    /// The packet filter at one pulse, and those of its rules whose text somebody has needed.
+    private struct Listing {
+        var pulse: FilterPulse
+        var ruleset: Ruleset
+        var named: [FirewallRule: FirewallRule] = [:]
+    }
+
     private static let pulseInterval = Duration.seconds(2)
 
     private let context: NodeContext
     private let servesOthers: Bool
     private let shared = Mutex(Shared())
+    private let listing = Mutex<Listing?>(nil)
 
     /// Returns nil unless gulpd is root, and may change the network.
     package init?(_ context: NodeContext) {
@@ -37,7 +45,7 @@ package final class NodeFirewall: AgentPart {
     ///
     /// - Parameters:
     ///   - address: the machine's IPv4 or IPv6 address that is called; nil for the IPv4 address of the node.
-    ///   - caller: an IP address of the same family; nil for anybody.
+    ///   - caller: an IP address of the same family; nil for anybody but the cluster's nodes and containers.
     package func exposure(of port: NetworkPort, at address: String? = nil, to caller: String? = nil) async throws
         -> PortExposure
     {
@@ -47,13 +55,43 @@ package final class NodeFirewall: AgentPart {
         guard [called, caller].allSatisfy({ $0.map(IPNetwork.isAddress) ?? true }) else {
             throw AgentError("the firewall can be asked only about IP addresses")
         }
-        let packet = TracedPacket(
-            sources: caller.map { AddressSet(of: $0) } ?? .everybody(isSix: isSix),
-            destination: called.map { AddressSet(of: $0) } ?? AddressSet(), port: port, isSix: isSix,
-            arrivesAt: try await interface(with: called, isSix: isSix))
-        let exposure = OutsideAccess(try await Ruleset.read(), facts).exposure(to: packet)
+        let interface = try await self.interface(with: called, isSix: isSix)
+        let exposure = try await self.exposure(of: port, at: called, to: caller, through: interface)
         guard let rule = exposure.rule else { return exposure }
-        return exposure.naming(await rule.withText())
+        return exposure.naming(await named(rule))
+    }
+
+    /// The same for a known interface, without the rule's text. It starts no program while the filter stays as it is.
+    func exposure(of port: NetworkPort, at address: String?, to caller: String?, through interface: String)
+        async throws -> PortExposure
+    {
+        let facts = shared.withLock { $0.facts }
+        let isSix = (address ?? caller)?.contains(":") == true
+        let strangers = AddressSet.everybody(isSix: isSix).subtracting(facts.insiders)
+        let packet = TracedPacket(
+            sources: caller.map { AddressSet(of: $0) } ?? strangers,
+            destination: address.map { AddressSet(of: $0) } ?? AddressSet(), port: port, isSix: isSix,
+            arrivesAt: interface)
+        let ruleset = try await self.ruleset()
+        return try await DispatchQueue.global().result { OutsideAccess(ruleset, facts).exposure(to: packet) }
+    }
+
+    /// Returns the packet filter, which is listed again only after a change.
+    func ruleset() async throws -> Ruleset {
+        // The pulse comes first, so a change during the listing causes another one.
+        let pulse = FilterPulse()
+        if let known = listing.withLock({ $0 }), pulse.isReadable, known.pulse == pulse { return known.ruleset }
+        let ruleset = try await Ruleset.read()
+        listing.withLock { $0 = Listing(pulse: pulse, ruleset: ruleset) }
+        return ruleset
+    }
+
+    /// Returns the rule with its text.
+    func named(_ rule: FirewallRule) async -> FirewallRule {
+        if let known = listing.withLock({ $0?.named[rule] }) { return known }
+        let found = await rule.withText()
+        if found.text != nil { listing.withLock { $0?.named[rule] = found } }
+        return found
     }
 
     /// Behind NAT, no interface has the address.

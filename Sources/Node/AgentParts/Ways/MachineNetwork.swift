@@ -9,6 +9,18 @@ struct MachineNetwork: Sendable {
         var prefix: Int
     }
 
+    /// An address at which visitors may call, and its interface.
+    struct Gate: Equatable, Sendable {
+        var interface, address: String
+
+        var isSix: Bool { address.contains(":") }
+    }
+
+    enum Obstacle: Equatable, Sendable {
+        case forwardingOff
+        case rule(FirewallRule)
+    }
+
     private static let loopback = "lo"
     /// No visitor arrives at an interface whose name begins with one of these.
     private static let innerPrefixes = ["gulp", "br-", "virbr"] + Ruleset.engineBridges
@@ -17,20 +29,24 @@ struct MachineNetwork: Sendable {
     /// The calls to this many of the node's runs stand for all.
     private static let mostRuns = 8
 
-    var ruleset: FilterListing
+    var ruleset: Ruleset
     /// The node's address.
     var own: IPAddress?
     var isTunnelled = false
     var forwards = true
-    /// Whether iptables-legacy filters too. nft does not list its rules.
-    var hasUnlistedRules = false
     var links: [Link] = []
+    /// The public addresses of IPv6.
+    var sixGates: [Gate] = []
     /// The name of VXLAN's interface.
     var overlay: String?
 
-    private var outerLinks: [Link] {
-        links.filter { link in link.name != Self.loopback && !Self.innerPrefixes.contains { link.name.hasPrefix($0) } }
+    private static func isOuter(_ name: String) -> Bool {
+        name != loopback && !innerPrefixes.contains { name.hasPrefix($0) }
     }
+
+    private var outerLinks: [Link] { links.filter { Self.isOuter($0.name) } }
+
+    private func only(_ address: IPAddress?) -> AddressSet { address.map { AddressSet(of: $0) } ?? AddressSet() }
 
     private var uplink: String { (outerLinks.first { $0.address == own } ?? outerLinks.first)?.name ?? "" }
 
@@ -49,12 +65,12 @@ struct MachineNetwork: Sendable {
     }
 
     /// Returns the setting of this machine that stops a probe's packets or their answers.
-    func obstacle(to probe: Probe) -> WayObstacle? {
+    func obstacle(to probe: Probe) -> Obstacle? {
         guard let destination = probe.destination else { return nil }
         let exit = interface(to: destination.address, by: destination.passage)
         var packet = Packet(
-            source: probe.origin?.address ?? attachment(to: destination.address)?.address ?? own,
-            destination: destination.address, sourcePort: Self.callersPort, destinationPort: destination.port,
+            source: only(probe.origin?.address ?? attachment(to: destination.address)?.address ?? own),
+            destination: only(destination.address), sourcePort: Self.callersPort, destinationPort: destination.port,
             input: probe.origin.map { interface(to: $0.address, by: .direct) }, output: exit, isUDP: destination.isUDP,
             isTranslated: destination.isTranslated)
         if probe.way.hop == .tunnel { return obstacle(toTunnelWith: destination.address) }
@@ -71,13 +87,13 @@ struct MachineNetwork: Sendable {
     }
 
     /// Returns the settings that would stop other nodes' calls to this one.
-    func barriers(in sight: NodeSight) -> [WayReport.Barrier] {
+    func barriers(in sight: NodeSight) -> [(hop: Way.Hop, obstacle: Obstacle)] {
         guard let peer = sight.neighbours.lazy.compactMap({ IPAddress($0.target.host) }).first else { return [] }
         func obstacle(toCallAt port: Int, of container: IPAddress?, by passage: Probe.Destination.Passage)
-            -> WayObstacle?
+            -> Obstacle?
         {
             let packet = Packet(
-                source: peer, destination: container ?? own, sourcePort: Self.callersPort, destinationPort: port,
+                source: only(peer), destination: only(container ?? own), sourcePort: Self.callersPort, destinationPort: port,
                 input: interface(to: peer, by: passage), output: container.map { interface(to: $0, by: .direct) },
                 isTranslated: container != nil)
             return self.obstacle(among: [packet, packet.answer])
@@ -89,54 +105,60 @@ struct MachineNetwork: Sendable {
                     ? nil : obstacle(toCallAt: inner, of: run.origin?.address, by: .betweenNodes)
             }
         }
-        let found: [(Way.Hop, WayObstacle?)] = [
+        let found: [(Way.Hop, Obstacle?)] = [
             (.route, ofRuns.first),
             (.tunnel, isTunnelled ? self.obstacle(toTunnelWith: peer) : nil),
             (.overlay, self.obstacle(toOverlayFrom: peer)),
             (.agent, sight.agentPort == 0 ? nil : obstacle(toCallAt: sight.agentPort, of: nil, by: .direct)),
         ]
-        return found.compactMap { hop, obstacle in obstacle.map { WayReport.Barrier(hop, $0) } }
+        return found.compactMap { hop, obstacle in obstacle.map { (hop: hop, obstacle: $0) } }
     }
 
-    /// Judges a port of the door. It is broken only if no stranger gets in, by any interface.
-    func entrance(_ way: Way, listeningAt address: IPAddress?) -> WayResult {
-        let verdicts = outerLinks.filter { address == nil || $0.address == address }.map { link in
-            let packet = Packet(
-                source: nil, destination: link.address, sourcePort: Self.callersPort, destinationPort: way.port ?? 0,
-                input: link.name, output: nil, isVisitors: true)
-            return FilterListing.Verdict.worst(of: [packet, packet.answer].map(ruleset.verdict))
+    /// Returns the gates of a door that listens at these IP addresses.
+    func gates(to hosts: [String]) -> [Gate] {
+        let four: [Gate] = outerLinks.map { Gate(interface: $0.name, address: $0.address.description) }
+        let all: [Gate] = four + sixGates.filter { Self.isOuter($0.interface) }
+        return all.filter { gate in
+            hosts.contains(gate.isSix ? "::" : "0.0.0.0")
+                || hosts.contains { AddressSet(of: $0) == AddressSet(of: gate.address) }
         }
-        guard !verdicts.isEmpty else { return WayResult(way, .unknown) }
-        guard let obstacle = verdicts.lazy.compactMap(\.obstacle).first else {
-            return WayResult(way, hasUnlistedRules ? .unknown : .ok)
-        }
-        return WayResult(way, verdicts.allSatisfy(\.isDropped) ? .broken : .unknown, obstacle: obstacle)
+    }
+
+    /// Returns the rule that drops the door's answers to all visitors of a port.
+    func dropOfAnswers(from port: Int, at gate: Gate) -> FirewallRule? {
+        let packet = Packet(
+            source: AddressSet(), destination: AddressSet(of: gate.address), sourcePort: Self.callersPort,
+            destinationPort: port, input: gate.interface, output: nil, isVisitors: true, isSix: gate.isSix)
+        return packet.answer.drop(in: ruleset)
     }
 
     /// Both ends keep sending from WireGuard's port, so a firewall takes the peer's packets for answers.
-    private func obstacle(toTunnelWith peer: IPAddress?) -> WayObstacle? {
+    private func obstacle(toTunnelWith peer: IPAddress?) -> Obstacle? {
         let packet = Packet(
-            source: own, destination: peer, sourcePort: NetworkSettings.port, destinationPort: NetworkSettings.port,
+            source: only(own), destination: only(peer), sourcePort: NetworkSettings.port, destinationPort: NetworkSettings.port,
             input: nil, output: interface(to: peer, by: .direct), isUDP: true)
         return obstacle(among: [packet, packet.answer])
     }
 
-    private func obstacle(toOverlayFrom peer: IPAddress?) -> WayObstacle? {
+    private func obstacle(toOverlayFrom peer: IPAddress?) -> Obstacle? {
         guard let overlay else { return nil }
         let outer = Packet(
-            source: peer, destination: own, sourcePort: Self.callersPort, destinationPort: ContainerSubnet.port,
+            source: only(peer), destination: only(own), sourcePort: Self.callersPort, destinationPort: ContainerSubnet.port,
             input: interface(to: peer, by: .betweenNodes), output: nil, isUDP: true)
         let bridge = links.first { $0.name.hasPrefix(ContainerSubnet.bridgePrefix) }
         let inner = bridge.map {
             Packet(
-                source: nil, destination: nil, sourcePort: Self.callersPort, destinationPort: Self.callersPort,
+                source: AddressSet(), destination: AddressSet(), sourcePort: Self.callersPort, destinationPort: Self.callersPort,
                 input: overlay, output: $0.name)
         }
         return obstacle(among: [outer] + (inner.map { [$0] } ?? []))
     }
 
-    private func obstacle(among packets: [Packet]) -> WayObstacle? {
+    private func obstacle(among packets: [Packet]) -> Obstacle? {
         if !forwards, packets.contains(where: \.isForwarded) { return .forwardingOff }
-        return packets.lazy.map(ruleset.verdict).first(where: \.isDropped)?.obstacle
+        for packet in packets {
+            if let rule = packet.drop(in: ruleset) { return .rule(rule) }
+        }
+        return nil
     }
 }

@@ -92,10 +92,10 @@ struct NodeSight: Sendable {
             method: .calls([.init(kind: .request, target: HostAndPort(host: host, port: http.port))]))
         let web = [(Way.Scheme.https, https), (.http, http)].filter { !onlyUsed || door.schemes.contains($0.0) }
         let tcp = door.layout.tcpPorts.map { (Way.Scheme.tcp, HostAndPort(host: http.host, port: $0)) }
-        let entrances = (web + tcp).filter { !HostAndPort.isLoopback($0.1.host) }.map { scheme, place in
-            Probe(
-                way: Way(.entrance, name: scheme.rawValue, port: place.port),
-                method: .filter(listeningAt: place.host == "0.0.0.0" ? nil : IPAddress(place.host)))
+        let entrances = (web + tcp).filter { !HostAndPort.isLoopback($0.1.host) }.map { scheme, place -> Probe in
+            let addsSix = door.layout.sixPorts?.contains(place.port) == true
+            let hosts: [String] = place.host == "::" || addsSix ? ["0.0.0.0", "::"] : [place.host]
+            return Probe(way: Way(.entrance, name: scheme.rawValue, port: place.port), method: .filter(listeningAt: hosts))
         }
         return [request] + entrances
     }

@@ -24,8 +24,9 @@ struct Probe: Hashable, Sendable {
     enum Method: Hashable, Sendable {
         /// The way works if one of them gets an answer.
         case calls([Call])
-        /// Nothing on this machine can send a packet from outside, so the packet filter is read.
-        case filter(listeningAt: IPAddress?)
+        /// Nothing on this machine can send a packet from outside, so the packet filter is read. It has the door's IP
+        /// addresses.
+        case filter(listeningAt: [String])
         /// Another part of the agent has tested it.
         case known(WayResult.Failure?, detail: String? = nil)
         case engine, store

@@ -10,16 +10,17 @@ import Synchronization
 final class WayTester: Sendable {
     private let context: NodeContext
     private let engine: ContainerEngine?
-    /// The packet filter, which is listed again only after a change.
-    private let filter = Mutex<(pulse: FilterPulse, ruleset: FilterListing)?>(nil)
+    /// nil for an agent that may not read the packet filter.
+    private let firewall: NodeFirewall?
     private let hasResolved: Mutex<Bool>
 
     /// This file says that a resolver has once answered a container of this node.
     private static func resolverMark(in data: DataDirectory) -> String { "\(data.path)/has-resolved" }
 
-    init(_ context: NodeContext, engine: ContainerEngine?) {
+    init(_ context: NodeContext, parts: [any AgentPart], engine: ContainerEngine?) {
         self.context = context
         self.engine = engine
+        firewall = parts.compactMap { $0 as? NodeFirewall }.first
         hasResolved = Mutex(access(Self.resolverMark(in: context.data), F_OK) == 0)
     }
 
@@ -39,26 +40,34 @@ final class WayTester: Sendable {
         let complaints: [Probe.Method: String?] = await [.engine: engineFailure, .store: storeFailure]
         if probes.contains(where: { $0.way.hop == .resolver && outcomes[$0.way] == .answered }) { await noteResolver() }
         let hasResolved = hasResolved.withLock { $0 }
-        let results = probes.map { probe -> WayResult in
-            func result(_ failure: WayResult.Failure?, detail: String? = nil) -> WayResult {
-                let obstacle = failure == nil ? nil : network?.obstacle(to: probe)
-                var result = probe.result(of: failure, obstacle: obstacle, hasResolved: hasResolved)
-                result.detail = detail?.printable(limit: 300)
-                return result
-            }
+        var results: [WayResult] = []
+        for probe in probes {
+            var (failure, detail) = (WayResult.Failure?.none, String?.none)
             switch (probe.method, outcomes[probe.way]) {
-            case (.calls, .answered?): return result(nil)
-            case (.calls, .failed(let failure)?): return result(failure)
-            case (.calls, _): return WayResult(probe.way, .unknown)
-            case (.filter(let address), _):
-                return network?.entrance(probe.way, listeningAt: address) ?? WayResult(probe.way, .unknown)
-            case (.known(let failure, let detail), _): return result(failure, detail: detail)
+            case (.calls, .answered?): break
+            case (.calls, .failed(let found)?): failure = found
+            case (.calls, _):
+                results.append(WayResult(probe.way, .unknown))
+                continue
+            case (.filter(let hosts), _):
+                results.append(await judge(probe.way, listeningAt: hosts, in: network))
+                continue
+            case (.known(let found, let words), _): (failure, detail) = (found, words)
             case (.engine, _), (.store, _):
-                let complaint = complaints[probe.method] ?? nil
-                return result(complaint == nil ? nil : .other, detail: complaint)
+                detail = complaints[probe.method] ?? nil
+                if detail != nil { failure = .other }
             }
+            var obstacle: WayObstacle?
+            if failure != nil, let found = network?.obstacle(to: probe) { obstacle = await describe(found) }
+            var result = probe.result(of: failure, obstacle: obstacle, hasResolved: hasResolved)
+            result.detail = detail?.printable(limit: 300)
+            results.append(result)
         }
-        return (results, network?.barriers(in: sight) ?? [])
+        var barriers: [WayReport.Barrier] = []
+        for (hop, obstacle) in network?.barriers(in: sight) ?? [] {
+            barriers.append(WayReport.Barrier(hop, await describe(obstacle)))
+        }
+        return (results, barriers)
     }
 
     /// Makes the calls of each network on a thread of its own.
@@ -105,29 +114,41 @@ final class WayTester: Sendable {
 
     // MARK: The machine
 
-    /// Returns nil for an agent that may not read the packet filter.
     private func inspect(_ sight: NodeSight) async -> MachineNetwork? {
-        guard PacketFilter.isUsable, let ruleset = await readFilter() else { return nil }
+        guard let firewall, let ruleset = try? await firewall.ruleset() else { return nil }
         return try? await DispatchQueue.global().result {
             var network = MachineNetwork(ruleset: ruleset, own: sight.address, isTunnelled: sight.tunnel != nil)
             network.forwards = (try? readSmallFile("/proc/sys/net/ipv4/ip_forward"))?.first != UInt8(ascii: "0")
-            network.hasUnlistedRules = FilterPulse.legacyTables(isSix: false).contains("filter")
             Self.addInterfaces(to: &network)
+            network.sixGates = KernelTables.publicSixGates(in: (try? readSmallFile("/proc/self/net/if_inet6")) ?? [])
             return network
         }
     }
 
-    private func readFilter() async -> FilterListing? {
-        // The pulse comes first, so a change during the listing causes another one.
-        let pulse = FilterPulse()
-        if let known = filter.withLock({ $0 }), pulse.isReadable, known.pulse == pulse { return known.ruleset }
-        guard let listing = try? await NetworkTool.nft("--stateless", "--terse", "list", "ruleset") else { return nil }
-        let parsed: FilterListing? = try? await DispatchQueue.global().result {
-            FilterListing(String(decoding: listing, as: UTF8.self))
+    private func describe(_ obstacle: MachineNetwork.Obstacle) async -> WayObstacle {
+        guard case .rule(let found) = obstacle else { return .forwardingOff }
+        let rule = await firewall?.named(found) ?? found
+        let text: String = rule.text ?? rule.handle.map { "handle \($0)" } ?? "policy drop"
+        return .rule(text, in: "\(rule.table) \(rule.chain)")
+    }
+
+    /// Judges a port of the door.
+    private func judge(_ way: Way, listeningAt hosts: [String], in network: MachineNetwork?) async -> WayResult {
+        guard let firewall, let network, let port = way.port else { return WayResult(way, .unknown) }
+        var exposures: [(gate: MachineNetwork.Gate, exposure: PortExposure)] = []
+        for gate in network.gates(to: hosts) {
+            let found = try? await firewall.exposure(
+                of: NetworkPort(port), at: gate.address, to: nil, through: gate.interface)
+            guard var exposure = found else { return WayResult(way, .unknown) }
+            if let rule = network.dropOfAnswers(from: port, at: gate) { exposure = .closed(by: rule, isCertain: true) }
+            exposures.append((gate: gate, exposure: exposure))
         }
-        guard let ruleset = parsed else { return nil }
-        filter.withLock { $0 = (pulse, ruleset) }
-        return ruleset
+        guard let verdict = EntranceVerdict(exposures) else { return WayResult(way, .unknown) }
+        switch verdict {
+        case .open: return WayResult(way, .ok)
+        case .guarded(let rule): return WayResult(way, .unknown, obstacle: await describe(.rule(rule)))
+        case .closed(let rule): return WayResult(way, .broken, obstacle: await describe(.rule(rule)))
+        }
     }
 
     private static func addInterfaces(to network: inout MachineNetwork) {

@@ -10,10 +10,10 @@ import Waiting
 /// ```
 ///   Door, NodeNames, runs, Ring ──▶ NodeSight ──▶ Probe ──▶ ProbeCalls ──▶ WayResult ──▶ WayLedger ──▶ the node's record
 ///                                                                             ▲  └─▶ the answer to a `NodeCheck`
-///                  nft list ruleset ──▶ FilterListing ──▶ MachineNetwork ─────┘ the obstacle
+///                  NodeFirewall ─────▶ Ruleset ─────────▶ MachineNetwork ─────┘ the obstacle
 /// ```
 ///
-/// `NodeSight`, `Probe`, `WayLedger`, `FilterListing` and `MachineNetwork` decide without I/O. The engine combines the nodes' reports,
+/// `NodeSight`, `Probe`, `WayLedger`, `EntranceVerdict` and `MachineNetwork` decide without I/O. The engine combines the nodes' reports,
 /// and finds the node at fault.
 ///
 /// **Promises.**
@@ -48,7 +48,7 @@ package final class Ways: AgentPart {
         self.context = context
         self.disks = disks
         survey = NodeSurvey(context, parts: parts, engine: engine, tunnel: tunnel)
-        tester = WayTester(context, engine: engine)
+        tester = WayTester(context, parts: parts, engine: engine)
     }
 
     /// The report for the node's record; nil while all is well.

@@ -170,7 +170,8 @@ private func listed(_ text: String) throws -> Ruleset {
         func ruleset(_ match: String) -> Ruleset {
             saved("*filter\n:INPUT ACCEPT [0:0]\n-A INPUT -p tcp -m tcp --dport 8080 -m set \(match) -j DROP\nCOMMIT")
         }
-        #expect(exposure(8080, in: ruleset("! --match-set admins src")) != .open)
+        let kept = exposure(8080, in: ruleset("! --match-set admins src"))
+        #expect(kept.rule != nil && kept == kept.rule.map { PortExposure.closed(by: $0, isCertain: false) })
         #expect(exposure(8081, in: ruleset("! --match-set admins src")) == .open)
         #expect(exposure(8080, in: ruleset("--match-set banned src")) == .open)
     }
@@ -191,6 +192,11 @@ private func listed(_ text: String) throws -> Ruleset {
             ])
         let insertion = "insert rule inet filter in position 4 ct mark & 0x10000000 != 0 accept comment \"gulp\"\n"
         #expect(FirewallEdit.all(for: ruleset, facts) == [.nft(insertion)])
+    }
+
+    @Test func aDormantTableClosesNothing() throws {
+        let ruleset = try listed(byHand.replacing(#""handle": 1"#, with: #""handle": 1, "flags": "dormant""#))
+        #expect(exposure(8080, in: ruleset) == .open)
     }
 
     @Test func aTableThatBothProgramsUseIsChangedByEachInItsOwnChains() throws {

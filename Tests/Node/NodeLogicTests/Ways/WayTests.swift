@@ -11,6 +11,19 @@ private func id(_ component: String, _ index: Int = 0) -> InstanceID {
 
 private func address(_ text: String) -> IPAddress { IPAddress(text) ?? IPAddress(bits: 0) }
 
+/// Returns a filter of iptables with these rules, in which the named chains drop by default.
+func filterTable(_ rules: [String], closing closed: [String] = []) -> Ruleset {
+    let chains = ["INPUT", "FORWARD", "OUTPUT"].map { ":\($0) \(closed.contains($0) ? "DROP" : "ACCEPT") [0:0]" }
+    let lines: [String] = ["*filter", ":own - [0:0]"] + chains + rules.map { "-A \($0)" } + ["COMMIT"]
+    var ruleset = Ruleset()
+    ruleset.add(saved: lines.joined(separator: "\n"), by: .iptables, isSix: false)
+    return ruleset
+}
+
+extension MachineNetwork.Obstacle {
+    fileprivate var place: FirewallRule? { if case .rule(let rule) = self { rule } else { nil } }
+}
+
 /// The door n1 has `web` of `shop`, whose `db` is on n2.
 private struct Scene {
     var sight = NodeSight(node: NameRules.Node(name: "n1"))
@@ -57,8 +70,8 @@ private struct Scene {
         return sight.probes(for: purpose).filter { $0.way.hop == hop }
     }
 
-    func network(_ rules: String = "") -> MachineNetwork {
-        var network = MachineNetwork(ruleset: FilterListing(rules), own: sight.address)
+    func network(_ ruleset: Ruleset = Ruleset()) -> MachineNetwork {
+        var network = MachineNetwork(ruleset: ruleset, own: sight.address)
         network.links = [
             .init(name: "lo", address: address("127.0.0.1"), prefix: 8),
             .init(name: "eth0", address: address("10.0.0.1"), prefix: 24),
@@ -71,9 +84,7 @@ private struct Scene {
 @Suite struct WayTests {
     private var scene = Scene()
 
-    private func dropping(_ rule: String, at name: String) -> MachineNetwork {
-        scene.network(listing("inet own", ["own", hook(name), rule]))
-    }
+    private func dropping(_ match: String) -> MachineNetwork { scene.network(filterTable(["\(match) -j DROP"])) }
 
     @Test mutating func aNameIsCalledFromItsCallerByTheWayThatTheRulesTake() throws {
         let probe = try #require(scene.probes(.name).first)
@@ -108,48 +119,66 @@ private struct Scene {
 
     @Test func theObstacleIsTheSettingOnThatVeryWay() throws {
         let (route, name) = (try #require(scene.probes(.route).first), try #require(scene.probes(.name).first))
-        #expect(dropping("tcp dport 8000 drop", at: "output").obstacle(to: route)?.rule == "tcp dport 8000 drop")
-        #expect(dropping("iifname \"gulpb*\" drop", at: "input").obstacle(to: route) != nil)
-        #expect(dropping("drop", at: "forward").obstacle(to: route) == nil)
-        #expect(dropping("drop", at: "forward").obstacle(to: name)?.chain == "inet own own")
+        #expect(
+            dropping("OUTPUT -p tcp --dport 8000").obstacle(to: route)?.place?.text
+                == "-A OUTPUT -p tcp --dport 8000 -j DROP")
+        #expect(dropping("INPUT -i gulpb+").obstacle(to: route) != nil)
+        #expect(dropping("INPUT -m conntrack --ctstate NEW").obstacle(to: route) == nil)
+        #expect(dropping("FORWARD").obstacle(to: route) == nil)
+        #expect(dropping("FORWARD").obstacle(to: name)?.place?.chain == "FORWARD")
         var network = scene.network()
         network.forwards = false
         #expect(network.obstacle(to: name) == .forwardingOff && network.obstacle(to: route) == nil)
-        network = dropping("udp dport 2390 drop", at: "input")
+        network = dropping("INPUT -p udp --dport 2390")
         #expect(network.obstacle(to: name) == nil)
         network.isTunnelled = true
-        #expect(network.obstacle(to: name)?.rule == "udp dport 2390 drop")
+        #expect(network.obstacle(to: name)?.place?.chain == "INPUT")
+    }
+
+    @Test(arguments: [
+        (["FORWARD -m recent --rcheck -j ACCEPT"], false),
+        (["FORWARD -m recent --rcheck -j own", "own -j ACCEPT"], false),
+        (["FORWARD -m recent --rcheck -j own", "own -j REJECT"], true),
+        (["FORWARD -p udp -m recent --rcheck -j ACCEPT"], true),
+    ])
+    func aRuleIsNamedOnlyIfNoOtherMayAdmitThePacket(rules: [String], isNamed: Bool) throws {
+        let name = try #require(scene.probes(.name).first)
+        #expect((scene.network(filterTable(rules, closing: ["FORWARD"])).obstacle(to: name) != nil) == isNamed)
     }
 
     @Test func aNodeKnowsWhatWouldStopItsPeers() {
         #expect(scene.network().barriers(in: scene.sight).isEmpty)
-        let barriers = scene.network(ufw(allowing: [])).barriers(in: scene.sight)
-        #expect(barriers == [.init(.route, .rule("policy drop", in: "ip filter FORWARD"))])
+        let barriers = scene.network(filterTable([], closing: ["FORWARD"])).barriers(in: scene.sight)
+        #expect(barriers.map { $0.hop } == [.route] && barriers.first?.obstacle.place?.chain == "FORWARD")
     }
 
-    @Test func aPortIsBrokenOnlyIfEveryInterfaceIsClosed() {
-        let way = Way(.entrance, name: "https", port: 443)
-        var network = scene.network(ufw(allowing: ["iifname \"vpn0\" accept", "iifname \"gulpb*\" accept"]))
-        #expect(network.entrance(way, listeningAt: nil).state == .broken)
-        network.links.append(.init(name: "vpn0", address: address("100.64.0.1"), prefix: 32))
-        #expect(network.entrance(way, listeningAt: nil).state == .unknown)
-        #expect(dropping("tcp sport 443 drop", at: "output").entrance(way, listeningAt: nil).state == .broken)
-        network = scene.network()
-        #expect(network.entrance(way, listeningAt: nil).state == .ok)
-        network.hasUnlistedRules = true
-        #expect(network.entrance(way, listeningAt: nil).state == .unknown)
-    }
-
-    @Test(arguments: [
-        "ct mark and 0x10000000 == 0x10000000  counter accept",
-        "ct mark & 0x10000000 != 0x00000000 accept comment \"gulp\"",
-    ])
-    func ourOwnRuleAdmitsPeersAndNoVisitor(rule: String) {
-        let network = scene.network(listing("ip filter", ["INPUT", hook("input", policy: "drop"), rule]))
-        #expect(network.entrance(Way(.entrance, name: "https", port: 443), listeningAt: nil).state == .broken)
+    @Test func ourOwnRuleAdmitsPeers() {
         var sight = scene.sight
         sight.agentPort = 2_390
-        #expect(network.barriers(in: sight).isEmpty)
+        let ours = "INPUT -m connmark --mark 0x10000000/0x10000000 -m comment --comment gulp -j ACCEPT"
+        #expect(scene.network(filterTable([], closing: ["INPUT"])).barriers(in: sight).map { $0.hop } == [.agent])
+        #expect(scene.network(filterTable([ours], closing: ["INPUT"])).barriers(in: sight).isEmpty)
+    }
+
+    @Test func visitorsArriveAtTheOuterAddressesAtWhichTheDoorListens() {
+        var network = scene.network()
+        let table = """
+            20010db8000000000000000000000001 02 40 00 80     eth0
+            fe800000000000000000000000000001 02 40 20 80     eth0
+            """
+        network.sixGates = KernelTables.publicSixGates(in: Array(table.utf8))
+        let six = "2001:0db8:0000:0000:0000:0000:0000:0001"
+        #expect(network.gates(to: ["0.0.0.0"]).map(\.address) == ["10.0.0.1"])
+        #expect(network.gates(to: ["0.0.0.0", "::"]).map(\.address) == ["10.0.0.1", six])
+        #expect(network.gates(to: ["2001:db8::1"]).map(\.address) == [six])
+    }
+
+    @Test func aDoorsAnswersMustGetOut() {
+        let gate = MachineNetwork.Gate(interface: "eth0", address: "10.0.0.1")
+        let network = dropping("OUTPUT -p tcp --sport 443")
+        #expect(network.dropOfAnswers(from: 443, at: gate) != nil && network.dropOfAnswers(from: 80, at: gate) == nil)
+        let stateful = filterTable(["OUTPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT"], closing: ["OUTPUT"])
+        #expect(scene.network(stateful).dropOfAnswers(from: 443, at: gate) == nil)
     }
 
     @Test func aResetEndsANamesWayAndAMachineNeedsNoResolver() throws {

@@ -36,6 +36,12 @@ struct HostFacts: Equatable, Sendable {
 
     var bridgeNames: [String] { [ContainerSubnet.bridgePrefix + "*"] + engineBridges }
 
+    /// The addresses of loopback, the containers and the other nodes. A rule that admits only these opens no port to visitors.
+    var insiders: AddressSet {
+        let all: [String] = ["127.0.0.0/8", "::1"] + bridges.map { $0.subnet.description } + (nodes ?? [])
+        return all.reduce(AddressSet()) { $0.union(AddressSet(of: $1)) }
+    }
+
     func bridge(of container: IPAddress) -> Bridge? { bridges.first { $0.subnet.contains(container) } }
 }
 

@@ -65,7 +65,7 @@ struct OutsideAccess {
         }
         var drops = traces.flatMap(\.endings).filter { $0.verdict == .drop }
         for index in drops.indices { drops[index].sources.subtract(opened) }
-        return (drops, !traces.contains(where: \.isUncertain))
+        return (drops, traces.contains { $0.certainDrop != nil } || !traces.contains(where: \.isUncertain))
     }
 
     /// Returns nothing unless the port leads to a running container.

@@ -1,7 +1,7 @@
 import LaunchModel
 
-/// The first packet of a connection, from any of some addresses.
-struct TracedPacket {
+/// The first packet of a connection, or the answer to it, from any of some addresses.
+struct TracedPacket: Sendable {
     var sources: AddressSet
     /// Empty if it is not known.
     var destination: AddressSet
@@ -11,9 +11,15 @@ struct TracedPacket {
     var arrivesAt = "", leavesBy = ""
     var isForMachine = true
     var isTranslated = false
+    /// nil if it is not known.
+    var sourcePort: Int?
+    var isAnswer = false
+    /// Whether its connection is a container's or a node's, which our own rules may admit.
+    var isInner = false
 }
 
-/// The fate of a packet in one of the kernel's chains, worked out for all its sources at once. Our own rules are left out.
+/// The fate of a packet in one of the kernel's chains, worked out for all its sources at once. Our own rules count only for
+/// an inner packet.
 ///
 /// A rule with a test that is not understood counts as one that does not match.
 struct Trace {
@@ -51,10 +57,16 @@ struct Trace {
                 isChosen: false))
     }
 
+    /// The rule that drops the packet from all its sources, whatever the rules that are not understood do.
+    var certainDrop: FirewallRule? {
+        guard !isUncertain, endings.allSatisfy({ $0.verdict == .drop }) else { return nil }
+        return endings.max { $0.sources.size < $1.sources.size }?.place
+    }
+
     /// Returns the sources that come back from the chain.
     private mutating func run(_ chain: Ruleset.Chain, _ sources: AddressSet, isChosen: Bool, depth: Int) -> AddressSet {
         var (left, returned) = (sources, AddressSet())
-        for rule in chain.rules where !rule.isOurs {
+        for rule in chain.rules where packet.isInner || !rule.isOurs {
             for branch in rule.branches {
                 stepsLeft -= 1
                 guard stepsLeft > 0, !left.isEmpty else { return returned.union(left) }
@@ -91,23 +103,43 @@ struct Trace {
                 isKnown = false
             }
         }
-        if !isKnown, !matched.isEmpty, branch.verdict == .accept { isUncertain = true }
-        return isKnown && !matched.isEmpty ? matched : nil
+        guard !matched.isEmpty else { return nil }
+        let isInDoubt = isKnown ? branch.hasExceptions : mayAdmit(branch.verdict)
+        if isInDoubt { isUncertain = true }
+        return isKnown ? matched : nil
+    }
+
+    /// Whether a rule with this verdict can save a packet from a later drop.
+    private func mayAdmit(_ verdict: Ruleset.Verdict?) -> Bool {
+        switch verdict {
+        case .accept, .back, .goto: return true
+        case .jump(let name):
+            let branches: [Ruleset.Branch] = table.chain(name)?.rules.flatMap(\.branches) ?? []
+            return branches.contains { $0.verdict != nil && $0.verdict != .drop && $0.verdict != .back }
+        case .drop, .changeSource, .changeDestination, nil: return false
+        }
     }
 
     private func holds(_ condition: Ruleset.Condition) -> Bool? {
         switch condition {
-        case .arrivesAt(let names): names.contains { $0.covers(interface: packet.arrivesAt) }
-        case .leavesBy(let names): names.contains { $0.covers(interface: packet.leavesBy) }
-        case .destination(let named): !named.intersection(packet.destination).isEmpty
-        case .port(let ranges): ranges.contains { $0.contains(packet.port.number) }
-        case .protocols(let names): names.contains(packet.port.protocolName)
-        case .family(let isSix): isSix == packet.isSix
-        case .state(let names): names.contains("new") || (packet.isTranslated && names.contains("dnat"))
-        case .addressType(let names): names.contains(packet.isForMachine ? "local" : "unicast")
-        case .constant(let value): value
-        case .rate: true
-        case .source, .unknown: nil
+        case .arrivesAt(let names): return names.contains { $0.covers(interface: packet.arrivesAt) }
+        case .leavesBy(let names): return names.contains { $0.covers(interface: packet.leavesBy) }
+        case .destination(let named):
+            if packet.isInner, packet.destination.isEmpty { return nil }
+            return !named.intersection(packet.destination).isEmpty
+        case .port(let ranges): return ranges.contains { $0.contains(packet.port.number) }
+        case .sourcePort(let ranges):
+            guard let port = packet.sourcePort else { return nil }
+            return ranges.contains { $0.contains(port) }
+        case .protocols(let names): return names.contains(packet.port.protocolName)
+        case .family(let isSix): return isSix == packet.isSix
+        case .state(let names):
+            let state = packet.isAnswer ? "established" : "new"
+            return names.contains(state) || (packet.isTranslated && names.contains("dnat"))
+        case .addressType(let names): return names.contains(packet.isForMachine ? "local" : "unicast")
+        case .constant(let value): return packet.isAnswer ? nil : value
+        case .rate: return true
+        case .source, .unknown: return nil
         }
     }
 }
@@ -137,7 +169,7 @@ extension Ruleset.Branch {
             case .addressType(let names): names.contains("local") != test.isNegated
             case .constant(let value): value != test.isNegated
             case .family, .rate: true
-            case .unknown: false
+            case .sourcePort, .unknown: false
             }
         }
     }

@@ -61,6 +61,7 @@ struct NFTablesListing {
             {
                 var table = Ruleset.Table(tool: .nft, family: family, name: name, handle: listed["handle"] as? Int ?? 0)
                 table.isLocked = Self.texts(in: listed["flags"]).contains("owner")
+                table.isDormant = Self.texts(in: listed["flags"]).contains("dormant")
                 tables.append(table)
             }
             guard let part = (object["chain"] ?? object["rule"]) as? Object, let (family, name) = Self.place(of: part),
@@ -222,14 +223,17 @@ struct NFTablesListing {
         case ("payload", "flags"): return .constant(names.contains("syn"))
         case ("payload", "saddr"): return addresses(values).map(Ruleset.Condition.source) ?? .unknown
         case ("payload", "daddr"): return addresses(values).map(Ruleset.Condition.destination) ?? .unknown
-        case ("payload", "dport"):
-            return .port(
-                values.compactMap { value in
-                    let ends = ((value as? Object)?["range"] as? [Any] ?? [value]).compactMap { $0 as? Int }
-                    guard let low = ends.first, let high = ends.last, low <= high else { return nil }
-                    return low...high
-                })
+        case ("payload", "dport"): return .port(ports(values))
+        case ("payload", "sport"): return .sourcePort(ports(values))
         default: return .unknown
+        }
+    }
+
+    private static func ports(_ values: [Any]) -> [ClosedRange<Int>] {
+        values.compactMap { value -> ClosedRange<Int>? in
+            let ends = ((value as? Object)?["range"] as? [Any] ?? [value]).compactMap { $0 as? Int }
+            guard let low = ends.first, let high = ends.last, low <= high else { return nil }
+            return low...high
         }
     }
 

@@ -94,6 +94,7 @@ extension Ruleset {
             if option == "--comment", values == [Firewall.comment] { rule.isOurs = true }
             // A rule that drops all but an ipset's members closes a port. We cannot read the set, so we admit nobody.
             let sparesSet = option == "--match-set" && isNegated && (rest.contains("DROP") || rest.contains("REJECT"))
+            if sparesSet { branch.hasExceptions = true }
             if !sparesSet, let condition = condition(option, values) {
                 branch.tests.append(Test(condition: condition, isNegated: isNegated))
             }
@@ -114,6 +115,13 @@ extension Ruleset {
         }
     }
 
+    private static func ports(_ list: [String]) -> [ClosedRange<Int>] {
+        list.compactMap { text -> ClosedRange<Int>? in
+            let ends = text.split(separator: ":").compactMap { Int($0) }
+            return ends.min().flatMap { low in ends.max().map { low...$0 } }
+        }
+    }
+
     /// Returns nil for an option that tests nothing.
     private static func condition(_ option: String, _ values: [String]) -> Condition? {
         let value = values.first ?? ""
@@ -126,12 +134,8 @@ extension Ruleset {
         case "-s", "--src-range": return AddressSet(addresses: value).map(Condition.source) ?? .unknown
         case "-d", "--dst-range": return AddressSet(addresses: value).map(Condition.destination) ?? .unknown
         case "-p": return .protocols(list)
-        case "--dport", "--dports":
-            return .port(
-                list.compactMap { text in
-                    let ends = text.split(separator: ":").compactMap { Int($0) }
-                    return ends.min().flatMap { low in ends.max().map { low...$0 } }
-                })
+        case "--dport", "--dports": return .port(ports(list))
+        case "--sport", "--sports": return .sourcePort(ports(list))
         case "--ctstate", "--state": return .state(list)
         case "--dst-type": return .addressType(list)
         case "--pkt-type": return .constant(value == "unicast")

@@ -34,6 +34,8 @@ struct Ruleset: Equatable, Sendable {
         var handle = 0
         /// Only the process that has made it can change it.
         var isLocked = false
+        /// The kernel passes no packet to its chains.
+        var isDormant = false
         var chains: [Chain] = []
 
         var isGulps: Bool { name.hasPrefix("gulp_") }
@@ -43,7 +45,7 @@ struct Ruleset: Equatable, Sendable {
         }
         var title: String { "\(tool == .legacyIPTables ? "legacy " : "")\(family) \(name)" }
 
-        func filters(isSix: Bool) -> Bool { family == "inet" || family == (isSix ? "ip6" : "ip") }
+        func filters(isSix: Bool) -> Bool { !isDormant && (family == "inet" || family == (isSix ? "ip6" : "ip")) }
         func chain(_ name: String) -> Chain? { chains.first { $0.name == name } }
     }
 
@@ -80,6 +82,8 @@ struct Ruleset: Equatable, Sendable {
         var tests: [Test] = []
         /// nil for a rule that only counts, logs or marks.
         var verdict: Verdict?
+        /// It spares some callers, whom we cannot list.
+        var hasExceptions = false
     }
 
     enum Verdict: Equatable, Sendable {
@@ -103,6 +107,7 @@ struct Ruleset: Equatable, Sendable {
         case source(AddressSet)
         case destination(AddressSet)
         case port([ClosedRange<Int>])
+        case sourcePort([ClosedRange<Int>])
         case protocols([String])
         case family(isSix: Bool)
         /// The states and statuses of a connection, such as `new` and `dnat`.
