@@ -86,6 +86,9 @@ package final class NodeFirewall: AgentPart {
         return ruleset
     }
 
+    /// The callers that ``exposure(of:at:to:)`` does not take for visitors.
+    var insiders: AddressSet { shared.withLock { $0.facts }.insiders }
+
     /// Returns the rule with its text.
     func named(_ rule: FirewallRule) async -> FirewallRule {
         if let known = listing.withLock({ $0?.named[rule] }) { return known }

@@ -11,6 +11,33 @@ enum KernelTables {
         }
     }
 
+    /// Takes the file `tcp` or `tcp6`, and returns the addresses that have a connection to a port, or have just had one.
+    static func callers(of port: Int, in table: [UInt8]) -> [UInt128] {
+        let (established, timeWait) = ("01", "06")
+        return rows(of: table).compactMap { fields -> UInt128? in
+            guard fields.count > 3, [established, timeWait].contains(text(fields[3])),
+                let local = endpoint(fields[1]), let remote = endpoint(fields[2])
+            else { return nil }
+            if local.port == port { return remote.address }
+            // Only the side that closes first stays in the list, and that may be a caller on this machine.
+            return remote.port == port && remote.address == local.address ? local.address : nil
+        }
+    }
+
+    /// The kernel prints an address as words of 32 bits in the machine's byte order. IPv4 is mapped into IPv6.
+    private static func endpoint(_ field: ArraySlice<UInt8>) -> (address: UInt128, port: Int)? {
+        let parts = field.split(separator: UInt8(ascii: ":"))
+        guard parts.count == 2, [8, 32].contains(parts[0].count), let port = Int(text(parts[1]), radix: 16) else {
+            return nil
+        }
+        var address: UInt128 = parts[0].count == 8 ? 0xFFFF : 0
+        for start in stride(from: 0, to: parts[0].count, by: 8) {
+            guard let word = UInt32(text(parts[0].dropFirst(start).prefix(8)), radix: 16) else { return nil }
+            address = (address << 32) | UInt128(word.bigEndian)
+        }
+        return (address, port)
+    }
+
     private static func rows(of table: [UInt8]) -> [[ArraySlice<UInt8>]] {
         table.split(separator: UInt8(ascii: "\n")).map { $0.split(separator: UInt8(ascii: " ")) }
     }

@@ -114,6 +114,17 @@ struct MachineNetwork: Sendable {
         return found.compactMap { hop, obstacle in obstacle.map { (hop: hop, obstacle: $0) } }
     }
 
+    /// The machine's addresses, and the subnets of all its containers, also of its owner's.
+    var ownAddresses: AddressSet {
+        var all = AddressSet()
+        for link in links {
+            let prefix = Self.isOuter(link.name) ? 32 : link.prefix
+            all.formUnion(AddressSet(of: IPRange(around: link.address, prefix: prefix)))
+        }
+        for gate in sixGates { all.formUnion(AddressSet(of: gate.address)) }
+        return all
+    }
+
     /// Returns the gates of a door that listens at these IP addresses.
     func gates(to hosts: [String]) -> [Gate] {
         let four: [Gate] = outerLinks.map { Gate(interface: $0.name, address: $0.address.description) }

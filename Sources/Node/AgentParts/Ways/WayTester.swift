@@ -12,6 +12,7 @@ final class WayTester: Sendable {
     private let engine: ContainerEngine?
     /// nil for an agent that may not read the packet filter.
     private let firewall: NodeFirewall?
+    private let entrances: EntranceWatch
     private let hasResolved: Mutex<Bool>
 
     /// This file says that a resolver has once answered a container of this node.
@@ -21,6 +22,7 @@ final class WayTester: Sendable {
         self.context = context
         self.engine = engine
         firewall = parts.compactMap { $0 as? NodeFirewall }.first
+        entrances = EntranceWatch(context.data)
         hasResolved = Mutex(access(Self.resolverMark(in: context.data), F_OK) == 0)
     }
 
@@ -132,7 +134,7 @@ final class WayTester: Sendable {
         return .rule(text, in: "\(rule.table) \(rule.chain)")
     }
 
-    /// Judges a port of the door.
+    /// Judges a port of the door. Its callers count for more than the rules.
     private func judge(_ way: Way, listeningAt hosts: [String], in network: MachineNetwork?) async -> WayResult {
         guard let firewall, let network, let port = way.port else { return WayResult(way, .unknown) }
         var exposures: [(gate: MachineNetwork.Gate, exposure: PortExposure)] = []
@@ -145,9 +147,14 @@ final class WayTester: Sendable {
         }
         guard let verdict = EntranceVerdict(exposures) else { return WayResult(way, .unknown) }
         switch verdict {
-        case .open: return WayResult(way, .ok)
-        case .guarded(let rule): return WayResult(way, .unknown, obstacle: await describe(.rule(rule)))
-        case .closed(let rule): return WayResult(way, .broken, obstacle: await describe(.rule(rule)))
+        case .open:
+            await entrances.noteOpen(port: port)
+            return WayResult(way, .ok)
+        case .guarded(let rule), .closed(let rule):
+            let key = EntranceLedger.Key(port: port, isClosed: verdict == .closed(by: rule))
+            let insiders = firewall.insiders.union(network.ownAddresses)
+            if await entrances.isServed(key, insiders: insiders) { return WayResult(way, .ok) }
+            return WayResult(way, key.isClosed ? .broken : .unknown, obstacle: await describe(.rule(rule)))
         }
     }
 

@@ -46,4 +46,40 @@ import Testing
         #expect(verdict(after: [], at: [six]) == "open")
         #expect(verdict(after: [], at: []) == "none")
     }
+
+    @Test func theCallersOfAPortAreThoseWithAConnection() {
+        let table = """
+              sl  local_address rem_address   st tx_queue
+               0: 00000000:01BB 00000000:0000 0A 00000000:00000000
+               1: 017100CB:01BB 076433C6:C001 01 00000000:00000000
+               2: 0100007F:C002 0100007F:01BB 06 00000000:00000000
+               3: 017100CB:C003 086433C6:01BB 01 00000000:00000000
+               4: 017100CB:0016 096433C6:C004 01 00000000:00000000
+               5: 00000000000000000000000001000000:01BB 00000000000000000000000001000000:C005 01 00000000:00000000
+               6: 017100CB:01BB 0A6433:C006 01
+            """
+        let expected: [UInt128] = ["198.51.100.7", "127.0.0.1", "::1"].compactMap { (text: String) in
+            AddressSet(of: text).ranges.first?.lowerBound
+        }
+        #expect(KernelTables.callers(of: 443, in: Array(table.utf8)) == expected)
+    }
+
+    @Test func aTunnelCountsThroughQuietDaysAndASingleTestDoesNot() {
+        let key = EntranceLedger.Key(port: 443, isClosed: true)
+        var ledger = EntranceLedger()
+        let looks: [(minute: Int64, hasCaller: Bool)] = [
+            (0, true), (1, true), (2, false), (30, true), (3_000, false), (20_000, false),
+        ]
+        let served = looks.map { ledger.note(hasCaller: $0.hasCaller, at: key, now: $0.minute * 60_000) }
+        #expect(served == [true, true, false, true, true, false])
+    }
+
+    @Test func aUseOutlivesTheAgentAndEndsWhenThePortOpens() {
+        let key = EntranceLedger.Key(port: 443, isClosed: false)
+        var ledger = EntranceLedger(used: [key], at: 1_000_000)
+        #expect(!ledger.needsLook(at: key, now: 1_000_001))
+        #expect(ledger.needsLook(at: EntranceLedger.Key(port: 443, isClosed: true), now: 1_000_001))
+        ledger.forget(port: 443)
+        #expect(ledger.used.isEmpty)
+    }
 }
