@@ -7,10 +7,14 @@ public struct VisitorCheck: Codable, Sendable {
     public var state: AssemblyState?
     /// The faults by which visitors fail.
     public var broken: [Explanation.Finding] = []
-    /// The faults of single doors, while another one serves.
+    /// The ports that a door's firewall closes, and the faults of single doors while another one serves.
     public var warnings: [Explanation.Finding] = []
     /// The nodes that could not be asked. Their last stored results count.
     public var untested: [String] = []
+    /// The doors that have left out a hop of the visitors' way, or could not test it.
+    public var partlyTested: [String] = []
+    /// The doors, if all of them admit only some callers at a route's port and have seen none.
+    public var guarded: [String] = []
 }
 
 extension LaunchStore {
@@ -51,8 +55,8 @@ extension VisitorCheck {
         }
         let ofDoors = faults.filter { [.entrance, .door].contains($0.hop) }
         let ofInstances = faults.filter { [.port, .route, .name].contains($0.hop) }
-        // An owner may keep a door out of DNS, and its ports closed.
-        let isShutOut = Set(ofDoors.map(\.tester)).isSuperset(of: inventory.liveDoors)
+        // A closed port is only read from the rules. A tunnel may serve the visitors, and the first has yet to come.
+        let isShutOut = Set(ofDoors.filter { $0.hop == .door }.map(\.tester)).isSuperset(of: inventory.liveDoors)
         func findings(_ faults: [WayFault]) -> [Explanation.Finding] {
             faults.prefix(Self.mostFindings).map { Explanation.Finding(.notReachable, $0.cause) }
         }
@@ -62,6 +66,30 @@ extension VisitorCheck {
             untested: answers.filter { $0.value.check == nil }.keys.sorted())
         broken += (routes?.targets ?? []).compactMap { Self.finding(ofEmpty: $0, in: assembly) }.prefix(
             Self.mostFindings)
+        noteGaps(in: answers, of: inventory.liveDoors, for: assembly.specification.routes)
+    }
+
+    /// Notes the doors at which the visitors' own way was not observed. An `unknown` of another hop is ordinary.
+    mutating func noteGaps(in answers: [String: NodeAnswer], of doors: [String], for routes: [RouteSpecification]) {
+        guard !routes.isEmpty else { return }
+        // A door that cannot probe is not asked.
+        if doors.allSatisfy({ answers[$0] == nil }) { partlyTested = Array(doors.prefix(Self.mostFindings)) }
+        var answered = 0
+        for door in doors {
+            guard let check = answers[door]?.check else { continue }
+            answered += 1
+            let unknown = check.ways.filter { $0.state == .unknown }
+            if check.omitted > 0 || unknown.contains(where: { $0.way.hop == .door || $0.way.hop == .route }) {
+                partlyTested.append(door)
+            }
+            let entrances: [Way] = unknown.filter { $0.way.hop == .entrance && $0.obstacle != nil }.map(\.way)
+            let isGuarded = routes.contains { route in
+                let scheme = Way.Scheme(route).rawValue
+                return entrances.contains { $0.name == scheme && (route.tcp == nil || route.tcp == $0.port) }
+            }
+            if isGuarded { guarded.append(door) }
+        }
+        if guarded.count < answered { guarded = [] }
     }
 
     /// A secure cluster routes to no process that does not listen, so the doors have nothing to test.

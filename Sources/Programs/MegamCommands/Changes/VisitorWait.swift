@@ -39,6 +39,13 @@ extension Session {
                 let nodes = check.untested.joined(separator: ", ")
                 warn(["the ways to \(name) were not tested on \(nodes), where no agent has answered"])
             }
+            if !check.partlyTested.isEmpty {
+                warn(["not all ways to \(name) were tested on \(check.partlyTested.joined(separator: ", "))"])
+            }
+            if !check.guarded.isEmpty {
+                let doors = check.guarded.joined(separator: ", ")
+                warn(["the firewall on \(doors) may keep visitors of \(name) out, and none was seen; run megam doctor"])
+            }
             return true
         }
         guard !isOpen, let blocker else { return }
