@@ -7,6 +7,8 @@ struct DoorSight: Sendable {
     var layout = Layout()
     /// The kinds of ports at which its routes expect visitors.
     var schemes: Set<Way.Scheme> = []
+    /// The organisation of each assembly with routes.
+    private(set) var organisations: [String: String] = [:]
     /// The revision of the routes, and the number of the news, that it has last tried to follow.
     private(set) var revision: Int64 = 0
     private var number = 0
@@ -17,6 +19,7 @@ struct DoorSight: Sendable {
         self.layout = layout
         guard let news, news.number != number else { return }
         (revision, number) = (news.wishes.revision, news.number)
+        organisations = news.wishes.routes.mapValues(\.organisation)
         schemes = Set(news.wishes.routes.values.flatMap(\.targets).flatMap(\.routes).map(Way.Scheme.init))
     }
 }

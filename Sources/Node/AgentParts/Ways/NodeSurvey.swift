@@ -41,6 +41,17 @@ final class NodeSurvey: Sendable {
 
     var doorRevision: Int64 { door?.sight?.revision ?? 0 }
 
+    /// Returns the holder of the share that a check of an assembly uses.
+    func holder(ofCheckFor assembly: String?) -> String {
+        Self.holder(ofCheckFor: assembly, door: door?.sight, names: names?.state)
+    }
+
+    /// The admins have a share, and so have all assemblies together of which the node has yet to learn.
+    static func holder(ofCheckFor assembly: String?, door: DoorSight?, names: NameState?) -> String {
+        guard let assembly else { return "the admins" }
+        return door?.organisations[assembly] ?? names?.records[assembly]?.organisation ?? "the unknown"
+    }
+
     /// - Parameter doubtingRing: a neighbour does not answer.
     func sight(doubtingRing: Bool, renewingRing: Bool = false) async -> NodeSight {
         let configuration = context.configuration

@@ -2,6 +2,7 @@ import Containers
 import GRPC
 import LaunchModel
 import NodeKit
+import Shares
 import Synchronization
 import Waiting
 
@@ -29,14 +30,13 @@ package final class Ways: AgentPart {
     /// podman logs each request, so it is asked less often.
     private static let engineInterval = Duration.seconds(20)
     private static let doorPatience = Duration.seconds(3)
-    private static let mostChecksAtOnce = 8
 
     private let context: NodeContext
     private let survey: NodeSurvey
     private let tester: WayTester
     private let disks: @Sendable () async -> [NodeCheck.Disk]
     private let latest = Mutex(WayReport())
-    private let openChecks = Mutex(0)
+    private let checks = Shares(each: 8, assured: 1)
 
     /// Returns nil if probes are switched off.
     package init?(
@@ -90,14 +90,10 @@ package final class Ways: AgentPart {
 
     /// Tests the ways now. The report stays as it is, so a caller cannot make the node write.
     ///
-    /// - Returns: nil if too many checks are under way, or the door has yet to learn of the routes in question.
+    /// - Returns: nil if the organisation has too many checks under way, or the door has yet to learn of the routes in question.
     func check(_ query: NodeCheck.Query) async -> NodeCheck? {
-        let open = openChecks.withLock { count in
-            count += 1
-            return count
-        }
-        defer { openChecks.withLock { $0 -= 1 } }
-        guard open <= Self.mostChecksAtOnce else { return nil }
+        guard let slot = checks.take(for: survey.holder(ofCheckFor: query.assembly)) else { return nil }
+        defer { slot.hold() }
         var check = NodeCheck(at: .now)
         var isBehind = false
         if let revision = query.routesRevision, context.configuration.isDoor {

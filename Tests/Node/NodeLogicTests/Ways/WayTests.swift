@@ -181,6 +181,14 @@ private struct Scene {
         #expect(scene.network(stateful).dropOfAnswers(from: 443, at: gate) == nil)
     }
 
+    @Test func aCheckUsesTheShareOfItsOrganisation() {
+        var names = NameState()
+        names.records["blog"] = NameRecord(organisation: "other", components: [])
+        let assemblies: [String?] = ["shop", "blog", "new", nil]
+        let holders = assemblies.map { NodeSurvey.holder(ofCheckFor: $0, door: scene.sight.door, names: names) }
+        #expect(holders == ["acme", "other", "the unknown", "the admins"])
+    }
+
     @Test func aResetEndsANamesWayAndAMachineNeedsNoResolver() throws {
         let (name, resolver) = (try #require(scene.probes(.name).first), try #require(scene.probes(.resolver).first))
         #expect(name.result(of: .refused, obstacle: nil, hasResolved: false).state == .ok)
