@@ -12,6 +12,7 @@ struct FirewallKeeper {
         var nodes: [String]?
         var engineBridges: [String]?
         var docker: DockerChains?
+        var engineMasquerades: Bool?
     }
 
     /// All that can make a look necessary.
@@ -137,9 +138,8 @@ struct FirewallKeeper {
         let links = try await NetworkTool.ip("--json", "address", "show").listed(as: Link.self)
         await learnEngine()
         facts = facts(with: links)
-        let plan = try await DispatchQueue.global().result { [facts, lostBridges] in
-            HostPlan(ruleset, facts, lostBefore: lostBridges)
-        }
+        var plan = try await makePlan(beside: ruleset)
+        if await learnMasquerading(for: plan) { plan = try await makePlan(beside: ruleset) }
         (hasFirewall, lostBridges, carriesPorts) = (plan.hasFirewall, plan.lostBridges, !plan.lostMappings.isEmpty)
         needsNodes = plan.needsNodes
         try await install(plan.chains, isPresent: ruleset.tables.contains { $0.name == table })
@@ -160,6 +160,25 @@ struct FirewallKeeper {
         }
         if let failure { throw failure }
         return hasEdited
+    }
+
+    private func makePlan(beside ruleset: Ruleset) async throws -> HostPlan {
+        try await DispatchQueue.global().result { [facts, lostBridges] in
+            HostPlan(ruleset, facts, lostBefore: lostBridges)
+        }
+    }
+
+    /// A rule that the owner has switched off looks like a lost one, so the engine is asked. Returns whether that is news.
+    private mutating func learnMasquerading(for plan: HostPlan) async -> Bool {
+        let known = lostBridges
+        let doubted = facts.engineMasquerades ? plan.lostBridges.filter { !known.contains($0) } : facts.bridges
+        let names = facts.engineBridges
+        guard let engine, doubted.contains(where: { names.contains($0.name) }) else { return false }
+        let answer: Bool? = try? await within(.seconds(2)) { try await engine.masqueradesOwnBridge() }
+        guard let answer, answer != facts.engineMasquerades else { return false }
+        note.engineMasquerades = answer
+        facts.engineMasquerades = answer
+        return true
     }
 
     private mutating func install(_ chains: [FilterChain], isPresent: Bool) async throws {
@@ -189,6 +208,7 @@ struct FirewallKeeper {
     private func facts(with links: [Link]) -> HostFacts {
         let configuration = context.configuration
         var facts = HostFacts(engineBridges: note.engineBridges ?? [], nodes: note.nodes)
+        facts.engineMasquerades = note.engineMasquerades ?? true
         var own: [IPAddress] = []
         for link in links {
             guard let name = link.ifname else { continue }

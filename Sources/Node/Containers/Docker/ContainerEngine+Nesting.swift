@@ -50,6 +50,18 @@ extension ContainerEngine {
         return info.securityOptions?.contains("name=rootless") == true
     }
 
+    /// Whether the engine is set to masquerade the containers on its own bridge.
+    package func masqueradesOwnBridge() async throws -> Bool {
+        struct Network: Decodable {
+            var `internal`: Bool?
+            var options: [String: String]?
+        }
+        let name = try await isPodman() ? "podman" : "bridge"
+        let network = try await decode(Network.self, from: Request(path: "/networks/\(name)"))
+        let setting = network.options?["com.docker.network.bridge.enable_ip_masquerade"]
+        return network.internal != true && setting != "false"
+    }
+
     /// Creates a container that is deleted when it ends, and returns its id.
     package func create(_ settings: NestingSettings, named name: String) async throws -> String {
         struct Created: Decodable { var id: String }

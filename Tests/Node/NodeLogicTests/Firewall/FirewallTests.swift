@@ -237,6 +237,13 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(outdated.lostBridges.isEmpty)
     }
 
+    @Test mutating func aBridgeWhoseMasqueradingIsSwitchedOffGetsNone() {
+        facts.bridges.append(.init(name: "podman0", subnet: IPRange(around: IPAddress(bits: 0x0A58_0001), prefix: 16)))
+        #expect(HostPlan(Ruleset(), facts).lostBridges == facts.bridges)
+        facts.engineMasquerades = false
+        #expect(HostPlan(Ruleset(), facts, lostBefore: facts.bridges).lostBridges.map(\.name) == ["gulpb0a4801"])
+    }
+
     @Test mutating func anAddressWithMoreTextStaysOutOfTheRules() {
         let before = HostPlan(saved(ufw), facts).chains
         facts.nodes?.append("203.0.113.3\0 more")

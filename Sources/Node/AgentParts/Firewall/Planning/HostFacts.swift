@@ -33,6 +33,8 @@ struct HostFacts: Equatable, Sendable {
     var nodes: [String]?
     /// Whether an interface of the containers' network is there.
     var usesSubnets = false
+    /// False if the owner has switched masquerading off on the engine's own bridge.
+    var engineMasquerades = true
 
     var bridgeNames: [String] { [ContainerSubnet.bridgePrefix + "*"] + engineBridges }
 

@@ -32,7 +32,8 @@ struct HostPlan: Sendable {
         }
         needsNodes = closesNode || !OutsideAccess(ruleset, facts).opensForwarding
         lostMappings = facts.mappings.filter(isLost).sorted { $0.port < $1.port }
-        lostBridges = facts.bridges.filter { lostBefore.contains($0) || isLost($0) }
+        let masqueraded = facts.bridges.filter { facts.engineMasquerades || !facts.engineBridges.contains($0.name) }
+        lostBridges = masqueraded.filter { lostBefore.contains($0) || isLost($0) }
         addOutsideRules()
     }
 
