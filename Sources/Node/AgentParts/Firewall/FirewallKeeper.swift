@@ -57,6 +57,7 @@ struct FirewallKeeper {
     private var runs = RunSurvey()
     /// The inputs of the last look that has found nothing to do.
     private var settled: Inputs?
+    private var blind = BlindRestore<FilterPulse>()
     private var hasAskedEngine = false
     private var lostBridges: [HostFacts.Bridge] = []
     private var carriesPorts = false
@@ -121,11 +122,15 @@ struct FirewallKeeper {
         do { ruleset = try await Ruleset.read(isBrief: !servesOthers) } catch { failure = error }
         try Task.checkCancellation()
         // The walls come first, and must not depend on the reading of other people's rules.
-        let inventory = ruleset?.inventory ?? [:]
+        var listed = ruleset
+        if listed == nil, servesOthers { listed = try? await Ruleset.read(isBrief: true) }
+        if listed == nil, let failure, !blind.isDue(FilterPulse(), at: .now) { throw failure }
+        let inventory = listed?.inventory ?? [:]
         let (restored, refusal) = try await DispatchQueue.global().result {
             tables.restore(missingIn: inventory, at: stamp)
         }
-        if !restored.isEmpty, failure == nil {
+        if listed == nil, refusal == nil { blind.noteLoad(FilterPulse(), at: .now) }
+        if !restored.isEmpty, listed != nil {
             context.logger.info("restored lost rules", metadata: ["tables": "\(restored.joined(separator: ", "))"])
         }
         var hasRepaired = !restored.isEmpty

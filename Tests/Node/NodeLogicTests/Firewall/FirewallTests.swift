@@ -274,6 +274,16 @@ private func listed(_ text: String) throws -> Ruleset {
             ])
     }
 
+    @Test func withoutAListingOurTablesAreLoadedOnlyAfterAChange() {
+        var blind = BlindRestore<Int>()
+        let start = ContinuousClock.now
+        #expect(blind.isDue(1, at: start))
+        blind.noteLoad(2, at: start)
+        #expect(!blind.isDue(2, at: start + .seconds(4)))
+        #expect(blind.isDue(3, at: start + .seconds(4)))
+        #expect(blind.isDue(2, at: start + .seconds(300)))
+    }
+
     @Test func theRulesOfOurScriptsAreCounted() {
         let script =
             NameRules.replacing("gulp_vxlan_1", family: "inet", OverlayPlan.closingPort)
