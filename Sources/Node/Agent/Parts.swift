@@ -26,7 +26,7 @@ enum Parts {
         always.append(Door(context))
         if let backups = OffsiteBackups(volumes: volumes, files: files) { always.append(backups) }
         if let maintenance = await Maintenance(context, files: files) { always.append(maintenance) }
-        if let firewall = NodeFirewall(context) { always.append(firewall) }
+        if let firewall = NodeFirewall(context, beside: always) { always.append(firewall) }
         always.append(await NodeNames(context) { ContainerRuntime.locate($0, in: context.data) })
         guard let builds = ImageBuilds(context, files: files, walled: walled),
             let images = NodeImages(context, walled: walled)

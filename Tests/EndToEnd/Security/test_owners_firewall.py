@@ -41,7 +41,11 @@ class FirewallFleet(NetworkFleet):
         pages = self.processes.directory / "outside"
         pages.mkdir()
         (pages / "index.html").write_text(MARKER)
-        self.processes.start(["nsenter", f"--target={self.outsider.holder.pid}", "--net", "busybox", "httpd", "-f", "-p", str(OUTSIDE), "-h", pages], "outside")
+        for host, name in ((self.outsider, "outside"), (self.near, "owners")):
+            self.processes.start(["nsenter", f"--target={host.holder.pid}", "--net", "busybox", "httpd", "-f", "-p", str(OUTSIDE), "-h", pages], name)
+
+    def reaches_owners_service(self) -> bool:
+        return bool(self.reached("site.caller", {"owners": f"{self.near.address}:{OUTSIDE}"}))
 
     def on_workers(self, *argv: str) -> None:
         for host in (self.near, self.server):
@@ -76,6 +80,7 @@ def fleet(programs: Programs, module_processes: Processes) -> Iterator[FirewallF
 def test_lost_rules_and_forwarding_come_back(fleet: FirewallFleet) -> None:
     fleet.await_traffic({"open", "closed"})
     assert not marked_rules(fleet.server)
+    wait_until(fleet.reaches_owners_service, "a service of the node without a firewall")
     fleet.on_workers("sh", "-c", "nft flush ruleset; sysctl net.ipv4.ip_forward=0")
     fleet.await_traffic({"open", "closed"})
 
@@ -90,6 +95,7 @@ def test_a_firewall_that_drops_by_default_closes_only_the_outside(fleet: Firewal
     try:
         fleet.await_traffic({"open"})
         assert marked_rules(fleet.server)
+        assert not fleet.reaches_owners_service()
     finally:
         fleet.on_workers("sh", "-ec", undo, program)
     wait_until(lambda: not marked_rules(fleet.server), "our rules to go with the firewall")

@@ -16,6 +16,7 @@
 /// - We change no rule or policy of the owner's. Ours have the comment `gulp`.
 /// - Ours overrule only a chain's default. A rule that names an address, a port or an interface comes first.
 /// - A port that is closed to the outside stays closed, also if a container publishes it.
+/// - At their node, containers get only gulp's own ports and the resolver's past the owner's default.
 /// - A node on loopback is somebody's own computer, and keeps only gulp's tables.
 /// - While nothing changes, no program is started.
 ///

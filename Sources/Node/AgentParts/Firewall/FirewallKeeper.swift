@@ -20,6 +20,7 @@ struct FirewallKeeper {
         var pulse: FilterPulse
         var runs: RunSurvey
         var nodes: [String]?
+        var doorPorts: [Int]
         var requests: Int
     }
 
@@ -55,6 +56,7 @@ struct FirewallKeeper {
     private var note: Note
     private var saved: Note
     private var runs = RunSurvey()
+    private var doorPorts: [Int] = []
     /// The inputs of the last look that has found nothing to do.
     private var settled: Inputs?
     private var blind = BlindRestore<FilterPulse>()
@@ -86,14 +88,15 @@ struct FirewallKeeper {
     /// - Parameters:
     ///   - nodes: nil if the store has not named them since the agent's start.
     ///   - requests: another number asks for a look.
-    mutating func keep(admitted: [InstanceID: RunSurvey.Run], nodes: [String]?, requests: Int) async throws {
+    mutating func keep(admitted: [InstanceID: RunSurvey.Run], nodes: [String]?, doorPorts: [Int], requests: Int) async throws {
         note.nodes = nodes ?? note.nodes
+        self.doorPorts = doorPorts
         let pulse = FilterPulse()
         if servesOthers {
             await runs.refresh(
                 context, admitted: admitted, engine: engine, isThorough: carriesPorts || pulse != settled?.pulse)
         }
-        var inputs = Inputs(pulse: pulse, runs: runs, nodes: note.nodes, requests: requests)
+        var inputs = Inputs(pulse: pulse, runs: runs, nodes: note.nodes, doorPorts: doorPorts, requests: requests)
         var failure: AgentError?
         do { try restoreForwarding() } catch { failure = error }
         if inputs != settled || !pulse.isReadable { try await settle(&inputs) }
@@ -229,17 +232,18 @@ struct FirewallKeeper {
             }
         }
         facts.address = own.first { $0.description == configuration.advertiseHost } ?? own.first
-        facts.nodePorts =
-            Self.clusterPorts + [configuration.portRange, configuration.listenPort...configuration.listenPort]
+        var served: [ClosedRange<Int>] = [configuration.portRange, configuration.listenPort...configuration.listenPort]
         for run in runs.runs.values {
             facts.mappings.formUnion(run.mappings)
             if let address = run.address { facts.containers.insert(address) }
             if run.isOnBridge {
                 facts.published.formUnion(run.ports.union(run.mappings.map(\.port)))
             } else {
-                facts.nodePorts += run.ports.map { $0.number...$0.number }
+                served += run.ports.map { $0.number...$0.number }
             }
         }
+        facts.nodePorts = Self.clusterPorts + served
+        facts.servicePorts = served + doorPorts.map { $0...$0 }
         return facts
     }
 

@@ -31,13 +31,15 @@ package final class NodeFirewall: AgentPart {
 
     private let context: NodeContext
     private let servesOthers: Bool
+    private let door: Door?
     private let shared = Mutex(Shared())
     private let listing = Mutex<Listing?>(nil)
 
     /// Returns nil unless gulpd is root, and may change the network.
-    package init?(_ context: NodeContext) {
+    package init?(_ context: NodeContext, beside parts: [any AgentPart]) {
         guard geteuid() == 0, PacketFilter.isUsable else { return nil }
         self.context = context
+        door = parts.compactMap { $0 as? Door }.first
         servesOthers = !HostAndPort.isLoopback(context.configuration.advertiseHost)
     }
 
@@ -139,7 +141,7 @@ package final class NodeFirewall: AgentPart {
                 // Without a firewall the node's work must not grow with the fleet.
                 if keeper.needsNodes, following == nil { following = Task { await self.followNodes() } }
             }
-            try await keeper.keep(admitted: admitted, nodes: nodes, requests: requests)
+            try await keeper.keep(admitted: admitted, nodes: nodes, doorPorts: door?.sight?.ports ?? [], requests: requests)
             return .after(Self.pulseInterval, gap: .milliseconds(250))
         }
         following?.cancel()

@@ -1,4 +1,5 @@
 import DoorCore
+import HostPort
 import LaunchModel
 
 /// The things that a door serves after a turn of its controller.
@@ -14,6 +15,9 @@ struct DoorSight: Sendable {
     private var number = 0
 
     init(settings: DoorSettings) { self.settings = settings }
+
+    /// The ports at which it listens.
+    var ports: [Int] { [settings.http.port, settings.https.port] + layout.tcpPorts }
 
     mutating func follow(_ news: StoreLink.News?, to layout: Layout) {
         self.layout = layout

@@ -158,6 +158,19 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(publishedRules(saved(ufw)) == wanted.map { "\(start) \($0)" })
     }
 
+    @Test mutating func containersAreAdmittedOnlyToOurOwnPortsOfTheNode() {
+        facts.nodePorts = [2379...2380]
+        facts.servicePorts = [443...443, 61_000...65_535]
+        let chains = HostPlan(saved(ufw), facts).chains
+        func rules(_ name: String) -> [String] { chains.filter { $0.name == name }.flatMap(\.rules) }
+        let ofBridges = rules("input").filter { $0.contains("gulpb") || $0.contains("podman0") }
+        #expect(ofBridges == ["iifname \"gulpb*\" goto from_containers", "iifname \"podman0\" goto from_containers"])
+        let matches = [
+            "ct original ip daddr \(Naming.range)", "meta l4proto { tcp, udp } th dport { 443, 53, 61000-65535, 8080-8081 }",
+        ]
+        #expect(rules("from_containers") == matches.map { "\($0) ct mark set ct mark | 0x10000000 accept" })
+    }
+
     @Test func aRuleForForwardedPacketsOpensAPortOnlyIfItNamesIt() {
         func exposure(after rule: String) -> PortExposure {
             self.exposure(8081, in: saved(ufw.replacing("COMMIT", with: "-A routed \(rule) -j ACCEPT\nCOMMIT")))

@@ -35,6 +35,8 @@ struct HostFacts: Equatable, Sendable {
     var usesSubnets = false
     /// False if the owner has switched masquerading off on the engine's own bridge.
     var engineMasquerades = true
+    /// The ports of the agent, the door and the components, which containers may call at this node.
+    var servicePorts: [ClosedRange<Int>] = []
 
     var bridgeNames: [String] { [ContainerSubnet.bridgePrefix + "*"] + engineBridges }
 

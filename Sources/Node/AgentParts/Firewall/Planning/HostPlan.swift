@@ -86,6 +86,13 @@ struct HostPlan: Sendable {
         }
     }
 
+    private static func portRules(for ports: [ClosedRange<Int>]) -> [String] {
+        let elements = RangeSet(ports.map { Range($0) }).ranges.map {
+            $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound)-\($0.upperBound - 1)"
+        }
+        return rule(over: elements) { "meta l4proto { tcp, udp } th dport \($0) \(marking)" }
+    }
+
     private var admitting: [FilterChain] {
         let inner = [NetworkSettings.interface, ContainerSubnet.overlayPrefix + "*"] + facts.bridgeNames
         func each(_ names: [String], _ side: String, _ action: String = Self.marking) -> [String] {
@@ -93,9 +100,11 @@ struct HostPlan: Sendable {
         }
         // Only the side that opens a connection decides whose it is.
         let start = ["ct direction reply accept"]
-        let ports = RangeSet(facts.nodePorts.map { Range($0) }).ranges.map {
-            $0.count == 1 ? "\($0.lowerBound)" : "\($0.lowerBound)-\($0.upperBound - 1)"
-        }
+        // A name may lead to any port of a process. The machine's resolver may be the containers' too.
+        let called: [ClosedRange<Int>] = facts.servicePorts + facts.published.map { $0.number...$0.number } + [53...53]
+        let fromContainers: [String] = ["ct original ip daddr \(Naming.range) \(Self.marking)"] + Self.portRules(for: called)
+        let betweenNodes = [NetworkSettings.interface, ContainerSubnet.overlayPrefix + "*"]
+        let toNode: [String] = each(betweenNodes, "iifname") + each(facts.bridgeNames, "iifname", "goto from_containers")
         let toOurs = [false, true].flatMap { isUDP in
             rule(over: facts.published.filter { $0.isUDP == isUDP }.map { "\($0.number)" }) {
                 "meta l4proto \(isUDP ? "udp" : "tcp") ct original proto-dst \($0) goto published"
@@ -105,12 +114,13 @@ struct HostPlan: Sendable {
         let arriving = each([NetworkSettings.interface], "iifname") + nodeRules("saddr", Self.marking)
         return [
             .init("closed", ["ct state new drop"]),
-            .init("node_ports", rule(over: ports) { "meta l4proto { tcp, udp } th dport \($0) \(Self.marking)" }),
+            .init("node_ports", Self.portRules(for: facts.nodePorts)),
+            .init("from_containers", fromContainers),
             .init("published", arriving + outsideRules),
             .init("translated", toOurs),
             .init(
                 "input", hook: "filter hook input priority -400",
-                start + each(inner, "iifname") + nodeRules("saddr", "goto node_ports")),
+                start + toNode + nodeRules("saddr", "goto node_ports")),
             .init(
                 "output", hook: "filter hook output priority -190",
                 start + each(inner, "oifname") + ["ip daddr \(Naming.range) \(Self.marking)"]
