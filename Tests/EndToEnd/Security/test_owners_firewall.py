@@ -23,6 +23,7 @@ BY_NFTABLES = f"""nft 'table inet own {{
 }}'"""
 BY_IPTABLES = f"""for rule in '-i lo' '-m conntrack --ctstate ESTABLISHED,RELATED' '-p tcp --dport {OPEN}'; do $0 -A INPUT $rule -j ACCEPT; done
     $0 -P INPUT DROP; $0 -P FORWARD DROP"""
+CALL_QUEUES = 'place=${MEGAM_QUEUES#*//}; place=${place%%/*}; busybox timeout 5 busybox nc "${place%:*}" "${place#*:}" -e busybox echo && echo connected'
 UNDO_IPTABLES = "$0 -P INPUT ACCEPT; $0 -P FORWARD ACCEPT; $0 -S INPUT | grep -v gulp | sed -n 's/^-A/-D/p' | xargs -L 1 $0"
 
 
@@ -96,6 +97,7 @@ def test_a_firewall_that_drops_by_default_closes_only_the_outside(fleet: Firewal
         fleet.await_traffic({"open"})
         assert marked_rules(fleet.server)
         assert not fleet.reaches_owners_service()
+        assert "connected" in fleet.megam("exec", "-n", "site.caller", "--", "sh", "-c", CALL_QUEUES)
     finally:
         fleet.on_workers("sh", "-ec", undo, program)
     wait_until(lambda: not marked_rules(fleet.server), "our rules to go with the firewall")

@@ -20,7 +20,7 @@ struct FirewallKeeper {
         var pulse: FilterPulse
         var runs: RunSurvey
         var nodes: [String]?
-        var doorPorts: [Int]
+        var ownPorts: [Int]
         var requests: Int
     }
 
@@ -56,7 +56,7 @@ struct FirewallKeeper {
     private var note: Note
     private var saved: Note
     private var runs = RunSurvey()
-    private var doorPorts: [Int] = []
+    private var ownPorts: [Int] = []
     /// The inputs of the last look that has found nothing to do.
     private var settled: Inputs?
     private var blind = BlindRestore<FilterPulse>()
@@ -87,16 +87,17 @@ struct FirewallKeeper {
     ///
     /// - Parameters:
     ///   - nodes: nil if the store has not named them since the agent's start.
+    ///   - ownPorts: those of the door, and of the components' queues.
     ///   - requests: another number asks for a look.
-    mutating func keep(admitted: [InstanceID: RunSurvey.Run], nodes: [String]?, doorPorts: [Int], requests: Int) async throws {
+    mutating func keep(admitted: [InstanceID: RunSurvey.Run], nodes: [String]?, ownPorts: [Int], requests: Int) async throws {
         note.nodes = nodes ?? note.nodes
-        self.doorPorts = doorPorts
+        self.ownPorts = ownPorts
         let pulse = FilterPulse()
         if servesOthers {
             await runs.refresh(
                 context, admitted: admitted, engine: engine, isThorough: carriesPorts || pulse != settled?.pulse)
         }
-        var inputs = Inputs(pulse: pulse, runs: runs, nodes: note.nodes, doorPorts: doorPorts, requests: requests)
+        var inputs = Inputs(pulse: pulse, runs: runs, nodes: note.nodes, ownPorts: ownPorts, requests: requests)
         var failure: AgentError?
         do { try restoreForwarding() } catch { failure = error }
         if inputs != settled || !pulse.isReadable { try await settle(&inputs) }
@@ -243,7 +244,7 @@ struct FirewallKeeper {
             }
         }
         facts.nodePorts = Self.clusterPorts + served
-        facts.servicePorts = served + doorPorts.map { $0...$0 }
+        facts.servicePorts = served + ownPorts.map { $0...$0 }
         return facts
     }
 

@@ -32,6 +32,7 @@ package final class NodeFirewall: AgentPart {
     private let context: NodeContext
     private let servesOthers: Bool
     private let door: Door?
+    private let messaging: NodeMessaging?
     private let shared = Mutex(Shared())
     private let listing = Mutex<Listing?>(nil)
 
@@ -40,6 +41,7 @@ package final class NodeFirewall: AgentPart {
         guard geteuid() == 0, PacketFilter.isUsable else { return nil }
         self.context = context
         door = parts.compactMap { $0 as? Door }.first
+        messaging = parts.compactMap { $0 as? NodeMessaging }.first
         servesOthers = !HostAndPort.isLoopback(context.configuration.advertiseHost)
     }
 
@@ -124,6 +126,8 @@ package final class NodeFirewall: AgentPart {
         try await poll(every: .milliseconds(10), atMost: .seconds(15)) { shared.withLock { $0.served >= request } }
     }
 
+    private var ownPorts: [Int] { (door?.sight?.ports ?? []) + (messaging?.ports ?? []) }
+
     package func run() async {
         var keeper = FirewallKeeper(context, servesOthers: servesOthers)
         var following: Task<Void, Never>?
@@ -141,7 +145,7 @@ package final class NodeFirewall: AgentPart {
                 // Without a firewall the node's work must not grow with the fleet.
                 if keeper.needsNodes, following == nil { following = Task { await self.followNodes() } }
             }
-            try await keeper.keep(admitted: admitted, nodes: nodes, doorPorts: door?.sight?.ports ?? [], requests: requests)
+            try await keeper.keep(admitted: admitted, nodes: nodes, ownPorts: ownPorts, requests: requests)
             return .after(Self.pulseInterval, gap: .milliseconds(250))
         }
         following?.cancel()

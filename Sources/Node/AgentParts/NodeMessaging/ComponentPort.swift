@@ -49,6 +49,9 @@ final class ComponentPort: Sendable {
         isNamed = Atomic(saved != nil)
     }
 
+    /// The ports that the runs' URLs may name.
+    var numbers: [Int] { note.withLock { $0.ports } }
+
     /// Returns the base of a run's URLs.
     func url(of run: RunKey, at host: String) -> String {
         let (address, assembly) = (address(at: host), run.instance.assembly)

@@ -40,6 +40,9 @@ package struct NodeMessaging: AgentPart {
         run.variables.merge(port.archiveVariables(of: run.key, at: host)) { _, ours in ours }
     }
 
+    /// The ports at which components call it.
+    var ports: [Int] { port.numbers }
+
     package func run() async { await port.run() }
 
     package var httpPrefix: String? { "/events" }

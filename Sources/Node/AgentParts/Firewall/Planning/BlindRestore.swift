@@ -1,7 +1,7 @@
 /// Decides when gulp's tables are loaded again while the packet filter cannot be listed.
 ///
 /// Only a change of the filter can have deleted them. Each load empties their dynamic sets, and is itself a change.
-struct BlindRestore<Pulse: Equatable> {
+struct BlindRestore<Pulse: Equatable & Sendable>: Sendable {
     /// A change right after our load passes for ours, and the kernel may give no pulse at all.
     private static var longestPause: Duration { .seconds(300) }
 

@@ -35,7 +35,7 @@ struct HostFacts: Equatable, Sendable {
     var usesSubnets = false
     /// False if the owner has switched masquerading off on the engine's own bridge.
     var engineMasquerades = true
-    /// The ports of the agent, the door and the components, which containers may call at this node.
+    /// The ports of the agent, its queues, the door and the components, which containers may call at this node.
     var servicePorts: [ClosedRange<Int>] = []
 
     var bridgeNames: [String] { [ContainerSubnet.bridgePrefix + "*"] + engineBridges }
