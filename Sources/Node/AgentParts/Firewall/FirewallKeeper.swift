@@ -89,7 +89,9 @@ struct FirewallKeeper {
     ///   - nodes: nil if the store has not named them since the agent's start.
     ///   - ownPorts: those of the door, and of the components' queues.
     ///   - requests: another number asks for a look.
-    mutating func keep(admitted: [InstanceID: RunSurvey.Run], nodes: [String]?, ownPorts: [Int], requests: Int) async throws {
+    mutating func keep(admitted: [InstanceID: RunSurvey.Run], nodes: [String]?, ownPorts: [Int], requests: Int)
+        async throws
+    {
         note.nodes = nodes ?? note.nodes
         self.ownPorts = ownPorts
         let pulse = FilterPulse()

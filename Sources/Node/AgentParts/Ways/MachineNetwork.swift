@@ -93,7 +93,8 @@ struct MachineNetwork: Sendable {
             -> Obstacle?
         {
             let packet = Packet(
-                source: only(peer), destination: only(container ?? own), sourcePort: Self.callersPort, destinationPort: port,
+                source: only(peer), destination: only(container ?? own), sourcePort: Self.callersPort,
+                destinationPort: port,
                 input: interface(to: peer, by: passage), output: container.map { interface(to: $0, by: .direct) },
                 isTranslated: container != nil)
             return self.obstacle(among: [packet, packet.answer])
@@ -146,7 +147,8 @@ struct MachineNetwork: Sendable {
     /// Both ends keep sending from WireGuard's port, so a firewall takes the peer's packets for answers.
     private func obstacle(toTunnelWith peer: IPAddress?) -> Obstacle? {
         let packet = Packet(
-            source: only(own), destination: only(peer), sourcePort: NetworkSettings.port, destinationPort: NetworkSettings.port,
+            source: only(own), destination: only(peer), sourcePort: NetworkSettings.port,
+            destinationPort: NetworkSettings.port,
             input: nil, output: interface(to: peer, by: .direct), isUDP: true)
         return obstacle(among: [packet, packet.answer])
     }
@@ -154,12 +156,14 @@ struct MachineNetwork: Sendable {
     private func obstacle(toOverlayFrom peer: IPAddress?) -> Obstacle? {
         guard let overlay else { return nil }
         let outer = Packet(
-            source: only(peer), destination: only(own), sourcePort: Self.callersPort, destinationPort: ContainerSubnet.port,
+            source: only(peer), destination: only(own), sourcePort: Self.callersPort,
+            destinationPort: ContainerSubnet.port,
             input: interface(to: peer, by: .betweenNodes), output: nil, isUDP: true)
         let bridge = links.first { $0.name.hasPrefix(ContainerSubnet.bridgePrefix) }
         let inner = bridge.map {
             Packet(
-                source: AddressSet(), destination: AddressSet(), sourcePort: Self.callersPort, destinationPort: Self.callersPort,
+                source: AddressSet(), destination: AddressSet(), sourcePort: Self.callersPort,
+                destinationPort: Self.callersPort,
                 input: overlay, output: $0.name)
         }
         return obstacle(among: [outer] + (inner.map { [$0] } ?? []))

@@ -95,7 +95,8 @@ struct NodeSight: Sendable {
         let entrances = (web + tcp).filter { !HostAndPort.isLoopback($0.1.host) }.map { scheme, place -> Probe in
             let addsSix = door.layout.sixPorts?.contains(place.port) == true
             let hosts: [String] = place.host == "::" || addsSix ? ["0.0.0.0", "::"] : [place.host]
-            return Probe(way: Way(.entrance, name: scheme.rawValue, port: place.port), method: .filter(listeningAt: hosts))
+            return Probe(
+                way: Way(.entrance, name: scheme.rawValue, port: place.port), method: .filter(listeningAt: hosts))
         }
         return [request] + entrances
     }

@@ -166,7 +166,8 @@ private func listed(_ text: String) throws -> Ruleset {
         let ofBridges = rules("input").filter { $0.contains("gulpb") || $0.contains("podman0") }
         #expect(ofBridges == ["iifname \"gulpb*\" goto from_containers", "iifname \"podman0\" goto from_containers"])
         let matches = [
-            "ct original ip daddr \(Naming.range)", "meta l4proto { tcp, udp } th dport { 443, 53, 61000-65535, 8080-8081 }",
+            "ct original ip daddr \(Naming.range)",
+            "meta l4proto { tcp, udp } th dport { 443, 53, 61000-65535, 8080-8081 }",
         ]
         #expect(rules("from_containers") == matches.map { "\($0) ct mark set ct mark | 0x10000000 accept" })
     }

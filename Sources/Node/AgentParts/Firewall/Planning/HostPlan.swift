@@ -102,9 +102,11 @@ struct HostPlan: Sendable {
         let start = ["ct direction reply accept"]
         // A name may lead to any port of a process. The machine's resolver may be the containers' too.
         let called: [ClosedRange<Int>] = facts.servicePorts + facts.published.map { $0.number...$0.number } + [53...53]
-        let fromContainers: [String] = ["ct original ip daddr \(Naming.range) \(Self.marking)"] + Self.portRules(for: called)
+        let fromContainers: [String] =
+            ["ct original ip daddr \(Naming.range) \(Self.marking)"] + Self.portRules(for: called)
         let betweenNodes = [NetworkSettings.interface, ContainerSubnet.overlayPrefix + "*"]
-        let toNode: [String] = each(betweenNodes, "iifname") + each(facts.bridgeNames, "iifname", "goto from_containers")
+        let toNode: [String] =
+            each(betweenNodes, "iifname") + each(facts.bridgeNames, "iifname", "goto from_containers")
         let toOurs = [false, true].flatMap { isUDP in
             rule(over: facts.published.filter { $0.isUDP == isUDP }.map { "\($0.number)" }) {
                 "meta l4proto \(isUDP ? "udp" : "tcp") ct original proto-dst \($0) goto published"

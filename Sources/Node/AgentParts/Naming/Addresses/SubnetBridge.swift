@@ -46,7 +46,8 @@ final class SubnetBridge: Sendable {
         if let table = try await Ruleset.read(isBrief: true).tableBanningOnlyEngineBridges {
             throw AgentError(
                 "its firewall drops packets of the container engine's own bridge (table \(table)); "
-                    + "repeat those rules for the interfaces \(ContainerSubnet.bridgePrefix)*, and restart its assemblies")
+                    + "repeat those rules for the interfaces \(ContainerSubnet.bridgePrefix)*, and restart its assemblies"
+            )
         }
     }
 
