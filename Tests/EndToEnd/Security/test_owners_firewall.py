@@ -23,6 +23,7 @@ BY_NFTABLES = f"""nft 'table inet own {{
 }}'"""
 BY_IPTABLES = f"""for rule in '-i lo' '-m conntrack --ctstate ESTABLISHED,RELATED' '-p tcp --dport {OPEN}'; do $0 -A INPUT $rule -j ACCEPT; done
     $0 -P INPUT DROP; $0 -P FORWARD DROP"""
+CALL_QUEUES = 'place=${MEGAM_QUEUES#*//}; place=${place%%/*}; busybox timeout 5 busybox nc "${place%:*}" "${place#*:}" -e busybox echo && echo connected'
 UNDO_IPTABLES = "$0 -P INPUT ACCEPT; $0 -P FORWARD ACCEPT; $0 -S INPUT | grep -v gulp | sed -n 's/^-A/-D/p' | xargs -L 1 $0"
 
 
@@ -41,7 +42,11 @@ class FirewallFleet(NetworkFleet):
         pages = self.processes.directory / "outside"
         pages.mkdir()
         (pages / "index.html").write_text(MARKER)
-        self.processes.start(["nsenter", f"--target={self.outsider.holder.pid}", "--net", "busybox", "httpd", "-f", "-p", str(OUTSIDE), "-h", pages], "outside")
+        for host, name in ((self.outsider, "outside"), (self.near, "owners")):
+            self.processes.start(["nsenter", f"--target={host.holder.pid}", "--net", "busybox", "httpd", "-f", "-p", str(OUTSIDE), "-h", pages], name)
+
+    def reaches_owners_service(self) -> bool:
+        return bool(self.reached("site.caller", {"owners": f"{self.near.address}:{OUTSIDE}"}))
 
     def on_workers(self, *argv: str) -> None:
         for host in (self.near, self.server):
@@ -76,6 +81,7 @@ def fleet(programs: Programs, module_processes: Processes) -> Iterator[FirewallF
 def test_lost_rules_and_forwarding_come_back(fleet: FirewallFleet) -> None:
     fleet.await_traffic({"open", "closed"})
     assert not marked_rules(fleet.server)
+    wait_until(fleet.reaches_owners_service, "a service of the node without a firewall")
     fleet.on_workers("sh", "-c", "nft flush ruleset; sysctl net.ipv4.ip_forward=0")
     fleet.await_traffic({"open", "closed"})
 
@@ -90,6 +96,8 @@ def test_a_firewall_that_drops_by_default_closes_only_the_outside(fleet: Firewal
     try:
         fleet.await_traffic({"open"})
         assert marked_rules(fleet.server)
+        assert not fleet.reaches_owners_service()
+        assert "connected" in fleet.megam("exec", "-n", "site.caller", "--", "sh", "-c", CALL_QUEUES)
     finally:
         fleet.on_workers("sh", "-ec", undo, program)
     wait_until(lambda: not marked_rules(fleet.server), "our rules to go with the firewall")

@@ -12,6 +12,7 @@ struct FirewallKeeper {
         var nodes: [String]?
         var engineBridges: [String]?
         var docker: DockerChains?
+        var engineMasquerades: Bool?
     }
 
     /// All that can make a look necessary.
@@ -19,6 +20,7 @@ struct FirewallKeeper {
         var pulse: FilterPulse
         var runs: RunSurvey
         var nodes: [String]?
+        var ownPorts: [Int]
         var requests: Int
     }
 
@@ -54,8 +56,10 @@ struct FirewallKeeper {
     private var note: Note
     private var saved: Note
     private var runs = RunSurvey()
+    private var ownPorts: [Int] = []
     /// The inputs of the last look that has found nothing to do.
     private var settled: Inputs?
+    private var blind = BlindRestore<FilterPulse>()
     private var hasAskedEngine = false
     private var lostBridges: [HostFacts.Bridge] = []
     private var carriesPorts = false
@@ -83,15 +87,19 @@ struct FirewallKeeper {
     ///
     /// - Parameters:
     ///   - nodes: nil if the store has not named them since the agent's start.
+    ///   - ownPorts: those of the door, and of the components' queues.
     ///   - requests: another number asks for a look.
-    mutating func keep(admitted: [InstanceID: RunSurvey.Run], nodes: [String]?, requests: Int) async throws {
+    mutating func keep(admitted: [InstanceID: RunSurvey.Run], nodes: [String]?, ownPorts: [Int], requests: Int)
+        async throws
+    {
         note.nodes = nodes ?? note.nodes
+        self.ownPorts = ownPorts
         let pulse = FilterPulse()
         if servesOthers {
             await runs.refresh(
                 context, admitted: admitted, engine: engine, isThorough: carriesPorts || pulse != settled?.pulse)
         }
-        var inputs = Inputs(pulse: pulse, runs: runs, nodes: note.nodes, requests: requests)
+        var inputs = Inputs(pulse: pulse, runs: runs, nodes: note.nodes, ownPorts: ownPorts, requests: requests)
         var failure: AgentError?
         do { try restoreForwarding() } catch { failure = error }
         if inputs != settled || !pulse.isReadable { try await settle(&inputs) }
@@ -120,11 +128,15 @@ struct FirewallKeeper {
         do { ruleset = try await Ruleset.read(isBrief: !servesOthers) } catch { failure = error }
         try Task.checkCancellation()
         // The walls come first, and must not depend on the reading of other people's rules.
-        let inventory = ruleset?.inventory ?? [:]
+        var listed = ruleset
+        if listed == nil, servesOthers { listed = try? await Ruleset.read(isBrief: true) }
+        if listed == nil, let failure, !blind.isDue(FilterPulse(), at: .now) { throw failure }
+        let inventory = listed?.inventory ?? [:]
         let (restored, refusal) = try await DispatchQueue.global().result {
             tables.restore(missingIn: inventory, at: stamp)
         }
-        if !restored.isEmpty, failure == nil {
+        if listed == nil, refusal == nil { blind.noteLoad(FilterPulse(), at: .now) }
+        if !restored.isEmpty, listed != nil {
             context.logger.info("restored lost rules", metadata: ["tables": "\(restored.joined(separator: ", "))"])
         }
         var hasRepaired = !restored.isEmpty
@@ -137,9 +149,8 @@ struct FirewallKeeper {
         let links = try await NetworkTool.ip("--json", "address", "show").listed(as: Link.self)
         await learnEngine()
         facts = facts(with: links)
-        let plan = try await DispatchQueue.global().result { [facts, lostBridges] in
-            HostPlan(ruleset, facts, lostBefore: lostBridges)
-        }
+        var plan = try await makePlan(beside: ruleset)
+        if await learnMasquerading(for: plan) { plan = try await makePlan(beside: ruleset) }
         (hasFirewall, lostBridges, carriesPorts) = (plan.hasFirewall, plan.lostBridges, !plan.lostMappings.isEmpty)
         needsNodes = plan.needsNodes
         try await install(plan.chains, isPresent: ruleset.tables.contains { $0.name == table })
@@ -160,6 +171,25 @@ struct FirewallKeeper {
         }
         if let failure { throw failure }
         return hasEdited
+    }
+
+    private func makePlan(beside ruleset: Ruleset) async throws -> HostPlan {
+        try await DispatchQueue.global().result { [facts, lostBridges] in
+            HostPlan(ruleset, facts, lostBefore: lostBridges)
+        }
+    }
+
+    /// A rule that the owner has switched off looks like a lost one, so the engine is asked. Returns whether that is news.
+    private mutating func learnMasquerading(for plan: HostPlan) async -> Bool {
+        let known = lostBridges
+        let doubted = facts.engineMasquerades ? plan.lostBridges.filter { !known.contains($0) } : facts.bridges
+        let names = facts.engineBridges
+        guard let engine, doubted.contains(where: { names.contains($0.name) }) else { return false }
+        let answer: Bool? = try? await within(.seconds(2)) { try await engine.masqueradesOwnBridge() }
+        guard let answer, answer != facts.engineMasquerades else { return false }
+        note.engineMasquerades = answer
+        facts.engineMasquerades = answer
+        return true
     }
 
     private mutating func install(_ chains: [FilterChain], isPresent: Bool) async throws {
@@ -189,6 +219,7 @@ struct FirewallKeeper {
     private func facts(with links: [Link]) -> HostFacts {
         let configuration = context.configuration
         var facts = HostFacts(engineBridges: note.engineBridges ?? [], nodes: note.nodes)
+        facts.engineMasquerades = note.engineMasquerades ?? true
         var own: [IPAddress] = []
         for link in links {
             guard let name = link.ifname else { continue }
@@ -204,17 +235,18 @@ struct FirewallKeeper {
             }
         }
         facts.address = own.first { $0.description == configuration.advertiseHost } ?? own.first
-        facts.nodePorts =
-            Self.clusterPorts + [configuration.portRange, configuration.listenPort...configuration.listenPort]
+        var served: [ClosedRange<Int>] = [configuration.portRange, configuration.listenPort...configuration.listenPort]
         for run in runs.runs.values {
             facts.mappings.formUnion(run.mappings)
             if let address = run.address { facts.containers.insert(address) }
             if run.isOnBridge {
                 facts.published.formUnion(run.ports.union(run.mappings.map(\.port)))
             } else {
-                facts.nodePorts += run.ports.map { $0.number...$0.number }
+                served += run.ports.map { $0.number...$0.number }
             }
         }
+        facts.nodePorts = Self.clusterPorts + served
+        facts.servicePorts = served + ownPorts.map { $0...$0 }
         return facts
     }
 

@@ -2,6 +2,7 @@ import Containers
 import GRPC
 import LaunchModel
 import NodeKit
+import Shares
 import Synchronization
 import Waiting
 
@@ -10,10 +11,10 @@ import Waiting
 /// ```
 ///   Door, NodeNames, runs, Ring ──▶ NodeSight ──▶ Probe ──▶ ProbeCalls ──▶ WayResult ──▶ WayLedger ──▶ the node's record
 ///                                                                             ▲  └─▶ the answer to a `NodeCheck`
-///                  nft list ruleset ──▶ FilterListing ──▶ MachineNetwork ─────┘ the obstacle
+///                  NodeFirewall ─────▶ Ruleset ─────────▶ MachineNetwork ─────┘ the obstacle
 /// ```
 ///
-/// `NodeSight`, `Probe`, `WayLedger`, `FilterListing` and `MachineNetwork` decide without I/O. The engine combines the nodes' reports,
+/// `NodeSight`, `Probe`, `WayLedger`, `EntranceVerdict` and `MachineNetwork` decide without I/O. The engine combines the nodes' reports,
 /// and finds the node at fault.
 ///
 /// **Promises.**
@@ -29,14 +30,13 @@ package final class Ways: AgentPart {
     /// podman logs each request, so it is asked less often.
     private static let engineInterval = Duration.seconds(20)
     private static let doorPatience = Duration.seconds(3)
-    private static let mostChecksAtOnce = 8
 
     private let context: NodeContext
     private let survey: NodeSurvey
     private let tester: WayTester
     private let disks: @Sendable () async -> [NodeCheck.Disk]
     private let latest = Mutex(WayReport())
-    private let openChecks = Mutex(0)
+    private let checks = Shares(each: 8, assured: 1)
 
     /// Returns nil if probes are switched off.
     package init?(
@@ -48,7 +48,7 @@ package final class Ways: AgentPart {
         self.context = context
         self.disks = disks
         survey = NodeSurvey(context, parts: parts, engine: engine, tunnel: tunnel)
-        tester = WayTester(context, engine: engine)
+        tester = WayTester(context, parts: parts, engine: engine)
     }
 
     /// The report for the node's record; nil while all is well.
@@ -90,14 +90,10 @@ package final class Ways: AgentPart {
 
     /// Tests the ways now. The report stays as it is, so a caller cannot make the node write.
     ///
-    /// - Returns: nil if too many checks are under way, or the door has yet to learn of the routes in question.
+    /// - Returns: nil if the organisation has too many checks under way, or the door has yet to learn of the routes in question.
     func check(_ query: NodeCheck.Query) async -> NodeCheck? {
-        let open = openChecks.withLock { count in
-            count += 1
-            return count
-        }
-        defer { openChecks.withLock { $0 -= 1 } }
-        guard open <= Self.mostChecksAtOnce else { return nil }
+        guard let slot = checks.take(for: survey.holder(ofCheckFor: query.assembly)) else { return nil }
+        defer { slot.hold() }
         var check = NodeCheck(at: .now)
         var isBehind = false
         if let revision = query.routesRevision, context.configuration.isDoor {

@@ -158,6 +158,20 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(publishedRules(saved(ufw)) == wanted.map { "\(start) \($0)" })
     }
 
+    @Test mutating func containersAreAdmittedOnlyToOurOwnPortsOfTheNode() {
+        facts.nodePorts = [2379...2380]
+        facts.servicePorts = [443...443, 61_000...65_535]
+        let chains = HostPlan(saved(ufw), facts).chains
+        func rules(_ name: String) -> [String] { chains.filter { $0.name == name }.flatMap(\.rules) }
+        let ofBridges = rules("input").filter { $0.contains("gulpb") || $0.contains("podman0") }
+        #expect(ofBridges == ["iifname \"gulpb*\" goto from_containers", "iifname \"podman0\" goto from_containers"])
+        let matches = [
+            "ct original ip daddr \(Naming.range)",
+            "meta l4proto { tcp, udp } th dport { 443, 53, 61000-65535, 8080-8081 }",
+        ]
+        #expect(rules("from_containers") == matches.map { "\($0) ct mark set ct mark | 0x10000000 accept" })
+    }
+
     @Test func aRuleForForwardedPacketsOpensAPortOnlyIfItNamesIt() {
         func exposure(after rule: String) -> PortExposure {
             self.exposure(8081, in: saved(ufw.replacing("COMMIT", with: "-A routed \(rule) -j ACCEPT\nCOMMIT")))
@@ -170,7 +184,8 @@ private func listed(_ text: String) throws -> Ruleset {
         func ruleset(_ match: String) -> Ruleset {
             saved("*filter\n:INPUT ACCEPT [0:0]\n-A INPUT -p tcp -m tcp --dport 8080 -m set \(match) -j DROP\nCOMMIT")
         }
-        #expect(exposure(8080, in: ruleset("! --match-set admins src")) != .open)
+        let kept = exposure(8080, in: ruleset("! --match-set admins src"))
+        #expect(kept.rule != nil && kept == kept.rule.map { PortExposure.closed(by: $0, isCertain: false) })
         #expect(exposure(8081, in: ruleset("! --match-set admins src")) == .open)
         #expect(exposure(8080, in: ruleset("--match-set banned src")) == .open)
     }
@@ -191,6 +206,11 @@ private func listed(_ text: String) throws -> Ruleset {
             ])
         let insertion = "insert rule inet filter in position 4 ct mark & 0x10000000 != 0 accept comment \"gulp\"\n"
         #expect(FirewallEdit.all(for: ruleset, facts) == [.nft(insertion)])
+    }
+
+    @Test func aDormantTableClosesNothing() throws {
+        let ruleset = try listed(byHand.replacing(#""handle": 1"#, with: #""handle": 1, "flags": "dormant""#))
+        #expect(exposure(8080, in: ruleset) == .open)
     }
 
     @Test func aTableThatBothProgramsUseIsChangedByEachInItsOwnChains() throws {
@@ -231,10 +251,31 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(outdated.lostBridges.isEmpty)
     }
 
+    @Test mutating func aBridgeWhoseMasqueradingIsSwitchedOffGetsNone() {
+        facts.bridges.append(.init(name: "podman0", subnet: IPRange(around: IPAddress(bits: 0x0A58_0001), prefix: 16)))
+        #expect(HostPlan(Ruleset(), facts).lostBridges == facts.bridges)
+        facts.engineMasquerades = false
+        #expect(HostPlan(Ruleset(), facts, lostBefore: facts.bridges).lostBridges.map(\.name) == ["gulpb0a4801"])
+    }
+
     @Test mutating func anAddressWithMoreTextStaysOutOfTheRules() {
         let before = HostPlan(saved(ufw), facts).chains
         facts.nodes?.append("203.0.113.3\0 more")
         #expect(HostPlan(saved(ufw), facts).chains == before)
+    }
+
+    @Test(arguments: [
+        ("-A own -i podman0 -j ACCEPT\n-A own -j DROP", false),
+        ("-A own -i podman0 -p tcp --dport 25 -j DROP", true),
+        ("-A own -s 172.17.0.0/16 -j REJECT", true),
+        ("-A own -i docker0 -j DROP\n-A own -i gulpb+ -j DROP", false),
+        ("-A DOCKER -o docker0 -j DROP", false),
+    ])
+    func aBanThatNamesOnlyTheEnginesBridgeKeepsContainersThere(rules: String, isObstacle: Bool) {
+        var ruleset = saved("*filter\n:FORWARD DROP [0:0]\n:own - [0:0]\n:DOCKER - [0:0]\n\(rules)\nCOMMIT")
+        #expect(ruleset.tableBanningOnlyEngineBridges == (isObstacle ? "ip filter" : nil))
+        ruleset.tables[0].family = "ip6"
+        #expect(ruleset.tableBanningOnlyEngineBridges == nil)
     }
 
     @Test func dockerGetsItsChainsBack() throws {
@@ -245,6 +286,16 @@ private func listed(_ text: String) throws -> Ruleset {
             chains.restoring(in: saved(engine)) == [
                 .iptables(isLegacy: false, isSix: false, table: "filter", lines: ["-N DOCKER"])
             ])
+    }
+
+    @Test func withoutAListingOurTablesAreLoadedOnlyAfterAChange() {
+        var blind = BlindRestore<Int>()
+        let start = ContinuousClock.now
+        #expect(blind.isDue(1, at: start))
+        blind.noteLoad(2, at: start)
+        #expect(!blind.isDue(2, at: start + .seconds(4)))
+        #expect(blind.isDue(3, at: start + .seconds(4)))
+        #expect(blind.isDue(2, at: start + .seconds(300)))
     }
 
     @Test func theRulesOfOurScriptsAreCounted() {

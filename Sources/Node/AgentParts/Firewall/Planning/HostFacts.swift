@@ -33,8 +33,18 @@ struct HostFacts: Equatable, Sendable {
     var nodes: [String]?
     /// Whether an interface of the containers' network is there.
     var usesSubnets = false
+    /// False if the owner has switched masquerading off on the engine's own bridge.
+    var engineMasquerades = true
+    /// The ports of the agent, its queues, the door and the components, which containers may call at this node.
+    var servicePorts: [ClosedRange<Int>] = []
 
     var bridgeNames: [String] { [ContainerSubnet.bridgePrefix + "*"] + engineBridges }
+
+    /// The addresses of loopback, the containers and the other nodes. A rule that admits only these opens no port to visitors.
+    var insiders: AddressSet {
+        let all: [String] = ["127.0.0.0/8", "::1"] + bridges.map { $0.subnet.description } + (nodes ?? [])
+        return all.reduce(AddressSet()) { $0.union(AddressSet(of: $1)) }
+    }
 
     func bridge(of container: IPAddress) -> Bridge? { bridges.first { $0.subnet.contains(container) } }
 }
