@@ -22,6 +22,8 @@ package struct ClusterEntry: Record {
     package var voters: [KnownMachine]?
     /// The addresses for DNS; nil in a cluster without public doors.
     package var addresses: [String]?
+    /// The further ones of IPv6, once a report has named them.
+    package var ipv6Addresses: [String]?
     package var domain: String?
     /// Whether the cluster has an ACME service.
     package var hasAcme: Bool?
@@ -56,6 +58,7 @@ package struct ClusterEntry: Record {
     package mutating func follow(_ report: GrowthReport) {
         addresses = report.addresses ?? addresses
         url = report.addresses?.first.map(ClusterRecord.url) ?? url
+        ipv6Addresses = report.ipv6Addresses
         domain = report.domain
         hasAcme = report.hasAcme
     }
@@ -65,7 +68,8 @@ package struct ClusterEntry: Record {
 
     /// The records that the domain needs, as lines of a zone file.
     package var dns: [String]? {
-        domain.map { Entrance(addresses: addresses ?? [], isLasting: false).dnsRecords(for: "*." + $0) }
+        let all = (addresses ?? []) + (ipv6Addresses ?? [])
+        return domain.map { Entrance(addresses: all, isLasting: false).dnsRecords(for: "*." + $0) }
     }
 }
 

@@ -77,6 +77,8 @@ package struct GrowthReport: Record {
     package var machines: [KnownMachine]?
     /// The addresses for DNS.
     package var addresses: [String]?
+    /// In a cluster of servers, the doors' further addresses of IPv6.
+    package var ipv6Addresses: [String]?
     package var domain: String?
     package var hasAcme: Bool?
     /// In a cluster of servers, all that keeps the private network from working.

@@ -49,6 +49,7 @@ struct RouteSurvey {
             guard let record = stored.value, view.admissions.checked(record, of: name).isDoor else { continue }
             doorNodes[name] = stored.createRevision
             addresses.append(record.address)
+            if let ipv6 = record.doorIPv6, !ipv6.contains("/") { addresses.append(ipv6) }
             if view.admissions.roles?[name] != .voter { workers.insert(name) }
         }
         let serving = doorNodes.keys.compactMap { view.doors[$0]?.value }.filter(\.isServing)

@@ -68,6 +68,8 @@ package struct DomainStatus: Codable, Sendable {
     package var proxyProtocol: Bool?
     /// Whether the doors are told to listen on IPv6 too; absent if nobody has chosen.
     package var ipv6: Bool?
+    /// The doors' further addresses of IPv6; absent if there are none.
+    package var ipv6Addresses: [String]?
     /// The page's URLs at the doors.
     package var page: [String] = []
     /// The lines of a zone file that the domain needs.

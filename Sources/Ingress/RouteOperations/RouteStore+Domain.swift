@@ -16,12 +16,14 @@ extension RouteStore {
             ending: RouteNames(state.domain, addresses: addresses).endings.first, addresses: addresses,
             isLasting: state.entrance?.isLasting ?? false)
         status.ipv6 = state.domain.ipv6
+        let further = inventory.outerIPv6Addresses
+        status.ipv6Addresses = further.isEmpty ? nil : further
         if state.isBehindProxies {
             status.trustedProxies = state.domain.trustedProxies
             status.proxyProtocol = state.domain.proxyProtocol
         }
         if let domain = status.domain {
-            let doors = Entrance(addresses: addresses.filter(IPNetwork.isAddress), isLasting: status.isLasting)
+            let doors = Entrance(addresses: addresses.filter(IPNetwork.isAddress) + further, isLasting: status.isLasting)
             status.dns = doors.dnsRecords(for: "*." + domain)
         }
         for host in state.pageHosts where !state.pageAddresses.isEmpty {
@@ -127,9 +129,10 @@ extension RouteStore {
 
 extension HostState {
     /// Returns the records that lead a host to the entrance; nil for an IP address or a name of the wildcard DNS service.
-    func dnsRecords(for host: String) -> [String]? {
+    func dnsRecords(for host: String, adding further: [String]) -> [String]? {
         let service = domain.wildcardService ?? DomainSettings.standardService
-        guard let entrance, !IPNetwork.isAddress(host), !host.hasSuffix("." + service) else { return nil }
+        guard var entrance, !IPNetwork.isAddress(host), !host.hasSuffix("." + service) else { return nil }
+        entrance.addresses += further
         let wildcard = domain.domain.map { "*." + $0 }
         return entrance.dnsRecords(for: CertificateFacts.names(covering: host).first { $0 == wildcard } ?? host)
     }

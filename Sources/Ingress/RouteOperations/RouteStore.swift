@@ -47,6 +47,7 @@ package struct RouteStore: RouteAccess {
         -> [RouteSummary]
     {
         let organisation = assembly.organisation ?? Ownership.standard
+        let ipv6Addresses = inventory.outerIPv6Addresses
         return assembly.specification.components.flatMap { component in
             (component.routes ?? []).map { route in
                 var row = RouteSummary(address: route.address, organisation: organisation)
@@ -59,7 +60,7 @@ package struct RouteStore: RouteAccess {
                 row.servers =
                     targets.first { $0.component == component.name && $0.port == row.port }?.servers.count ?? 0
                 row.certificate = inventory.record(of: route, in: assembly)?.served
-                row.dns = route.host.flatMap(inventory.hosts.dnsRecords(for:))
+                row.dns = route.host.flatMap { inventory.hosts.dnsRecords(for: $0, adding: ipv6Addresses) }
                 row.problems = inventory.problems(of: route, in: assembly)
                 row.messages = row.problems.map(\.sentence)
                 return row

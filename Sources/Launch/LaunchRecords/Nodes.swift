@@ -27,6 +27,8 @@ public struct NodeRecord: Record {
     public var fillingDisk: FullDisk?
     /// The TCP ports that the node's door holds, and no instance can have.
     public var doorPorts: [Int]?
+    /// The machine's public IPv6 address, while its door listens there.
+    package var doorIPv6: String?
     /// nil unless its gulpd runs as root from the Debian package, of release 0.4 or later.
     public var system: NodeSystem?
     /// nil while the private network and the walls are off, or if its gulpd cannot follow them.

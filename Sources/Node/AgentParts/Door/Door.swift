@@ -35,6 +35,14 @@ package final class Door: AgentPart {
     /// nil until the door has had its first turn.
     var sight: DoorSight? { served.withLock { $0 } }
 
+    /// The address for an AAAA record; nil unless the door serves HTTPS by IPv6.
+    package var ipv6Address: String? {
+        guard let sight, sight.layout.sixPorts?.contains(sight.settings.https.port) == true,
+            let listing = try? readSmallFile("/proc/net/if_inet6")
+        else { return nil }
+        return PublicIPv6.address(in: String(decoding: listing, as: UTF8.self))
+    }
+
     package var methods: [RPCMethod] { [RPCMethod(path: RequestLog.method)] }
 
     package func makeService(firstMethod: Int) -> (any RPCLoopService)? { RequestLogService(logs) }

@@ -1,5 +1,6 @@
 import EtcdClient
 import HostModel
+import HostPort
 import LaunchModel
 
 /// Turns routes into the addresses that people open.
@@ -22,6 +23,27 @@ extension Inventory {
         // A door that is down has no report, and comes last.
         let silent = nodes.filter { $0.value.value.isDoor && doors[$0.key] == nil }.keys.sorted()
         return (checkedDoors.map(\.key) + silent).compactMap { nodes[$0]?.value.address }
+    }
+
+    /// Whether the engine keeps the cluster's addresses and its firewall in a cloud.
+    var hasCloudEntrance: Bool { hosts.entrance.map { $0.servers == nil } ?? false }
+
+    /// The further addresses for DNS, beside ``outerAddresses``.
+    package var outerIPv6Addresses: [String] { nodes.keys.sorted().compactMap { outerIPv6Address(of: $0) } }
+
+    /// Returns the IPv6 address of a door that DNS names by IPv4. A cloud's firewall admits no visitor there.
+    func outerIPv6Address(of node: String) -> String? {
+        guard !hasCloudEntrance, let record = nodes[node]?.value, record.isDoor, let address = record.doorIPv6,
+            address.contains(":"), IPNetwork.isAddress(address), let first = outerAddress(of: node),
+            !first.contains(":")
+        else { return nil }
+        return address
+    }
+
+    /// Returns the address at which visitors reach a door outside a cloud.
+    func outerAddress(of node: String) -> String? {
+        guard let entrance = hosts.entrance else { return nodes[node]?.value.address }
+        return entrance.servers?[node]
     }
 
     /// Returns a route's URL with the ports of the first door, such as `https://shop.example.com/api`.

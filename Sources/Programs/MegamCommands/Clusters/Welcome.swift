@@ -4,7 +4,7 @@ import ClusterPlanning
 /// The last words of `clusters create` and `clusters login`: what to put into DNS, and how to get in.
 struct Welcome: Encodable {
     private enum CodingKeys: CodingKey {
-        case name, url, link, authorityFile, isLoggedIn, addresses, dns, page, recoveryKey, doors
+        case name, url, link, authorityFile, isLoggedIn, addresses, ipv6Addresses, dns, page, recoveryKey, doors
     }
 
     private let name: String
@@ -13,6 +13,7 @@ struct Welcome: Encodable {
     private let authorityFile: String
     private let isLoggedIn: Bool
     private let addresses: [String]?
+    private let ipv6Addresses: [String]?
     private let dns: [String]?
     private let page: String?
     var recoveryKey: String?
@@ -30,6 +31,7 @@ struct Welcome: Encodable {
         self.authorityFile = authorityFile
         self.isLoggedIn = isLoggedIn
         addresses = entry.addresses
+        ipv6Addresses = entry.ipv6Addresses
         dns = entry.dns
         page = entry.page
         hasAcme = entry.hasAcme == true
@@ -69,7 +71,8 @@ struct Welcome: Encodable {
         if let dns {
             lines += ["Put this into DNS, unless it is there:"] + dns.map { "    \($0)" }
         } else if let addresses {
-            lines.append("In DNS, point the names of your routes at \(addresses.joined(separator: ", ")).")
+            let all = addresses + (ipv6Addresses ?? [])
+            lines.append("In DNS, point the names of your routes at \(all.joined(separator: ", ")).")
         }
         if addresses != nil, !hasAcme {
             lines.append("For certificates that browsers trust, run: megam certificates acme set letsencrypt --agree")
