@@ -503,7 +503,7 @@ addWing(
         .library(
             "Containers",
             imports: """
-                AgentCore CGuard ChildProcess ComponentFiles Controllers Digests EtcdClient GRPC Guard HostPort
+                AgentCore Bundles CGuard ChildProcess ComponentFiles Controllers Digests EtcdClient GRPC Guard HostPort
                 Isolation LaunchModel NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix NodeKit Retry RunModel Shares
                 TLS Waiting WebClient
                 """),

@@ -28,10 +28,12 @@ package struct WayReport: Record {
 package struct NodeCheck: Record {
     /// The request.
     package struct Query: Record {
-        /// Limits the test to the ways of this assembly's visitors; nil for all ways, and the disks.
+        /// Limits the test to the ways of this assembly's visitors; nil for all ways, the disks and a container.
         package var assembly: String?
         /// A door first waits a moment until it has the routes of this revision of the store.
         package var routesRevision: Int64?
+        /// The ports that the node is to judge by its owner's firewall.
+        package var ports: [PortVerdict.Place]?
 
         package init(assembly: String? = nil, routesRevision: Int64? = nil) {
             self.assembly = assembly
@@ -69,6 +71,10 @@ package struct NodeCheck: Record {
     package var omitted = 0
     package var barriers: [WayReport.Barrier] = []
     package var disks: [Disk] = []
+    /// The verdicts on those of the query's ports that it could judge.
+    package var ports: [PortVerdict] = []
+    /// nil on a node without a container engine.
+    package var container: ContainerTest?
 
     package init(at time: Timestamp) { (askedAt, answeredAt) = (time, time) }
 

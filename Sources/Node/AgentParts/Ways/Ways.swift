@@ -14,7 +14,7 @@ import Waiting
 /// ```
 ///
 /// `NodeSight`, `Probe`, `WayLedger`, `FilterListing` and `MachineNetwork` decide without I/O. The engine combines the nodes' reports,
-/// and finds the node at fault.
+/// and finds the node at fault. For `megam doctor`, `NodeExamination` adds a real container and the owner's rules for ports.
 ///
 /// **Promises.**
 /// - A probe changes nothing, and resets its connection before an application can accept it.
@@ -34,6 +34,7 @@ package final class Ways: AgentPart {
     private let context: NodeContext
     private let survey: NodeSurvey
     private let tester: WayTester
+    private let examination: NodeExamination
     private let disks: @Sendable () async -> [NodeCheck.Disk]
     private let latest = Mutex(WayReport())
     private let openChecks = Mutex(0)
@@ -49,6 +50,7 @@ package final class Ways: AgentPart {
         self.disks = disks
         survey = NodeSurvey(context, parts: parts, engine: engine, tunnel: tunnel)
         tester = WayTester(context, engine: engine)
+        examination = NodeExamination(context, parts: parts, engine: engine)
     }
 
     /// The report for the node's record; nil while all is well.
@@ -102,11 +104,15 @@ package final class Ways: AgentPart {
         if let revision = query.routesRevision, context.configuration.isDoor {
             _ = try? await poll(every: .milliseconds(20), atMost: Self.doorPatience) { survey.doorRevision >= revision }
         }
+        async let container = query.assembly == nil ? examination.testContainer() : nil
+        async let ports = examination.judge(query.ports ?? [])
         let sight = await survey.sight(doubtingRing: false, renewingRing: query.assembly == nil)
         let probes = sight.probes(for: query.assembly.map(NodeSight.Purpose.visitors) ?? .everything)
         (check.ways, check.barriers) = await tester.test(Array(probes.prefix(NodeCheck.mostWays)), in: sight)
         check.omitted = probes.count - check.ways.count
         if query.assembly == nil { check.disks = await disks() }
+        check.container = await container
+        check.ports = await ports
         check.answeredAt = .now
         return check
     }

@@ -29,8 +29,28 @@ package struct ClusterCheck: Codable, Sendable {
         case noAnswer = "no-answer"
     }
 
+    /// A port at which a node expects callers from outside.
+    package struct Port: Codable, Sendable {
+        /// The instance that publishes it; nil for a port of the door.
+        package var instance: InstanceID?
+        package var verdict: PortVerdict
+        /// The firewall that the cluster keeps in its cloud does not open it to the internet.
+        package var isClosedByCloud = false
+    }
+
+    /// An address at which visitors arrive, and its TCP ports.
+    package struct Door: Codable, Sendable {
+        /// nil if the cluster does not know to which of a cloud's machines the address leads.
+        package var node: String?
+        /// An IP address, or a node's host name.
+        package var address: String
+        package var ports: [Int]
+    }
+
     package struct Node: Codable, Sendable {
         package var name: String
+        /// The node's own address, and the version of its gulpd.
+        package var address = "", version = ""
         package var gap: Gap?
         /// The error of the call, for ``Gap/noAnswer``.
         package var detail: String?
@@ -38,6 +58,9 @@ package struct ClusterCheck: Codable, Sendable {
         /// The number of further ways, which were not tested.
         package var omitted = 0
         package var disks: [NodeCheck.Disk] = []
+        package var ports: [Port] = []
+        /// nil on a node without a container engine.
+        package var container: ContainerTest?
         /// How far its clock is ahead of the one that ``ClusterCheck/time`` is from, and the largest error of that.
         package var clockAheadMilliseconds, clockErrorMilliseconds: Int64?
     }
@@ -46,6 +69,7 @@ package struct ClusterCheck: Codable, Sendable {
     package var time: Timestamp
     /// In the order of their names.
     package var nodes: [Node]
+    package var doors: [Door] = []
 }
 
 /// An agent's answer, or the reason why there is none.
@@ -59,15 +83,23 @@ struct NodeAnswer: Sendable {
 extension LaunchStore {
     private static let mostCallsAtOnce = 32
 
-    /// Lets each node test all its ways now, and adds its clock and disks.
+    /// Lets each node test all its ways now, and start a container. It adds their clocks, disks and ports.
     package func checkNodes() async throws -> ClusterCheck {
-        let inventory = try await inventory(Inventory.clusterRanges)
-        let answers = await ask(Array(inventory.nodes.keys), in: inventory, NodeCheck.Query())
-        return ClusterCheck(inventory, answers, at: .now)
+        let inventory = try await inventory(
+            Inventory.clusterRanges + [.prefix(Keys.doors)] + Inventory.entranceRanges)
+        let ports = inventory.outerPorts
+        let places = ports.mapValues { $0.map(\.verdict.place) }
+        let answers = await ask(Array(inventory.nodes.keys), in: inventory, NodeCheck.Query(), judging: places)
+        var check = ClusterCheck(inventory, answers, at: .now)
+        check.add(ports, judgedIn: answers, of: inventory)
+        return check
     }
 
     /// Asks those of the nodes that are up and can probe.
-    func ask(_ nodes: [String], in inventory: Inventory, _ query: NodeCheck.Query) async -> [String: NodeAnswer] {
+    func ask(
+        _ nodes: [String], in inventory: Inventory, _ query: NodeCheck.Query,
+        judging ports: [String: [PortVerdict.Place]] = [:]
+    ) async -> [String: NodeAnswer] {
         await withTaskGroup(of: (String, NodeAnswer).self) { group in
             var answers: [String: NodeAnswer] = [:]
             let able = nodes.filter {
@@ -76,7 +108,9 @@ extension LaunchStore {
             for (index, name) in able.enumerated() {
                 if index >= Self.mostCallsAtOnce, let (node, answer) = await group.next() { answers[node] = answer }
                 let address = inventory.nodes[name]?.value.agentAddress ?? ""
-                group.addTask { (name, await ask(name, at: address, query)) }
+                var own = query
+                own.ports = ports[name].map { Array($0.prefix(PortVerdict.mostPorts)) }
+                group.addTask { [own] in (name, await ask(name, at: address, own)) }
             }
             for await (node, answer) in group { answers[node] = answer }
             return answers
@@ -90,7 +124,7 @@ extension LaunchStore {
             defer { Task { await agent.close() } }
             answer.askedAt = .now
             let json = try await agent.unary(
-                path: NodeCheck.method, message: query.json, timeout: .seconds(query.assembly == nil ? 20 : 10))
+                path: NodeCheck.method, message: query.json, timeout: .seconds(query.assembly == nil ? 24 : 10))
             answer.answeredAt = .now
             answer.check = try NodeCheck(json: json)
         } catch {
@@ -113,6 +147,7 @@ extension ClusterCheck {
             }
             guard let check = answer.check else { return Node(name: name, gap: .noAnswer, detail: answer.failure) }
             var node = Node(name: name, omitted: check.omitted, disks: Array(check.disks.prefix(Self.mostDisks)))
+            node.container = check.container.map { ContainerTest($0.outcome, detail: $0.detail) }
             node.ways = check.ways.prefix(NodeCheck.mostWays).map { result in
                 Result(result, on: name, faults[name]?.first { $0.result == result })
             }
