@@ -705,9 +705,9 @@ addWing(
         .tests(
             "ProgramsTests",
             imports: """
-                AgentAPI ArgumentParser Certificates EtcdClient GRPC GatewayClient LaunchModel MegamCommands
-                MegamdFlags MemberIdentity MemberProcess NIOCore NIOPosix Operations Raft Refusals SeededRandom
-                TestSupport Transport Voters
+                AgentAPI ArgumentParser Certificates CloudModel ClusterPlanning EtcdClient GRPC GatewayClient HostModel
+                LaunchModel MegamCommands MegamdFlags MemberIdentity MemberProcess NIOCore NIOPosix Operations Raft
+                Refusals RouteOperations SeededRandom TestSupport Transport Voters
                 """),
     ])
 

@@ -1,5 +1,6 @@
 """Clusters on a person's own servers: the checks, the journey, growing and shrinking, a restore, and giving the servers back."""
 
+import json
 import re
 import shutil
 import subprocess
@@ -139,6 +140,9 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
     print(f"three servers are a cluster after {time.monotonic() - began:.0f} s")
     addresses = [laptop.cloud.public_address(machine) for machine in (anna, berta)]
     assert made["addresses"] == addresses and made["isLoggedIn"] and len(made["recoveryKey"]) == 64
+    assert made["checkup"]["servers"] == "ok", made["checkup"]
+    through_gateway = json.loads(laptop.megam("doctor", "-o", "json", code=None).stdout)["findings"]
+    assert {each["node"] for each in through_gateway if (each["topic"], each["result"]) == ("container", "ok")} == {"anna", "berta", "clara"}
     assert roles(laptop) == dict.fromkeys(["anna", "berta", "clara"], "voter")
     assert laptop.megam("clusters", "ssh", "shop", "--machine", "berta", "--", "id", "-un").stdout == "root\n"
 

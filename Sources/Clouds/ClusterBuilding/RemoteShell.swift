@@ -33,6 +33,11 @@ package struct RemoteShell: Sendable {
         try read(await run("report on the cluster", "\(Self.megam) report"))
     }
 
+    /// Lets all nodes check themselves, and returns the JSON that `megam doctor` judges.
+    package func facts() async throws(BuildProblem) -> String {
+        try await run("check the nodes", "\(Self.megam) facts")
+    }
+
     func roster() async throws(BuildProblem) -> NodeRoster {
         try read(await run("list the nodes", "\(Self.localMegam) nodes -o json"))
     }

@@ -23,7 +23,8 @@ extension RouteStore {
             status.proxyProtocol = state.domain.proxyProtocol
         }
         if let domain = status.domain {
-            let doors = Entrance(addresses: addresses.filter(IPNetwork.isAddress) + further, isLasting: status.isLasting)
+            let doors = Entrance(
+                addresses: addresses.filter(IPNetwork.isAddress) + further, isLasting: status.isLasting)
             status.dns = doors.dnsRecords(for: "*." + domain)
         }
         for host in state.pageHosts where !state.pageAddresses.isEmpty {

@@ -120,7 +120,6 @@ public final class Agent: Sendable {
         let usual = try await Parts.all(
             context, walled: walled, commands: commands, volumes: volumes, runtimes: runtimes)
         let ways = Ways(context, beside: usual, tunnel: { network?.report }, disks: { await disks.usage() })
-        let door = usual.compactMap { $0 as? Door }.first
         let further: [(any AgentPart)?] = [collection, volumes, network, ways]
         let parts = usual + further.compactMap(\.self)
         await isolation?.start()
@@ -200,7 +199,7 @@ public final class Agent: Sendable {
                 record.fullDisk = await disks.fullDisk()
                 record.fillingDisk = await disks.filling
                 record.doorPorts = context.doorPorts
-                record.doorIPv6 = door?.ipv6Address
+                for case let door as Door in parts { record.doorIPv6 = door.ipv6Address }
                 record.system = context.system
                 record.isolationGaps = isolation?.gaps
                 record.network = network?.report

@@ -59,7 +59,8 @@ package struct TestContainer: Sendable {
     /// The restrictions are those of an organisation without permissions.
     private func settings(of image: ImageName) -> ContainerSettings {
         var settings = ContainerSettings(image: image)
-        settings.entrypoint = ["/bin/sh", "-c", Self.script]
+        settings.entrypoint = ["/bin/sh"]
+        settings.cmd = ["-c", Self.script]
         settings.user = "0:0"
         settings.env = ["PATH=/usr/bin:/bin"]
         settings.labels = labels

@@ -113,6 +113,18 @@ def test_a_rule_on_the_calling_node_is_named(shop: Shop, number: int, hook: str,
         shop.await_fault(host.name, rule)
 
 
+def test_doctor_starts_a_container_on_each_node_and_names_the_rule_before_a_door(shop: Shop) -> None:
+    def findings(topic: str, result: str) -> list[dict[str, Any]]:
+        checkup = json.JSONDecoder().raw_decode(shop.megam("doctor", "--json", check=False))[0]
+        return [each for each in checkup["findings"] if (each["topic"], each["result"]) == (topic, result)]
+
+    wait_until(lambda: {each["node"] for each in findings("container", "ok")} >= {"vm2", "vm3"}, "the test containers")
+    for engine in shop.engines.values():
+        assert b"megam-doctor" not in engine.call("GET", "/containers/json?all=1") + engine.call("GET", "/images/json")
+    with shop.dropping(shop.first, "input", "tcp dport 443 drop"):
+        assert any("tcp dport 443 drop" in each["text"] and each["node"] == "vm1" for each in findings("way", "failed"))
+
+
 def test_a_node_that_forwards_nothing_is_named(shop: Shop) -> None:
     inside(shop.near, "sysctl", "net.ipv4.ip_forward=0")
     try:

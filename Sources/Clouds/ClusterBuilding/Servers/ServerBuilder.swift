@@ -99,7 +99,9 @@ package struct ServerBuilder: Sendable {
 
     /// Takes a new cluster to its first login. Returns that, the doors as this computer finds them, and the recovery key if
     /// this call has made the cluster ready.
-    package mutating func create() async throws -> (
+    ///
+    /// - Parameter examine: checks the installed cluster through a voter.
+    package mutating func create(examine: (RemoteShell, [DoorSighting]) async -> Void) async throws -> (
         visit: GatewayVisitor.Visit, doors: [DoorSighting], recoveryKey: String?
     ) {
         if record.step == .installing, let first = servers.first {
@@ -121,6 +123,7 @@ package struct ServerBuilder: Sendable {
         }
         // All that takes time comes before the key, which a repeated command would not print.
         let doors = await lookAtDoors(of: servers)
+        await examine(RemoteShell(target, shell), doors)
         let visit = try await logIn(at: target, mayRepeat: doors.contains { $0.answer == .accepted })
         guard record.step != .ready else { return (visit, doors, nil) }
         (record.authority, record.link, record.restoration) = (visit.authority, visit.link, nil)
@@ -253,6 +256,9 @@ package struct ServerBuilder: Sendable {
         }
         return entry
     }
+
+    /// Finds a voter that answers.
+    package func voterShell() async throws -> RemoteShell { try await RemoteShell(voter(), shell) }
 
     private func voter() async throws -> ShellTarget {
         try await MachineFinder(entry(), shell: shell) { [] }.target(nil)

@@ -49,7 +49,8 @@ package struct ServerFacts: Sendable {
         directPorts.filter { isVoter || $0 != 2380 } + [innerPort]
     }
 
-    static func isPrivate(_ address: String) -> Bool { privateRanges.contains { $0.contains(address) } }
+    /// Whether an IP address is of a range that the internet does not route.
+    package static func isPrivate(_ address: String) -> Bool { privateRanges.contains { $0.contains(address) } }
 
     func text(_ name: String) -> String? { values[name]?.first }
 

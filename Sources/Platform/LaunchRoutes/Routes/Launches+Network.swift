@@ -15,7 +15,8 @@ extension Launches {
             ).described(
                 "A feature goes `on` only from a `preview` without problems or crossings, unless `force` is set."),
             .json(
-                .get, "/v2/checks", "Lets all nodes test their ways and a container, and shows their clocks, disks and ports.",
+                .get, "/v2/checks",
+                "Lets all nodes test their ways and a container, and shows their clocks, disks and ports.",
                 access: .admin
             ) {
                 call in

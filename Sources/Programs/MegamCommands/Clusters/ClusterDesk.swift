@@ -84,9 +84,10 @@ struct ClusterDesk: Printing {
     /// - Parameters:
     ///   - visit: nil if a platform has tried the login.
     ///   - doors: the web ports of a cluster of servers, if they were tried already.
+    ///   - checkup: nil unless the cluster has just been built from here.
     func welcome(
         to entry: ClusterEntry, _ visit: GatewayVisitor.Visit?, replacingLogin: Bool, recoveryKey: String? = nil,
-        doors: [DoorSighting]? = nil
+        doors: [DoorSighting]? = nil, checkup: Checkup? = nil
     ) async throws {
         let authority = try files.path(entry.name, "crt")
         try files.write(Array((visit?.authority ?? entry.authority ?? "").utf8), to: authority)
@@ -102,6 +103,7 @@ struct ClusterDesk: Printing {
         var welcome = Welcome(entry, visit, authorityFile: authority, isLoggedIn: isLoggedIn)
         welcome.recoveryKey = recoveryKey
         welcome.doors = doors
+        welcome.checkup = checkup
         if doors == nil, let servers = entry.servers, visit?.session == nil {
             welcome.doors = await DoorCheck(shell: try shell(of: entry.name), jump: entry.jump).look(at: servers)
         }

@@ -163,7 +163,7 @@ struct ClustersCommand: ParsableCommand {
     struct Inside: StoreCommand {
         enum Errand: String, ExpressibleByArgument {
             case takeOver = "take-over"
-            case report, enrol, revive, refill, advertise
+            case report, enrol, revive, refill, advertise, facts
 
             case standDown = "stand-down"
         }
@@ -191,6 +191,9 @@ struct ClustersCommand: ParsableCommand {
                 try await cluster.revive(on: machine)
             case .advertise:
                 try await cluster.advertise(ServerHandover(json: Array(FileHandle.standardInput.readToEnd() ?? Data())))
+            case .facts:
+                let facts = try await CheckupFacts(askingIn: session)
+                try session.console.write(Array(JSONEncoder().encode(facts)))
             case .refill: try await session.console.write(cluster.refill().json)
             }
         }

@@ -82,7 +82,19 @@ struct LaptopCreator: ClusterCreator {
     func welcome(to name: String, after builder: ClusterBuilder, recoveryKey: String?) async throws {
         let login =
             if let visit = builder.visit { visit } else { try await desk.visit(by: desk.finder(for: name, of: self)) }
-        try await desk.welcome(to: entry(of: name), login, replacingLogin: false, recoveryKey: recoveryKey)
+        let checkup = await examine(name)
+        try await desk.welcome(
+            to: entry(of: name), login, replacingLogin: false, recoveryKey: recoveryKey, checkup: checkup)
+    }
+
+    private func examine(_ name: String) async -> Checkup {
+        do {
+            let finder = try await desk.finder(for: name, of: self)
+            let voter = try await RemoteShell(finder.target(nil), desk.shell(of: name))
+            return await ReadinessCheck(desk: desk).run(asking: voter).checkup
+        } catch {
+            return Checkup(unasked: error)
+        }
     }
 
     func entry(of name: String) throws -> ClusterEntry {

@@ -3,6 +3,7 @@ import CloudOperations
 import ClusterBuilding
 import ClusterPlanning
 import HostPort
+import Operations
 
 /// Creates, grows and destroys the clusters on a person's own servers. It keeps their records beside those of clouds.
 struct ServerCreator {
@@ -92,19 +93,28 @@ struct ServerCreator {
         } else if !start.step.isFinal {
             progress.tell(ClusterSummary(start).doing)
         }
+        var checkup: Checkup?
         let (visit, doors, key) = try await explaining(
             outcome: "Repeat the command to go on, or run megam clusters destroy \(start.name)."
-        ) { try await builder.create() }
+        ) {
+            try await builder.create { voter, doors in
+                let check = ReadinessCheck(desk: desk, triedAddresses: Set(doors.map(\.address)))
+                checkup = await check.run(asking: voter).checkup
+            }
+        }
         for warning in builder.record.warnings { desk.console.complain(printable("warning: \(warning)")) }
         try await desk.welcome(
             to: visit.entry, visit, replacingLogin: false, recoveryKey: start.restoration == nil ? key : nil,
-            doors: doors)
+            doors: doors, checkup: checkup)
         return builder.record
     }
 
-    /// Returns the servers when they are nodes.
-    func add(_ choice: Choice, to name: String, asVoters: Bool, packages: String?) async throws -> [Server] {
+    /// Returns the servers when they are nodes, and a line for each that says whether it is ready.
+    func add(_ choice: Choice, to name: String, asVoters: Bool, packages: String?) async throws
+        -> (servers: [Server], lines: [String])
+    {
         var added: [Server] = []
+        var lines: [String] = []
         try await laptop.locking(name) {
             guard var record = try desk.files.read(name), record.servers != nil, record.step == .ready else {
                 throw CommandFailure(
@@ -124,8 +134,35 @@ struct ServerCreator {
             for warning in DoorSighting.warnings(about: await builder.lookAtDoors(of: added)) {
                 desk.console.complain(printable("warning: \(warning)"))
             }
+            lines = await examine(added, of: builder)
         }
-        return added
+        return (added, lines)
+    }
+
+    /// The faults of the older servers are left to `megam doctor`.
+    private func examine(_ added: [Server], of builder: ServerBuilder) async -> [String] {
+        let tried = Set((builder.record.servers ?? []).compactMap(\.publicAddress))
+        let check = ReadinessCheck(desk: desk, nodes: added.map(\.name), triedAddresses: tried)
+        let found: (checkup: Checkup, facts: CheckupFacts?)
+        do {
+            let voter = try await builder.voterShell()
+            found = await check.run(asking: voter)
+        } catch {
+            found = (Checkup(unasked: error), nil)
+        }
+        let doors = found.facts?.check?.doors ?? []
+        var lines: [String] = []
+        for server in added {
+            let own = found.checkup.about(server.name)
+            for remark in own.remarks { desk.console.complain(printable(remark)) }
+            var line = "\(server.name) has joined \(builder.record.name), and \(own.readiness)"
+            if let address = server.publicAddress {
+                let further = doors.filter { $0.node == server.name && $0.address != address }.map(\.address)
+                line += "; add \(([address] + further).joined(separator: " and ")) to DNS"
+            }
+            lines.append(line)
+        }
+        return lines
     }
 
     func destroy(_ name: String, isConfirmed: Bool, deletesData: Bool) async throws {

@@ -4,7 +4,8 @@ import ClusterPlanning
 /// The last words of `clusters create` and `clusters login`: what to put into DNS, and how to get in.
 struct Welcome: Encodable {
     private enum CodingKeys: CodingKey {
-        case name, url, link, authorityFile, isLoggedIn, addresses, ipv6Addresses, dns, page, recoveryKey, doors
+        case name, url, link, authorityFile, isLoggedIn, addresses, ipv6Addresses, dns, page, recoveryKey, doors,
+            checkup
     }
 
     private let name: String
@@ -19,6 +20,8 @@ struct Welcome: Encodable {
     var recoveryKey: String?
     /// The web ports of a cluster of servers, as this computer has found them.
     var doors: [DoorSighting]?
+    /// nil unless this computer has just built the cluster.
+    var checkup: Checkup?
     private let hasAcme: Bool
     private let isOutOfReach: Bool
     private let loginFailure: String?
@@ -61,7 +64,9 @@ struct Welcome: Encodable {
         } else if !closed.isEmpty {
             login += " But visitors may not get in:"
         }
-        var lines = ["\(name) is ready. \(login)"] + closed.map { "    \($0)" }
+        let remarks = closed + (checkup?.remarks ?? [])
+        var lines = ["\(name) \(checkup?.readiness ?? "is installed"). \(login)"] + remarks.map { "    \($0)" }
+        if checkup?.servers != .ok { lines.append("megam doctor checks it.") }
         if let recoveryKey {
             lines +=
                 Self.lines(aboutKey: recoveryKey) + [

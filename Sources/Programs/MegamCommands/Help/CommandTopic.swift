@@ -41,6 +41,7 @@ struct CommandTopic: Sendable {
             Row("Show what has happened", EventsCommand.self, HistoryCommand.self, RequestsCommand.self),
             Row("Show cron jobs and message queues", SchedulesCommand.self, QueuesCommand.self),
             Row("Show the cluster's health, or the cost of a loss", StatusCommand.self, WhatIfCommand.self),
+            Row("Test the nodes, DNS, ports and certificates now", DoctorCommand.self),
             Row("List incidents, and send alerts", IncidentsCommand.self, NotifyCommand.self)),
         CommandTopic(
             "Ingress and network",

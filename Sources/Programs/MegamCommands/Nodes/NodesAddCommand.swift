@@ -26,9 +26,6 @@ struct NodesAddCommand: ClustersSubcommand {
         }
         guard names.count == 1 else { throw CommandFailure(.usage, "--cluster: choose among \(some(names))") }
         let added = try await ServerCreator(laptop).add(choice, to: name, asVoters: voter, packages: packages)
-        try desk.print(added) {
-            added.map { "\($0.name) has joined \(name)" + ($0.publicAddress.map { "; add \($0) to DNS" } ?? "") + "\n" }
-                .joined()
-        }
+        try desk.print(added.servers) { added.lines.map { printable($0) + "\n" }.joined() }
     }
 }

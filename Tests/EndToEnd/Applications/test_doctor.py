@@ -1,0 +1,49 @@
+"""`megam doctor` looks at a cluster now: docs/operate/doctor.md."""
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from doors import Door, site_with_doors
+from harness import Processes, Server
+from launch_harness import Programs, freeze, thaw
+from waiting import Complaint, wait_until
+
+pytestmark = pytest.mark.gulpd_only("the checks need nothing of the store that other tests do not try")
+
+
+@pytest.fixture
+def door(server: Server, programs: Programs, processes: Processes) -> Iterator[Door]:
+    with site_with_doors(server, programs, processes, ["n1"], agents=1, engines=1, lease=30) as doors:
+        yield doors[0]
+
+
+def results(checkup: dict[str, Any], topic: str) -> list[str]:
+    return [each["result"] for each in checkup["findings"] if each["topic"] == topic]
+
+
+def test_doctor_passes_with_steps_left_and_names_a_frozen_door(door: Door, tmp_path: Path) -> None:
+    site, report = door.agent.site, tmp_path / "report.json"
+
+    def is_sound() -> bool | Complaint:
+        checkup = json.loads(site.megam("doctor", "-o", "json", expect=None).out)
+        return (checkup["servers"], results(checkup, "door")) == ("ok", ["ok", "ok"]) or Complaint(checkup)
+
+    wait_until(is_sound, "the node and its door to pass")
+    assert "megam offsite set" in site.megam("doctor").out
+    pids = door.haproxy_pids()
+    try:
+        for pid in pids:
+            freeze(pid)
+        said = site.megam("doctor", "--save", report, expect=1).out
+    finally:
+        for pid in pids:
+            thaw(pid)
+    assert "HAProxy on n1 does not serve" in said
+    saved = json.loads(report.read_text())
+    assert saved["checkup"]["servers"] == "failed" and list(saved["nodeVersions"]) == ["n1"]
+    assert results(saved["checkup"], "bucket") == ["todo"]
+    assert all(each.get("fix") for each in saved["checkup"]["findings"] if each["result"] == "failed")
+    assert "cannot be written" in site.megam("doctor", "--save", tmp_path / "no" / "folder", expect=1).text
