@@ -2,12 +2,14 @@
 package struct PortVerdict: Record {
     /// A port at one address of the node.
     package struct Place: Record {
-        package var port: NetworkPort
+        package var number: Int
+        package var isUDP: Bool
         /// An IPv6 address of the machine; nil for the node's IPv4 address.
         package var address: String?
 
-        package init(_ port: NetworkPort, at address: String? = nil) {
-            self.port = port
+        package init(number: Int, isUDP: Bool, address: String?) {
+            self.number = number
+            self.isUDP = isUDP
             self.address = address
         }
     }
