@@ -199,6 +199,7 @@ public final class Agent: Sendable {
                 record.fullDisk = await disks.fullDisk()
                 record.fillingDisk = await disks.filling
                 record.doorPorts = context.doorPorts
+                for case let door as Door in parts { record.doorIPv6 = door.ipv6Address }
                 record.system = context.system
                 record.isolationGaps = isolation?.gaps
                 record.network = network?.report

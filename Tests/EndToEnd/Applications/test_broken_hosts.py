@@ -120,6 +120,18 @@ def test_a_port_that_only_a_default_closes_is_named(shop: Shop) -> None:
         shop.await_fault("vm1", "policy drop")
 
 
+def test_doctor_starts_a_container_on_each_node_and_names_the_rule_before_a_door(shop: Shop) -> None:
+    def findings(topic: str, result: str) -> list[dict[str, Any]]:
+        checkup = json.JSONDecoder().raw_decode(shop.megam("doctor", "--json", check=False))[0]
+        return [each for each in checkup["findings"] if (each["topic"], each["result"]) == (topic, result)]
+
+    wait_until(lambda: {each["node"] for each in findings("container", "ok")} >= {"vm2", "vm3"}, "the test containers")
+    for engine in shop.engines.values():
+        assert b"megam-doctor" not in engine.call("GET", "/containers/json?all=1") + engine.call("GET", "/images/json")
+    with shop.dropping(shop.first, "input", "tcp dport 443 drop"):
+        assert any("tcp dport 443 drop" in each["text"] and each["node"] == "vm1" for each in findings("way", "failed"))
+
+
 def test_a_frozen_container_engine_is_named(shop: Shop) -> None:
     engine = shop.engines["vm3"].services[0]
     engine.send_signal(signal.SIGSTOP)

@@ -47,7 +47,8 @@ package struct ServerFacts: Sendable {
         directPorts.filter { isVoter || $0 != 2380 }
     }
 
-    static func isPrivate(_ address: String) -> Bool { privateRanges.contains { $0.contains(address) } }
+    /// Whether an IP address is of a range that the internet does not route.
+    package static func isPrivate(_ address: String) -> Bool { privateRanges.contains { $0.contains(address) } }
 
     func text(_ name: String) -> String? { values[name]?.first }
 

@@ -4,7 +4,8 @@ import ClusterPlanning
 /// The last words of `clusters create` and `clusters login`: what to put into DNS, and how to get in.
 struct Welcome: Encodable {
     private enum CodingKeys: CodingKey {
-        case name, url, link, authorityFile, isLoggedIn, addresses, dns, page, recoveryKey, doors
+        case name, url, link, authorityFile, isLoggedIn, addresses, ipv6Addresses, dns, page, recoveryKey, doors,
+            checkup
     }
 
     private let name: String
@@ -13,11 +14,14 @@ struct Welcome: Encodable {
     private let authorityFile: String
     private let isLoggedIn: Bool
     private let addresses: [String]?
+    private let ipv6Addresses: [String]?
     private let dns: [String]?
     private let page: String?
     var recoveryKey: String?
     /// The web ports of a cluster of servers, as this computer has found them.
     var doors: [DoorSighting]?
+    /// nil unless this computer has just built the cluster.
+    var checkup: Checkup?
     private let hasAcme: Bool
     private let isOutOfReach: Bool
     private let loginFailure: String?
@@ -30,6 +34,7 @@ struct Welcome: Encodable {
         self.authorityFile = authorityFile
         self.isLoggedIn = isLoggedIn
         addresses = entry.addresses
+        ipv6Addresses = entry.ipv6Addresses
         dns = entry.dns
         page = entry.page
         hasAcme = entry.hasAcme == true
@@ -59,7 +64,9 @@ struct Welcome: Encodable {
         } else if !closed.isEmpty {
             login += " But visitors may not get in:"
         }
-        var lines = ["\(name) is ready. \(login)"] + closed.map { "    \($0)" }
+        let remarks = closed + (checkup?.remarks ?? [])
+        var lines = ["\(name) \(checkup?.readiness ?? "is installed"). \(login)"] + remarks.map { "    \($0)" }
+        if checkup?.servers != .ok { lines.append("megam doctor checks it.") }
         if let recoveryKey {
             lines +=
                 Self.lines(aboutKey: recoveryKey) + [
@@ -69,7 +76,8 @@ struct Welcome: Encodable {
         if let dns {
             lines += ["Put this into DNS, unless it is there:"] + dns.map { "    \($0)" }
         } else if let addresses {
-            lines.append("In DNS, point the names of your routes at \(addresses.joined(separator: ", ")).")
+            let all = addresses + (ipv6Addresses ?? [])
+            lines.append("In DNS, point the names of your routes at \(all.joined(separator: ", ")).")
         }
         if addresses != nil, !hasAcme {
             lines.append("For certificates that browsers trust, run: megam certificates acme set letsencrypt --agree")
