@@ -6,6 +6,7 @@ import subprocess
 import pytest
 from gateway import Gateway, b64, same
 from harness import clean_environment, in_venv
+from snapshots import MakeCluster
 from waiting import wait_until
 
 key = b64("key")
@@ -144,6 +145,15 @@ def test_livez_and_readyz_tell_what_they_looked_at(make_cluster):
     status, text = member.http("/readyz")
     assert status == 503 and text.startswith("[-]data_corruption failed: alarm activated: CORRUPT\n[+]serializable_read ok")
     assert member.http("/livez")[0] == member.http("/readyz?exclude=data_corruption")[0] == 200
+
+
+@pytest.mark.gulpd_only("it has these pages since 3.5.11")
+def test_readyz_shows_a_change_of_an_alarm_as_soon_as_it_is_answered(make_cluster: MakeCluster) -> None:
+    member = make_cluster(1).start().members[0]
+    gateway = Gateway(member)
+    for action, status in [("ACTIVATE", 503), ("DEACTIVATE", 200)] * 100:
+        gateway.call("/v3/maintenance/alarm", {"action": action, "alarm": "CORRUPT"})
+        assert member.http("/readyz/data_corruption")[0] == status
 
 
 def test_the_hash_is_that_of_the_contents(make_cluster):

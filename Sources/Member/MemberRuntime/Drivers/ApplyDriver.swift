@@ -333,10 +333,9 @@ final class ApplyDriver: TurnWorker {
         let applied = try machine.apply(committed)
         stateSender.applied(committed)
         committed = []
-        // Publish before answering, so that a client finds its own write in `Status` and `/metrics`.
+        // Publish before answering, so that a client finds its own write in `Status`, `/metrics` and the health pages.
         metrics.count(applied.counts)
-        let (revision, keys) = (machine.store.revision, machine.store.keyCount)
-        board.update { ($0.revision, $0.keys) = (revision, keys) }
+        publishContents()
         if !applied.published.isEmpty || !applied.membershipChanges.isEmpty { publishMembers() }
         if applied.changedAuth || applied.changedRoster { publishAccess() }
         // A machine keeps the revocations in a file of its own, so a change of the roster needs no flush.
@@ -430,12 +429,17 @@ final class ApplyDriver: TurnWorker {
     }
 
     private func publishProgress() {
-        let (revision, applied) = (machine.store.revision, machine.applied)
+        let applied = machine.applied
+        board.update { $0.applied = applied }
+    }
+
+    private func publishContents() {
+        let (revision, keys) = (machine.store.revision, machine.store.keyCount)
         // The health pages read these. Another member's quarantine must not take this one out of service.
         let alarms = machine.store.alarms.filter { !$0.isQuarantine }
         let changesAlarms = board.update { status -> Bool in
             status.revision = revision
-            status.applied = applied
+            status.keys = keys
             defer { status.alarms = alarms }
             return status.alarms != alarms
         }
@@ -516,6 +520,7 @@ final class ApplyDriver: TurnWorker {
             consensus.report(.clusterVersion(machine.clusterVersion))
         }
         consensus.report(.stateReplaced(ownSession: machine.session(of: id)))
+        publishContents()
         publishProgress()
         machine.leadershipChanged(
             isLeader: isLeader, now: now(), leaseExtension: electionTimeoutNanoseconds)
