@@ -151,7 +151,7 @@ def test_livez_and_readyz_tell_what_they_looked_at(make_cluster):
 def test_readyz_shows_a_change_of_an_alarm_as_soon_as_it_is_answered(make_cluster: MakeCluster) -> None:
     member = make_cluster(1).start().members[0]
     gateway = Gateway(member)
-    for action, status in [("ACTIVATE", 503), ("DEACTIVATE", 200)] * 100:
+    for action, status in [("ACTIVATE", 503), ("DEACTIVATE", 200)] * 300:
         gateway.call("/v3/maintenance/alarm", {"action": action, "alarm": "CORRUPT"})
         assert member.http("/readyz/data_corruption")[0] == status
 
