@@ -72,16 +72,25 @@ def publish(draft: Path, mirror: Path) -> Path:
     return draft.rename(mirror)
 
 
-def prepare_docker() -> Path:
-    """Returns a folder with the packages of Docker for the image debian-12."""
-    full, base = prepare_image("debian-12")
-    folder, draft = PREPARED / f"docker-{full.name}", PREPARED / "docker.part"
+def prepare_addition(name: str, image: str, *packages: str) -> Path:
+    """Returns a folder with packages that dpkg can add to an image which is not bare."""
+    full, base = prepare_image(image)
+    folder, draft = PREPARED / f"{name}-{full.name}", PREPARED / f"{name}.part"
     if not folder.exists():
-        download(["docker.io", "busybox-static"], full, base, draft)
+        download(list(packages), full, base, draft)
         draft.rename(folder)
     return folder
+
+
+def prepare_docker() -> Path:
+    return prepare_addition("docker", "debian-12", "docker.io", "busybox-static")
+
+
+def prepare_ufw() -> Path:
+    return prepare_addition("ufw", "debian-13", "ufw")
 
 
 if __name__ == "__main__":
     prepare_image("debian-12")
     prepare_mirror(USUAL_IMAGE)
+    prepare_ufw()

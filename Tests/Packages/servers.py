@@ -6,6 +6,9 @@ import subprocess
 from laptop import Laptop
 from local_cloud import LocalMachine
 
+# The ports that docs/operate/servers.md asks a single server to open.
+UFW_ON = "ufw allow 22,80,443/tcp && ufw --force enable"
+
 
 class Rack:
     def __init__(self, laptop: Laptop) -> None:
@@ -47,10 +50,10 @@ class Rack:
         with self.known.open("a") as known:
             known.write(f"{machine.name} {machine.read('/etc/ssh/ssh_host_ed25519_key.pub')}")
 
-    def rent(self, *names: str) -> list[LocalMachine]:
+    def rent(self, *names: str, image: str = "debian-12") -> list[LocalMachine]:
         """Servers that have all dependencies, and so need no mirror."""
         for name in names:
-            self.order(name, "debian-12")
+            self.order(name, image)
         machines = [self.receive(name) for name in names]
         for machine in machines:
             self.accept_host_key(machine)
