@@ -79,6 +79,11 @@ ifeq ($(WORKLOAD),postgres)
 chaos: release deps-long deps-packages
 	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 GULP_FAULTS=$(FAULTS) GULP_STRIKES=$(or $(STRIKES),21) \
 		$(PYTHON) -m pytest Tests/Packages/test_restores.py Tests/Packages/test_failover.py -s
+else ifeq ($(WORKLOAD),status)
+chaos: release deps-system
+	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 GULP_SEED=$(SEED) GULP_FAULTS=$(FAULTS) GULP_STRIKES=$(STRIKES) \
+		GULP_PROBES=$(PROBES) GULP_INCIDENT_AFTER=$(INCIDENT_AFTER) \
+		$(PYTHON) -m pytest Tests/EndToEnd/Applications/test_status_chaos.py::test_status_names_each_fault_and_nothing_else -s
 else
 chaos: release deps-test
 	$(PYTHON) chaos/run.py $(MINUTES:%=--minutes %) $(SEED:%=--seed %) $(MEMBERS:%=--members %) $(TARGET:%=--target %) $(FAULTS:%=--faults %) \
@@ -161,7 +166,7 @@ lint: deps-test
 	.venv/bin/ruff check --quiet
 	.venv/bin/mypy
 	.venv/bin/mypy cluster/catalogue Tests/Catalogue
-	MYPYPATH=Tests/Packages .venv/bin/mypy $(addprefix Tests/Packages/,entry_scene.py test_entry.py test_restores.py)
+	MYPYPATH=Tests/Packages .venv/bin/mypy $(addprefix Tests/Packages/,entry_scene.py test_entry.py test_restores.py emulated_server.py test_real_kernel.py test_firewalled_server.py)
 	MYPYPATH=Tests/Oracle:Tests/EndToEnd:Tests/Packages .venv/bin/mypy Tests/Oracle
 	grep -rIlE --exclude='*.py' '^#!.*[/ ](ba)?sh( -[a-z]+)?$$|^# shellcheck shell=' .ci bench chaos cluster Sources Tests | xargs shellcheck --external-sources --severity=warning
 	tsc --project $(PAGE)/Lint

@@ -17,7 +17,7 @@ from shard_paths import paths_by_shard
 # A shard that takes this many times its minutes is not just on a slow machine.
 SLOWEST_PACE = 1.5
 # These leave tests out, or replace a program under test.
-ALTERING_VARIABLES = {"PYTEST_ADDOPTS", "GULP_FAULTS", "GULP_STRIKES", "GULP_SERVER", "GULP_SERVER_KIND", "GULPD", "GULPCTL", "MEGAMD", "MEGAM"}
+ALTERING_VARIABLES = {"PYTEST_ADDOPTS", "GULP_FAULTS", "GULP_STRIKES", "GULP_PROBES", "GULP_SERVER", "GULP_SERVER_KIND", "GULPD", "GULPCTL", "MEGAMD", "MEGAM"}
 
 
 def shard_name(text: str) -> str:

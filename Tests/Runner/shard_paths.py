@@ -49,6 +49,9 @@ SUBJECTS = {
     "oracle": "Formats Launch/Bundles Node/AgentParts Node/Containers Operations/AssemblySources /Tests/Oracle",
     "addresses": "Node/AgentParts/Naming Node/AgentParts/Firewall Node/AgentParts/Ways Scheduling/Planning/Ways Node/NodeNetwork Node/Containers/Docker"
                  " Launch/LaunchRecords/Addresses Operations/Caretaker",
+    "status": "Node/AgentParts/Ways Node/AgentParts/Firewall Node/NodeNetwork Node/Agent/Health Scheduling/Planning/Ways Scheduling/Incidents"
+              " Operations/Notifier",
+    "kernel": "Node/AgentParts/Firewall Node/Containers Clouds/MachineBoot/Files/setup.sh /cluster/*.service /Tests/Packages/vm-image.sh",
 }
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
 
