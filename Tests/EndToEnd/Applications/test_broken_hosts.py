@@ -129,7 +129,9 @@ def test_doctor_starts_a_container_on_each_node_and_names_the_rule_before_a_door
     for engine in shop.engines.values():
         assert b"megam-doctor" not in engine.call("GET", "/containers/json?all=1") + engine.call("GET", "/images/json")
     with shop.dropping(shop.first, "input", "tcp dport 443 drop"):
-        assert any("tcp dport 443 drop" in each["text"] and each["node"] == "vm1" for each in findings("way", "failed"))
+        # If the door has had callers, its way counts as working, and the verdict on its port names the rule.
+        failed = findings("way", "failed") + findings("firewall", "failed")
+        assert any("tcp dport 443 drop" in each["text"] and each["node"] == "vm1" for each in failed), findings("firewall", "warning")
 
 
 def test_a_frozen_container_engine_is_named(shop: Shop) -> None:

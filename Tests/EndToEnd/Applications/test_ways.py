@@ -39,7 +39,7 @@ def counter(door: Door, listens: bool) -> object:
     web = component(
         "web", os.path.realpath(sys.executable), "-SEc", COUNTER, ports=["http"], routes=[{"host": "shop.test", "tls": "off"}],
         env={"LISTENS": "yes" if listens else ""}, update={"stable-for": "0s", "linger": "0s"},
-        **({"health": {"command": ["true"], "interval": "200ms", "timeout": "30s"}} if listens else {}),
+        health={"command": ["true"], "interval": "200ms", "timeout": "30s"},
     )  # fmt: skip
     site = door.agent.site
     return site.write({"name": site.name("shop"), "components": [web]})
