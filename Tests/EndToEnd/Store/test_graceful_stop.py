@@ -40,6 +40,18 @@ def assert_prints(client: Running, text: bytes) -> None:
     wait_until(has_printed, f"{client.arguments} to print {text!r}")
 
 
+def await_connections(clients: list[Running]) -> None:
+    """A Go client's pauses grow until it has a connection. One that misses several restarts in a row loses its lease."""
+
+    def are_connected() -> bool:
+        for client in clients:
+            assert client.process.poll() is None, client.end()
+        sockets = subprocess.check_output(["ss", "-Htnp", "state", "established"], text=True)
+        return all(f"pid={client.process.pid}," in sockets for client in clients)
+
+    wait_until(are_connected, "the clients to connect again")
+
+
 @pytest.mark.parametrize(("victim", "rounds"), [
     pytest.param("leader", 2, marks=pytest.mark.basic),
     *(pytest.param(victim, 15, marks=LONG) for victim in ("lone member", "leader", "proxy", "proxy's member")),
@@ -73,6 +85,7 @@ def test_a_restart_ends_no_watch_lease_or_lock(make_cluster: MakeCluster, start:
         ask(first, "put", "key", f"value-{number}")
         for watch in watches:
             assert_prints(watch, f"value-{number}\n".encode())
+        await_connections(keepers + locks)
 
     for watch in watches:
         assert watch.output.decode().split()[2::3] == [f"value-{number}" for number in range(rounds + 1)]
