@@ -28,6 +28,8 @@ public struct IPNetwork: Hashable, Sendable {
     private static func number(_ host: String) -> UInt128? {
         // A name such as `db` would otherwise pass for the last group of an IPv6 address.
         guard host.contains(":") || host.contains(".") else { return nil }
+        // inet_pton stops at a NUL, and the text after it would reach generated configuration unread.
+        guard !host.utf8.contains(0) else { return nil }
         var number = UInt128.zero
         return inet_pton(AF_INET6, host.contains(":") ? host : "::ffff:" + host, &number) == 1 ? number.bigEndian : nil
     }

@@ -32,6 +32,7 @@ struct HostPortTests {
         #expect(["10.1.255.1", "::ffff:10.1.0.1", "10.2.0.1", "a"].map(range.contains) == [true, true, false, false])
         #expect(IPNetwork("::/0")?.contains("2001:db8::1") == true)
         #expect(["10.0.0.0/33", "10.0.0.0/", "a/8", ""].allSatisfy { IPNetwork($0) == nil })
+        #expect(!IPNetwork.isAddress("10.0.0.1\0 more") && IPNetwork("::1\0 more/64") == nil)
     }
 
     @Test func randomTextsAreSplitWithoutLoss() {
