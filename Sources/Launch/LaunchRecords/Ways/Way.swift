@@ -118,7 +118,7 @@ package struct WayObstacle: Record {
     package var kind: Kind
     /// The family, the table and the chain, as `nft list chain` takes them.
     package var chain: String?
-    /// The rule as nft prints it, or `policy drop`.
+    /// The rule in the words of nft or iptables, or `policy drop`.
     package var rule: String?
 
     package static let forwardingOff = WayObstacle(kind: .forwardingOff)
