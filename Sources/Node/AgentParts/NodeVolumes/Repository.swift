@@ -118,10 +118,21 @@ struct Repository: Sendable {
 
     /// Returns the snapshot that a restore takes; nil if the chosen backup lacks the volume.
     func snapshot(for source: VolumeSeed.Source) async throws -> BackupStatus.Snapshot? {
+        guard source.newest != nil else { return source.snapshot }
+        return try Self.snapshot(for: source, among: await snapshots())
+    }
+
+    static func snapshot(for source: VolumeSeed.Source, among snapshots: [String: [BackupStatus.Snapshot]]) throws
+        -> BackupStatus.Snapshot?
+    {
         guard let newest = source.newest else { return source.snapshot }
-        let listed = try await snapshots().filter { newest.volumes.contains($0.key) }
+        let listed = snapshots.filter { newest.volumes.contains($0.key) }
         guard let chosen = BackupStatus.choose(among: listed, upTo: newest.upTo) else {
             throw AgentError("the repository has no backup" + (newest.upTo.map { " up to \($0)" } ?? ""))
+        }
+        // The person was given this time, and would not learn that an earlier backup has taken its place.
+        if let named = newest.upTo, named == source.snapshot?.time, chosen.time < named {
+            throw AgentError("the repository no longer has the backup of \(named); choose another by --from")
         }
         return chosen.sources.first { $0.volume == source.volume }?.snapshot
     }

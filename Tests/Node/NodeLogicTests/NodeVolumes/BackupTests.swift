@@ -76,6 +76,18 @@ private func nightly(isStopped: Bool = false) throws -> BackupAgenda {
     #expect(Repository.parse(Array("Fatal".utf8)) == nil)
 }
 
+@Test func aRestoreTakesNoEarlierBackupThanItHasNamed() throws {
+    let earlier = BackupStatus.Snapshot(id: "0a", time: time(hours: 1))
+    let named = BackupStatus.Snapshot(id: "0b", time: time(hours: 2))
+    var source = VolumeSeed.Source(volume: "data", snapshot: named)
+    source.newest = .init(upTo: named.time, volumes: ["data"])
+    #expect(try Repository.snapshot(for: source, among: ["data": [named, earlier]]) == named)
+    #expect(throws: (any Error).self) { try Repository.snapshot(for: source, among: ["data": [earlier]]) }
+    // The list of a lost node is out of date, so that order has only a limit.
+    source.newest?.upTo = time(hours: 3)
+    #expect(try Repository.snapshot(for: source, among: ["data": [earlier]]) == earlier)
+}
+
 @Test func noDamagedCallNamesAPlaceOutsideItsRepository() throws {
     let hash = String(repeating: "ab", count: 32)
     #expect(RepositoryLayout.place(of: "data/\(hash)") == "data/ab/\(hash)")
