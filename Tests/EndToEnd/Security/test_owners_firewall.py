@@ -102,3 +102,17 @@ def test_a_firewall_that_drops_by_default_closes_only_the_outside(fleet: Firewal
         fleet.on_workers("sh", "-ec", undo, program)
     wait_until(lambda: not marked_rules(fleet.server), "our rules to go with the firewall")
     fleet.await_traffic({"open", "closed"})
+
+
+def test_dormant_tables_close_nothing_and_hide_no_other(fleet: FirewallFleet) -> None:
+    """nft 1.0.6 prints a wrong flag for one such table, and cuts its JSON short with several."""
+    chain = "chain in { type filter hook input priority 0; policy drop; iif lo accept; }"
+    try:
+        for name in ("a", "bb", "ccc"):
+            fleet.on_workers("nft", f"table ip {name} {{ flags dormant; {chain}; }}")
+        fleet.on_workers("sh", "-ec", BY_NFTABLES)
+        wait_until(lambda: marked_rules(fleet.server), "our rules in the table that is awake")
+        fleet.await_traffic({"open"})
+    finally:
+        fleet.on_workers("nft", "flush ruleset")
+    fleet.await_traffic({"open", "closed"})

@@ -4,9 +4,7 @@ import NodeKit
 extension Ruleset {
     /// - Parameter isBrief: leaves out what only the judgement of the owner's rules needs.
     static func read(isBrief: Bool = false) async throws(AgentError) -> Ruleset {
-        guard var listing = NFTablesListing(try await NetworkTool.nft("--json", "--terse", "list", "ruleset")) else {
-            throw AgentError("nft does not list the packet filter in JSON")
-        }
+        var listing = try await listTables()
         guard !isBrief else { return listing.ruleset }
         for set in listing.neededSets {
             let words = ["--json", "list", set.isMap ? "map" : "set", set.family, set.table, set.name]
@@ -30,6 +28,27 @@ extension Ruleset {
             }
         }
         return ruleset
+    }
+
+    /// Reads the tables one by one if nft damages its JSON. Their flags then come from its text, which is right.
+    private static func listTables() async throws(AgentError) -> NFTablesListing {
+        let whole = try await NetworkTool.nft("--json", "--terse", "list", "ruleset")
+        if let listing = NFTablesListing(whole), !listing.hasDamagedFlags { return listing }
+        let text = try await NetworkTool.nft("--handle", "--terse", "list", "ruleset")
+        let headings = TableHeading.all(in: String(decoding: text, as: UTF8.self))
+        guard !headings.isEmpty else { throw AgentError("nft does not list the packet filter in JSON") }
+        var listing = NFTablesListing()
+        for heading in headings {
+            var json: [UInt8]?
+            // A dormant table filters nothing, and its own JSON may be damaged too.
+            if !heading.isDormant {
+                json = try await NetworkTool.nft("--json", "--terse", "list", "table", heading.family, heading.name)
+            }
+            guard listing.add(heading, contents: json) else {
+                throw AgentError("nft does not list the table \(heading.family) \(heading.name) in JSON")
+            }
+        }
+        return listing
     }
 
     /// iptables gives up at some rules that nft has written into a table with one of its names. That table stays nft's.

@@ -213,6 +213,35 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(exposure(8080, in: ruleset) == .open)
     }
 
+    @Test(arguments: [(#""filter""#, true), ("[]", true), (#""dormant""#, false), (#"["owner", "persist"]"#, false)])
+    func aDamagedFlagIsNoticed(flags: String, isDamaged: Bool) throws {
+        let text = byHand.replacing(#""handle": 1"#, with: #""handle": 1, "flags": "# + flags)
+        let listing = try #require(NFTablesListing(Array(text.utf8)))
+        let found = listing.hasDamagedFlags
+        #expect(found == isDamaged)
+    }
+
+    @Test func tablesThatAreReadOneByOneGetTheirFlagsFromTheText() {
+        let lines: [String] = [
+            "table ip filter { # handle 3", "\tflags dormant", "}",
+            "table inet filter { # handle 1 progname nft", "\tflags owner,persist",
+            "\tset ports { # handle 2", "\t\tflags interval", "\t}", "}",
+        ]
+        var listing = NFTablesListing()
+        for heading in TableHeading.all(in: lines.joined(separator: "\n")) {
+            let cutShort = listing.add(heading, contents: Array(byHand.utf8.prefix(80)))
+            let whole = listing.add(heading, contents: heading.isDormant ? nil : Array(byHand.utf8))
+            #expect(whole && !cutShort)
+        }
+        var ruleset = listing.ruleset
+        #expect(ruleset.tables.map(\.handle) == [3, 1])
+        #expect(ruleset.tables.map(\.isLocked) == [false, true])
+        // iptables prints a dormant table like any other.
+        ruleset.add(saved: "*filter\n:INPUT DROP [0:0]\nCOMMIT", by: .iptables, isSix: false)
+        #expect(ruleset.tables.map(\.isDormant) == [true, false])
+        #expect(exposure(8080, in: ruleset).rule?.handle == 4)
+    }
+
     @Test func aTableThatBothProgramsUseIsChangedByEachInItsOwnChains() throws {
         var ruleset = try listed(byHand.replacing(#""inet""#, with: #""ip""#))
         ruleset.tables[0].chains.append(.init(name: "FORWARD", hook: .forward, hasDropPolicy: true))

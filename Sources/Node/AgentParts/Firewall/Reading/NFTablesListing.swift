@@ -12,13 +12,42 @@ struct NFTablesListing {
 
     private static let mostBranches = 4_096
 
-    private let objects: [Object]
+    private var objects: [Object] = []
     private var elements: [NamedSet: [Any]] = [:]
 
     /// Returns nil for any other text.
     init?(_ json: [UInt8]) {
         guard let objects = Self.objects(in: json) else { return nil }
         self.objects = objects
+    }
+
+    /// Begins a listing that is put together table by table.
+    init() {}
+
+    /// nft 1.0.6 frees a table's only flag before it prints it. It then prints another text, or ends the JSON there.
+    var hasDamagedFlags: Bool {
+        let known: Set<String> = ["dormant", "owner", "persist"]
+        return objects.contains { (object: Object) -> Bool in
+            guard let table = object["table"] as? Object, let flags = table["flags"] else { return false }
+            let names: [String] = Self.texts(in: flags)
+            return names.isEmpty || !known.isSuperset(of: names)
+        }
+    }
+
+    /// Adds a table, and returns false if its contents cannot be read.
+    ///
+    /// - Parameter json: the output of `nft --json --terse list table`; nil leaves the table empty.
+    mutating func add(_ heading: TableHeading, contents json: [UInt8]?) -> Bool {
+        var contents: [Object] = []
+        if let json {
+            guard let listed = Self.objects(in: json) else { return false }
+            contents = listed.filter { $0["table"] == nil }
+        }
+        let flags: [Any] = heading.flags
+        let table: Object = ["family": heading.family, "name": heading.name, "handle": heading.handle, "flags": flags]
+        objects.append(["table": table])
+        objects += contents
+        return true
     }
 
     private static func objects(in json: [UInt8]) -> [Object]? {

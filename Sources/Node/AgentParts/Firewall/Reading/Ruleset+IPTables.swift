@@ -20,6 +20,7 @@ extension Ruleset {
     /// iptables prints a rule with a set as if it had no such test, so `tcp dport { 22, 80 } accept` would open all ports.
     private static func completing(_ saved: Table, from native: Table) -> Table {
         var table = saved
+        table.isDormant = native.isDormant
         for (place, chain) in saved.chains.enumerated() {
             guard let rules = native.chain(chain.name)?.rules, rules.count == chain.rules.count else { continue }
             for (index, rule) in rules.enumerated() where rule.author == .nft {
