@@ -70,14 +70,32 @@ package final class NodeFirewall: AgentPart {
         async throws -> PortExposure
     {
         let facts = shared.withLock { $0.facts }
+        let packet = self.packet(for: port, at: address, from: caller, through: interface)
+        let ruleset = try await self.ruleset()
+        return try await DispatchQueue.global().result { OutsideAccess(ruleset, facts).exposure(to: packet) }
+    }
+
+    /// Returns the strangers that the owner admits to all ports, if no others reach this one.
+    func trustedCallers(aloneAdmittedTo port: NetworkPort, at address: String, through interface: String)
+        async throws -> AddressSet?
+    {
+        let facts = shared.withLock { $0.facts }
+        let packet = self.packet(for: port, at: address, from: nil, through: interface)
+        let ruleset = try await self.ruleset()
+        return try await DispatchQueue.global().result { () -> AddressSet? in
+            OutsideAccess(ruleset, facts).trustedCallers(aloneAdmittedTo: packet)
+        }
+    }
+
+    private func packet(for port: NetworkPort, at address: String?, from caller: String?, through interface: String)
+        -> TracedPacket
+    {
         let isSix = (address ?? caller)?.contains(":") == true
-        let strangers = AddressSet.everybody(isSix: isSix).subtracting(facts.insiders)
-        let packet = TracedPacket(
+        let strangers = AddressSet.everybody(isSix: isSix).subtracting(insiders)
+        return TracedPacket(
             sources: caller.map { AddressSet(of: $0) } ?? strangers,
             destination: address.map { AddressSet(of: $0) } ?? AddressSet(), port: port, isSix: isSix,
             arrivesAt: interface)
-        let ruleset = try await self.ruleset()
-        return try await DispatchQueue.global().result { OutsideAccess(ruleset, facts).exposure(to: packet) }
     }
 
     /// Returns the packet filter, which is listed again only after a change.

@@ -1,19 +1,21 @@
 import LaunchModel
 
-/// Remembers at which ports a door has had callers although the packet filter is not open, as through a local tunnel.
+/// Remembers at which ports a door has had callers although the packet filter is not open, as from a load balancer.
 struct EntranceLedger: Sendable {
     struct Key: Record {
         var port: Int
         /// The callers of a guarded port say nothing about a closed one.
         var isClosed: Bool
+
+        /// A guarded site may have no visitor for days. The caller of a closed port may be only an admin, who must not
+        /// keep an incident away for long.
+        fileprivate var longestPause: Int64 { isClosed ? 3_600_000 : 7 * 86_400_000 }
     }
 
     /// The kernel lists a connection for a minute after its end, so a person's single test must stay below this.
     private static let shortestUse: Int64 = 120_000
-    /// A site behind a tunnel may have no visitor for days.
-    private static let longestPause: Int64 = 7 * 86_400_000
     /// A busy door has a long list of connections, so it is read rarely once the use is known.
-    private static let pauseBetweenLooks: Int64 = 3_600_000
+    private static let pauseBetweenLooks: Int64 = 600_000
 
     /// The first and the last time with a caller, in milliseconds.
     private var uses: [Key: (first: Int64, last: Int64)] = [:]
@@ -33,7 +35,7 @@ struct EntranceLedger: Sendable {
 
     /// Takes the outcome of a look, and returns whether the port is served.
     mutating func note(hasCaller: Bool, at key: Key, now: Int64) -> Bool {
-        uses = uses.filter { now - $0.value.last < Self.longestPause }
+        uses = uses.filter { now - $0.value.last < $0.key.longestPause }
         if hasCaller {
             let first = uses[key]?.first ?? now
             uses[key] = (first: first, last: now)

@@ -23,4 +23,14 @@ enum EntranceVerdict: Equatable, Sendable {
             self = .open
         }
     }
+
+    /// Returns the addresses whose connections show that visitors get in.
+    ///
+    /// - Parameters:
+    ///   - trusted: those that the owner admits to all ports. Another's connection to a closed port is older than the rule.
+    ///   - insiders: the machine, its containers and the other nodes. They get in also where no visitor does.
+    func visitors(trusted: AddressSet, insiders: AddressSet) -> AddressSet {
+        if case .closed = self { return trusted.subtracting(insiders) }
+        return AddressSet(0..<UInt128.max).subtracting(insiders)
+    }
 }

@@ -21,8 +21,9 @@ final class EntranceWatch: Sendable {
 
     /// Returns whether a port that is not open serves callers all the same.
     ///
-    /// - Parameter insiders: only these count at a closed port. A stranger's connection there is older than the rule.
-    func isServed(_ key: EntranceLedger.Key, insiders: AddressSet) async -> Bool {
+    /// - Parameter visitors: only these callers count.
+    func isServed(_ key: EntranceLedger.Key, visitors: AddressSet) async -> Bool {
+        guard !visitors.isEmpty else { return false }
         let now = Timestamp.now.milliseconds
         guard ledger.withLock({ $0.needsLook(at: key, now: now) }) else { return true }
         let listed: [UInt128]? = try? await DispatchQueue.global().result { () -> [UInt128] in
@@ -33,7 +34,7 @@ final class EntranceWatch: Sendable {
             }
             return callers
         }
-        let hasCaller = (listed ?? []).contains { !key.isClosed || insiders.contains($0) }
+        let hasCaller = (listed ?? []).contains { visitors.contains($0) }
         var isServed = false
         await change { isServed = $0.note(hasCaller: hasCaller, at: key, now: now) }
         return isServed

@@ -18,9 +18,7 @@ enum KernelTables {
             guard fields.count > 3, [established, timeWait].contains(text(fields[3])),
                 let local = endpoint(fields[1]), let remote = endpoint(fields[2])
             else { return nil }
-            if local.port == port { return remote.address }
-            // Only the side that closes first stays in the list, and that may be a caller on this machine.
-            return remote.port == port && remote.address == local.address ? local.address : nil
+            return local.port == port ? remote.address : nil
         }
     }
 

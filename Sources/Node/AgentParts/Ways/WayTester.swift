@@ -134,15 +134,25 @@ final class WayTester: Sendable {
         return .rule(text, in: "\(rule.table) \(rule.chain)")
     }
 
-    /// Judges a port of the door. Its callers count for more than the rules.
+    /// Judges a port of the door. Callers from outside count for more than the rules.
     private func judge(_ way: Way, listeningAt hosts: [String], in network: MachineNetwork?) async -> WayResult {
         guard let firewall, let network, let port = way.port else { return WayResult(way, .unknown) }
         var exposures: [(gate: MachineNetwork.Gate, exposure: PortExposure)] = []
+        var trusted = AddressSet()
         for gate in network.gates(to: hosts) {
             let found = try? await firewall.exposure(
                 of: NetworkPort(port), at: gate.address, to: nil, through: gate.interface)
             guard var exposure = found else { return WayResult(way, .unknown) }
             if let rule = network.dropOfAnswers(from: port, at: gate) { exposure = .closed(by: rule, isCertain: true) }
+            // A rule that admits an address to all ports may be for an admin, and then opens the door to no visitor.
+            if case .limited(let rule) = exposure {
+                let callers: AddressSet? = try? await firewall.trustedCallers(
+                    aloneAdmittedTo: NetworkPort(port), at: gate.address, through: gate.interface)
+                if let callers {
+                    trusted.formUnion(callers)
+                    exposure = .closed(by: rule, isCertain: true)
+                }
+            }
             exposures.append((gate: gate, exposure: exposure))
         }
         guard let verdict = EntranceVerdict(exposures) else { return WayResult(way, .unknown) }
@@ -153,7 +163,8 @@ final class WayTester: Sendable {
         case .guarded(let rule), .closed(let rule):
             let key = EntranceLedger.Key(port: port, isClosed: verdict == .closed(by: rule))
             let insiders = firewall.insiders.union(network.ownAddresses)
-            if await entrances.isServed(key, insiders: insiders) { return WayResult(way, .ok) }
+            let visitors = verdict.visitors(trusted: trusted, insiders: insiders)
+            if await entrances.isServed(key, visitors: visitors) { return WayResult(way, .ok) }
             return WayResult(way, key.isClosed ? .broken : .unknown, obstacle: await describe(.rule(rule)))
         }
     }

@@ -58,14 +58,52 @@ import Testing
                5: 00000000000000000000000001000000:01BB 00000000000000000000000001000000:C005 01 00000000:00000000
                6: 017100CB:01BB 0A6433:C006 01
             """
-        let expected: [UInt128] = ["198.51.100.7", "127.0.0.1", "::1"].compactMap { (text: String) in
+        let expected: [UInt128] = ["198.51.100.7", "::1"].compactMap { (text: String) in
             AddressSet(of: text).ranges.first?.lowerBound
         }
         #expect(KernelTables.callers(of: 443, in: Array(table.utf8)) == expected)
     }
 
-    @Test func aTunnelCountsThroughQuietDaysAndASingleTestDoesNot() {
+    @Test(arguments: [
+        ("-p tcp --dport 22", true),
+        ("-s 192.0.2.0/24 -p tcp --dport 443", false),
+        ("-m set --match-set balancers src", false),
+        ("-p tcp --dport 443", false),
+    ])
+    func anAddressThatMayCallAllPortsDoesNotOpenTheDoor(match: String, isAlone: Bool) {
+        let rules: [String] = ["INPUT -s 198.51.100.7/32 -j ACCEPT", "INPUT \(match) -j ACCEPT"]
+        let ruleset = filterTable(rules, closing: ["INPUT"])
+        let packet = TracedPacket(
+            sources: AddressSet.everybody(isSix: false), destination: AddressSet(of: uplink.address),
+            port: NetworkPort(443), arrivesAt: uplink.interface)
+        let expected: AddressSet? = isAlone ? AddressSet(of: "198.51.100.7") : nil
+        #expect(OutsideAccess(ruleset, HostFacts()).trustedCallers(aloneAdmittedTo: packet) == expected)
+    }
+
+    @Test func theMachineAndTheNodesAreNoVisitors() {
+        let rule = FirewallRule(
+            table: Ruleset.Table(tool: .nft, family: "inet", name: "own"), chain: Ruleset.Chain(name: "in"), rule: nil)
+        let insiders = HostFacts(nodes: ["203.0.113.2"]).insiders
+        let callers: [String] = ["127.0.0.1", "::1", "203.0.113.2", "203.0.113.9", "198.51.100.7"]
+        func counted(_ verdict: EntranceVerdict, trusted: AddressSet) -> [String] {
+            let visitors = verdict.visitors(trusted: trusted, insiders: insiders)
+            return callers.filter { (caller: String) in !visitors.intersection(AddressSet(of: caller)).isEmpty }
+        }
+        #expect(counted(.closed(by: rule), trusted: AddressSet()).isEmpty)
+        #expect(counted(.closed(by: rule), trusted: AddressSet(of: "203.0.113.0/24")) == ["203.0.113.9"])
+        #expect(counted(.guarded(by: rule), trusted: AddressSet()) == ["203.0.113.9", "198.51.100.7"])
+    }
+
+    @Test func theCallersOfAClosedPortCountForAnHour() {
         let key = EntranceLedger.Key(port: 443, isClosed: true)
+        var ledger = EntranceLedger(used: [key], at: 0)
+        let minutes: [Int64] = [59, 60]
+        let served = minutes.map { ledger.note(hasCaller: false, at: key, now: $0 * 60_000) }
+        #expect(served == [true, false])
+    }
+
+    @Test func aGuardedPortsCallersCountThroughQuietDaysAndASingleTestDoesNot() {
+        let key = EntranceLedger.Key(port: 443, isClosed: false)
         var ledger = EntranceLedger()
         let looks: [(minute: Int64, hasCaller: Bool)] = [
             (0, true), (1, true), (2, false), (30, true), (3_000, false), (20_000, false),

@@ -53,6 +53,20 @@ struct OutsideAccess {
         return PortExposure(of: packet.sources, drops: drops + later, isCertain: isCertain)
     }
 
+    /// Returns the callers that the owner admits to all ports, as by `ufw allow from ADDRESS`, if nobody else gets in.
+    func trustedCallers(aloneAdmittedTo packet: TracedPacket) -> AddressSet? {
+        // Port 0 stands for one that no rule names.
+        var unnamed = packet
+        unnamed.port.number = 0
+        guard case .limited = exposure(to: packet), case .limited = exposure(to: unnamed) else { return nil }
+        var trusted = packet.sources
+        for drop in arrival(of: unnamed, []).drops { trusted.subtract(drop.sources) }
+        var others = packet
+        others.sources.subtract(trusted)
+        guard case .closed(_, true) = exposure(to: others) else { return nil }
+        return trusted
+    }
+
     /// A rule for forwarded packets that names the port or the caller opens it too, as `ufw route allow` does.
     private func arrival(of packet: TracedPacket, _ forwarded: [Trace.Ending]) -> (
         drops: [Trace.Ending], isCertain: Bool
