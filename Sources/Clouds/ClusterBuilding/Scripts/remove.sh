@@ -35,6 +35,7 @@ undo_setup() {
 }
 
 # Release 0.4 has kept no copies of its settings. Any other text is the owner's.
+# Its networks/podman.json stays: that text differs between machines, so nothing shows that it is unchanged.
 undo_old_setup() {
     file=/etc/containers/containers.conf.d/00-megam.conf
     if printf '%s\n' '[engine]' service_timeout=0 exit_command_delay=30 | cmp -s - $file; then rm $file; fi
@@ -70,7 +71,6 @@ if echo "$tools" | grep -qx podman; then
         tools=$(echo "$tools" | grep -x -e restic -e haproxy -e ansible-core -e wireguard-tools -e wireguard-go || true)
     else
         systemctl stop podman.socket podman.service || true
-        rm -f /etc/containers/networks/podman.json
         if "$deletes_data"; then podman image prune --all --force >/dev/null || true; fi
     fi
 fi
