@@ -216,9 +216,17 @@ def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(l
     two.run("nft", "delete table inet own")
     assert "no seat" not in laptop.megam("nodes", "add", "root@three", "--voter").stderr
     wipe(two)
-    assert "megam nodes forget two" in laptop.megam("nodes", "add", "root@two", code=1).stderr
-    wait_until(lambda: laptop.megam("nodes", "forget", "two", code=None).returncode == 0, "two to be forgotten", seconds=PATIENCE)
-    assert "takes the place of the voter two" in laptop.megam("nodes", "add", "root@two").stderr
+    wait_until(lambda: "two" not in roles(laptop), "two to be down", seconds=PATIENCE)
+    assert "megam nodes add root@two --replace two" in laptop.megam("nodes", "add", "root@two", code=1).stderr
+    assert "three is up" in laptop.megam("nodes", "add", "root@hand", "--replace", "three", code=1).stderr
+    laptop.megam("nodes", "add", "root@two,root@hand", "--replace", "two", code=2)
+    replace = ["nodes", "add", "root@two", "--replace", "two"]
+    two.run("nft", "table inet own { chain in { type filter hook input priority 0; udp dport 2390 drop; }; }")
+    assert "UDP 2390" in laptop.megam(*replace, code=1).stderr
+    assert laptop.json("nodes")["security"]["admitted"]["two"] == "voter"
+    two.run("nft", "delete table inet own")
+    assert "takes the place of the voter two" in laptop.megam(*replace).stderr
+    assert "forgetting" not in laptop.megam(*replace).stderr
     assert roles(laptop) == dict.fromkeys(["one", "two", "three"], "voter")
     laptop.megam("nodes", "add", "root@hand")
     assert laptop.json("nodes")["security"]["admitted"]["hand"] == "worker" and "megam" not in installed(hand)

@@ -42,6 +42,11 @@ package struct RemoteShell: Sendable {
         try read(await run("list the nodes", "\(Self.localMegam) nodes -o json"))
     }
 
+    /// Runs `megam nodes forget`, which refuses a node that runs, and a voter that the quorum needs.
+    func forget(node: String) async throws(BuildProblem) {
+        try await run("forget the node \(node)", "\(Self.localMegam) nodes forget \(node.quotedForShell)")
+    }
+
     /// Lets DNS and the page name a server that has joined.
     func advertise(_ handover: ServerHandover) async throws(BuildProblem) {
         try await run("advertise \(handover.server.name)", "\(Self.megam) advertise", input: handover.json)

@@ -78,13 +78,13 @@ package struct ServerBuilder: Sendable {
     /// - Parameter complaints: those about the servers that have not answered.
     private func survey(
         _ facts: [ServerFacts], besides complaints: [String], joining roster: NodeRoster, asVoters: Bool,
-        architectures: [String]
+        architectures: [String], replacing replaced: String? = nil
     ) throws -> ServerSurvey {
         let survey: ServerSurvey
         do {
             survey = try ServerSurvey(
                 facts, for: record, joining: servers.filter { roster.isUp($0.name) }, asVoters: asVoters,
-                architectures: architectures, roster: roster)
+                architectures: architectures, roster: roster, replacing: replaced)
         } catch {
             throw ServerSurvey.Unfit(complaints + error.complaints)
         }
@@ -148,9 +148,11 @@ package struct ServerBuilder: Sendable {
 
     /// Makes servers nodes of a cluster that is ready, and returns them. Those of an interrupted call go on where they were,
     /// and one that was installed anew takes the place of its former node, which a person must have given up.
-    package mutating func add(_ destinations: [String], at addresses: [String: String], asVoters: Bool) async throws
-        -> [Server]
-    {
+    ///
+    /// - Parameter replaced: the node that a person gives up for the only destination. It is forgotten if that server is fit.
+    package mutating func add(
+        _ destinations: [String], at addresses: [String: String], asVoters: Bool, replacing replaced: String?
+    ) async throws -> [Server] {
         let voter = try await RemoteShell(voter(), shell)
         let roster = try await voter.roster()
         record.follow(roster)
@@ -160,14 +162,16 @@ package struct ServerBuilder: Sendable {
         let begun = facts.filter { $0.clusterMark == record.serverMark }.compactMap { facts in
             servers.last { $0.destination == facts.destination && (!$0.hasJoined || roster.isUp($0.name)) }
         }
-        try Self.requireSame(begun, at: addresses, asVoters: asVoters)
+        try Self.requireSame(begun, at: addresses, asVoters: asVoters, replacing: replaced)
         let new = facts.filter { facts in !begun.contains { $0.destination == facts.destination } }
         if !new.isEmpty || !complaints.isEmpty {
             let architectures = try await packages().architectures
             let survey = try survey(
-                new, besides: complaints, joining: roster, asVoters: asVoters, architectures: architectures)
+                new, besides: complaints, joining: roster, asVoters: asVoters, architectures: architectures,
+                replacing: replaced)
             // The probes come first, so that an unfit server changes nothing in the cluster.
             let admitted = try await survey.servers(after: inspector.reached(in: survey))
+            if let former = survey.nodeToForget { try await forget(former, through: voter) }
             for (destination, former) in survey.predecessors.sorted(by: { $0.key < $1.key }) {
                 try await clearPlace(of: former, for: destination, through: voter)
             }
@@ -182,15 +186,27 @@ package struct ServerBuilder: Sendable {
         return servers.filter { names.contains($0.name) }
     }
 
-    private static func requireSame(_ begun: [Server], at addresses: [String: String], asVoters: Bool) throws {
+    private static func requireSame(
+        _ begun: [Server], at addresses: [String: String], asVoters: Bool, replacing replaced: String?
+    ) throws {
         let complaints = begun.compactMap { server -> String? in
             let start = "\(server.destination): it was added"
+            if let replaced, replaced != server.name {
+                return "\(start) as the node \(server.name), so it cannot replace \(replaced)"
+            }
             guard server.agrees(asVoter: asVoters) else {
                 return "\(start) as a \(server.isVoter ? "voter" : "worker"), which cannot be changed"
             }
             return server.agrees(with: addresses) ? nil : "\(start) at \(server.address), which cannot be changed"
         }
         guard complaints.isEmpty else { throw ServerSurvey.Unfit(complaints) }
+    }
+
+    private mutating func forget(_ former: Predecessor, through voter: RemoteShell) async throws {
+        shell.onNews(former.name, .step("forgetting the former node"))
+        try await voter.forget(node: former.name)
+        record.noteDeparture(of: former.name)
+        try save(record)
     }
 
     /// Frees the name and the seat that a forgotten or retired node may have left.

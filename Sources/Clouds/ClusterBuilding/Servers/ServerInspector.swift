@@ -29,11 +29,13 @@ struct ServerInspector: Sendable {
                 "open its ports for a test", Script.listening(at: ports, saying: words[destination] ?? "").text)
         }
         let origins = Set(probes.map(\.from)).sorted()
-        let freed = survey.predecessors.values.map(\.address).sorted()
+        let held = survey.nodeToForget?.address
+        let freed = survey.predecessors.values.map(\.address).filter { $0 != held }.sorted()
         let connected = await onEach(origins) { origin throws(BuildProblem) in
             let lines = probes.enumerated().filter { $0.element.from == origin }.map { index, probe in
                 let word = probe.expectsAnswer ? words[probe.to] ?? "" : ""
-                return "\(index) \(probe.isUDP ? "udp" : "tcp") \(probe.address) \(probe.port) \(word)"
+                let datagram = probe.address == held ? "marked-udp" : "udp"
+                return "\(index) \(probe.isUDP ? datagram : "tcp") \(probe.address) \(probe.port) \(word)"
             }
             return try await remote(origin).run(
                 "try the other servers' ports", Script.probing(lines, afterFreeing: freed).text)

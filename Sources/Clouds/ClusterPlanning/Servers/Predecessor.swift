@@ -1,5 +1,5 @@
 /// The former node of a server that was installed anew. The server takes its name and its place,
-/// once a person has forgotten or retired that node: its machine may only be switched off, while its address has moved.
+/// once a person has given that node up by its name: its machine may only be switched off, while its address has moved.
 ///
 /// A host name proves nothing, since providers give all servers the same one. An address alone does not either:
 /// a server can give itself any, and a voter's place comes with the cluster's keys. So the person's SSH must lead there too.
@@ -11,8 +11,10 @@ package struct Predecessor: Hashable, Sendable {
 
     /// Returns nil for a server that is new to the cluster.
     ///
-    /// - Parameter facts: those of a server without a mark and without data.
-    init?(of facts: ServerFacts, in record: ClusterRecord, _ roster: NodeRoster) {
+    /// - Parameters:
+    ///   - facts: those of a server without a mark and without data.
+    ///   - replaced: the node that a person has named by `--replace`.
+    init?(of facts: ServerFacts, in record: ClusterRecord, _ roster: NodeRoster, replacing replaced: String?) {
         func isDialled(_ address: String) -> Bool {
             guard !ServerFacts.isPrivate(address), let own = facts.own(address) else { return false }
             return facts.dialled.flatMap(facts.own) == own
@@ -21,7 +23,8 @@ package struct Predecessor: Hashable, Sendable {
             // Another computer may have given the name to another server since.
             if let node = roster.node(server.name), node.record.address != server.address { return false }
             let isSameDestination = server.destination == facts.destination
-            guard facts.own(server.address) != nil else { return isSameDestination && !roster.knows(server.name) }
+            let isGivenUp = server.name == replaced || !roster.knows(server.name)
+            guard facts.own(server.address) != nil else { return isSameDestination && isGivenUp }
             return isSameDestination || isDialled(server.address)
                 || (facts.dialled != nil && facts.dialled == server.publicAddress)
         }
@@ -43,10 +46,9 @@ package struct Predecessor: Hashable, Sendable {
         leavesVotersPlace = roster.mayVote(name) || hasInherited || (hasVoted && hasSeat)
     }
 
-    /// Tells a person how to give up a node that the cluster still has.
-    var requestToForget: String {
-        "it answers at the address of the node \(name), but lacks its data. If only the address has moved, give that back to "
-            + "\(name)'s machine. If that was installed anew or is gone for good, run megam nodes forget \(name), "
-            + "which cannot be undone, and add the server again\(leavesVotersPlace ? " with --voter" : "")"
+    /// Tells a person how to put a server in the place of a node that the cluster still has.
+    static func requestToReplace(_ name: String, by destination: String) -> String {
+        "If that machine was installed anew or is gone for good, run megam nodes add \(destination) --replace \(name) "
+            + "with your other flags. Like megam nodes forget \(name), that cannot be undone"
     }
 }

@@ -24,51 +24,79 @@ package struct ServerSurvey: Sendable {
     private static let portsOfMembers = [2379, 2390]
 
     package let newcomers: [ServerFacts]
-    /// The former nodes of the newcomers that were installed anew, by destination. The cluster has none of them any more.
+    /// The former nodes of the newcomers that were installed anew, by destination.
     package let predecessors: [String: Predecessor]
+    /// The only predecessor that the cluster still has. A person has named it, and it must be forgotten after the probes.
+    package let nodeToForget: Predecessor?
     private let record: ClusterRecord
     private let roster: NodeRoster
     /// The servers of the cluster that answer.
     private let members: [Server]
     private let areVoters: Bool
 
+    /// - Parameter replaced: the node whose place a person gives to the only newcomer.
     /// - Throws: all complaints that need no probe.
     package init(
         _ newcomers: [ServerFacts], for record: ClusterRecord, joining members: [Server], asVoters: Bool,
-        architectures: [String], roster: NodeRoster = NodeRoster()
+        architectures: [String], roster: NodeRoster = NodeRoster(), replacing replaced: String? = nil
     )
         throws(Unfit)
     {
         var predecessors: [String: Predecessor] = [:]
         var complaints: [String] = []
         for (index, facts) in newcomers.enumerated() {
-            let former = Predecessor(of: facts, in: record, roster)
+            let former = Predecessor(of: facts, in: record, roster, replacing: replaced)
             if let former, !predecessors.values.contains(former) { predecessors[facts.destination] = former }
             let isVoter = asVoters || predecessors[facts.destination]?.leavesVotersPlace == true
             var own = facts.complaints(joining: record, asVoter: isVoter, architectures: architectures)
             if let twin = newcomers.prefix(index).first(where: { $0.boot != nil && $0.boot == facts.boot }) {
                 own = ["it is the same machine as \(twin.destination); name each one once"]
             }
-            if own.isEmpty, let former, roster.knows(former.name) { own = [former.requestToForget] }
-            // The name may lead to another machine now, while the former one is only switched off.
-            let namesake = record.servers?.last {
-                $0.destination == facts.destination && roster.knows($0.name)
-            }
-            if own.isEmpty, let namesake {
-                own = [
-                    "it was the node \(namesake.name), but has neither that one's data nor its address; "
-                        + "if that machine is gone for good, run megam nodes forget \(namesake.name), and repeat this"
-                ]
+            if own.isEmpty,
+                let complaint = Self.complaint(about: facts, after: former, replacing: replaced, in: record, roster)
+            {
+                own = [complaint]
             }
             complaints += own.map { "\(facts.destination): \($0)" }
         }
         guard complaints.isEmpty else { throw Unfit(complaints) }
         self.newcomers = newcomers
         self.predecessors = predecessors
+        nodeToForget = predecessors.values.first { $0.name == replaced && roster.knows($0.name) }
         self.record = record
         self.roster = roster
         self.members = members
         areVoters = asVoters
+    }
+
+    /// Returns why a newcomer cannot have the place that it seems to have, or the one that a person gives it.
+    private static func complaint(
+        about facts: ServerFacts, after former: Predecessor?, replacing replaced: String?, in record: ClusterRecord,
+        _ roster: NodeRoster
+    ) -> String? {
+        if let former, former.name != replaced, roster.knows(former.name) {
+            let request = Predecessor.requestToReplace(former.name, by: facts.destination)
+            return "it answers at the address of the node \(former.name), but lacks its data. "
+                + "If only the address has moved, give it back to \(former.name)'s machine. \(request)"
+        }
+        // The name may lead to another machine now, while the former one is only switched off.
+        let namesake = record.servers?.last {
+            $0.destination == facts.destination && $0.name != replaced && roster.knows($0.name)
+        }
+        if let namesake {
+            let request = Predecessor.requestToReplace(namesake.name, by: facts.destination)
+            return "it was the node \(namesake.name), but has neither that one's data nor its address. \(request)"
+        }
+        guard let replaced else { return nil }
+        if roster.isUp(replaced) {
+            return "the node \(replaced) is up, so it cannot be replaced; repeat this when megam nodes shows it as down"
+        }
+        // A mistyped name must not cost another node its identity.
+        if former?.name == replaced { return nil }
+        guard roster.knows(replaced) else { return "the cluster has no node \(replaced); leave --replace out" }
+        return
+            "SSH reaches it neither by the name nor at the public address of the node \(replaced); leave --replace out. "
+            + "If that machine is gone for good, run megam nodes forget \(replaced)"
     }
 
     /// Whether a newcomer may vote.
@@ -141,7 +169,8 @@ package struct ServerSurvey: Sendable {
             let likeliest = members.isEmpty && facts.wantedAddress == nil ? facts.mostReachableAddress : nil
             guard let address = shared ?? likeliest ?? candidates(of: facts).first else { continue }
             let former = predecessors[facts.destination]
-            if let holder = roster.nodes.first(where: { $0.record.address == address }) {
+            let staying = roster.nodes.filter { $0.record.name != nodeToForget?.name }
+            if let holder = staying.first(where: { $0.record.address == address }) {
                 let name = holder.record.name
                 complaints.append(
                     "\(facts.destination): the node \(name) has its address \(address) too; "

@@ -110,8 +110,8 @@ struct ServerCreator {
     }
 
     /// Returns the servers when they are nodes, and a line for each that says whether it is ready.
-    func add(_ choice: Choice, to name: String, asVoters: Bool, packages: String?) async throws
-        -> (servers: [Server], lines: [String])
+    func add(_ choice: Choice, to name: String, asVoters: Bool, replacing replaced: String?, packages: String?)
+        async throws -> (servers: [Server], lines: [String])
     {
         var added: [Server] = []
         var lines: [String] = []
@@ -127,7 +127,8 @@ struct ServerCreator {
             var builder = try builder(for: record)
             progress.tell("checking and installing \(some(choice.destinations))")
             added = try await explaining(outcome: "Repeat the command to go on.") {
-                try await builder.add(choice.destinations, at: choice.addresses, asVoters: asVoters)
+                try await builder.add(
+                    choice.destinations, at: choice.addresses, asVoters: asVoters, replacing: replaced)
             }
             let voters = builder.record.servers?.count { $0.isVoter && $0.hasLeft != true }
             if voters == 2, !added.contains(where: \.isVoter) { warnOfTwoVoters(seats: builder.takenSeats) }

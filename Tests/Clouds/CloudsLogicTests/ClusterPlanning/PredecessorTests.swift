@@ -36,16 +36,21 @@ import Testing
         record.follow(roster)
     }
 
-    private func admit(_ facts: ServerFacts) throws -> [Server] {
+    private func makeSurvey(of facts: ServerFacts, replacing replaced: String?) throws -> ServerSurvey {
         let members = (record.servers ?? []).filter { roster.isUp($0.name) }
-        let survey = try ServerSurvey(
-            [facts], for: record, joining: members, asVoters: false, architectures: ["amd64"], roster: roster)
+        return try ServerSurvey(
+            [facts], for: record, joining: members, asVoters: false, architectures: ["amd64"], roster: roster,
+            replacing: replaced)
+    }
+
+    private func admit(_ facts: ServerFacts, replacing replaced: String? = nil) throws -> [Server] {
+        let survey = try makeSurvey(of: facts, replacing: replaced)
         #expect(!survey.probes.contains { $0.from == facts.destination && $0.to == facts.destination })
         return try survey.servers(after: Set(survey.probes))
     }
 
-    private func complaint(about facts: ServerFacts) -> String {
-        #expect(throws: ServerSurvey.Unfit.self) { try admit(facts) }?.complaints.joined() ?? ""
+    private func complaint(about facts: ServerFacts, replacing replaced: String? = nil) -> String {
+        #expect(throws: ServerSurvey.Unfit.self) { try admit(facts, replacing: replaced) }?.complaints.joined() ?? ""
     }
 
     @Test(arguments: ["root@s2", "admin@203.0.113.2"])
@@ -54,12 +59,42 @@ import Testing
         let facts = serverFacts(destination, ["203.0.113.2"], dialled: "203.0.113.2")
         // The address may have moved from a machine that is only switched off.
         let request = complaint(about: facts)
-        #expect(request.contains("megam nodes forget s2") && request.hasSuffix("with --voter"))
+        #expect(request.contains("megam nodes add \(destination) --replace s2"))
         forget()
         let admitted = try admit(facts)
         #expect(admitted.map(\.name) == ["s2"] && admitted.map(\.isVoter) == [true])
         record.enter(admitted)
         #expect(record.servers?.map(\.destination) == ["root@s1", destination, "root@s3"])
+    }
+
+    @Test(arguments: ["203.0.113.2", "203.0.113.9"])
+    mutating func aServerReplacesTheNodeThatAPersonNames(address: String) throws {
+        try found(in: "203.0.113")
+        let facts = serverFacts("root@s2", [address], dialled: address)
+        #expect(complaint(about: facts).contains("megam nodes add root@s2 --replace s2"))
+        #expect(try makeSurvey(of: facts, replacing: "s2").nodeToForget?.name == "s2")
+        let admitted = try admit(facts, replacing: "s2")
+        #expect(admitted.map(\.name) == ["s2"] && admitted.map(\.isVoter) == [true])
+        // The command was interrupted after it had forgotten the node.
+        forget()
+        #expect(try makeSurvey(of: facts, replacing: "s2").nodeToForget == nil)
+        #expect(try admit(facts, replacing: "s2") == admitted)
+    }
+
+    @Test mutating func noNodeIsReplacedThatRunsOrWasAnotherServer() throws {
+        try found(in: "203.0.113")
+        let stranger = serverFacts("root@new", ["203.0.113.9"])
+        #expect(complaint(about: serverFacts("root@s3", ["203.0.113.3"]), replacing: "s3").contains("s3 is up"))
+        #expect(complaint(about: serverFacts("root@s2", ["203.0.113.2"]), replacing: "s3").contains("--replace s2"))
+        #expect(complaint(about: stranger, replacing: "s2").contains("leave --replace out"))
+        #expect(complaint(about: stranger, replacing: "s7").contains("has no node s7"))
+    }
+
+    @Test mutating func aReplacementMustPassAllProbes() throws {
+        try found(in: "203.0.113")
+        let survey = try makeSurvey(of: serverFacts("root@s2", ["203.0.113.2"]), replacing: "s2")
+        let reached = Set(survey.probes.filter { !$0.isUDP })
+        #expect(throws: ServerSurvey.Unfit.self) { try survey.servers(after: reached) }
     }
 
     @Test mutating func itVotesUnaskedOnlyIfThereIsASeatForIt() throws {
