@@ -20,6 +20,8 @@ struct Checkup: Encodable, Sendable {
     }
 
     struct Finding: Encodable, Hashable, Sendable {
+        private enum CodingKeys: CodingKey { case result, topic, text, fix, node, from, detail }
+
         var result: Result
         var topic: Topic
         var text: String
@@ -30,6 +32,8 @@ struct Checkup: Encodable, Sendable {
         var from: String?
         /// The words of a program that handles credentials. A saved report lacks them.
         var detail: String?
+        /// Whether a server cannot be called ready while this way or port is unknown.
+        var isEssential = false
 
         init(_ result: Result, _ topic: Topic, _ text: String, fix: String? = nil, node: String? = nil) {
             self.result = result
@@ -56,19 +60,25 @@ struct Checkup: Encodable, Sendable {
         findings = Topic.allCases.flatMap { topic in distinct.filter { $0.topic == topic } }
         let own = distinct.filter { $0.topic.isOfServers }
         // Some ways and rules stay unknown on a sound server, such as a resolver in a network without one.
-        let isBlind = own.contains { $0.result == .unknown && [.node, .engine, .container].contains($0.topic) }
+        let essentialTopics: [Topic] = [.node, .engine, .container]
+        let isBlind = own.contains { $0.result == .unknown && ($0.isEssential || essentialTopics.contains($0.topic)) }
+        let hasNode = own.contains { $0.topic == .node }
         if own.contains(where: { $0.result == .failed }) {
             servers = .failed
         } else {
-            servers = isBlind || own.isEmpty ? .unknown : .ok
+            servers = isBlind || !hasNode ? .unknown : .ok
         }
     }
 
     func count(_ result: Result) -> Int { findings.count { $0.result == result } }
 
-    /// Returns the findings that concern one node.
+    /// Returns the findings that concern one node. It gets no work without an engine, so those on the engine count.
     func about(_ node: String) -> Checkup {
-        Checkup(findings.filter { $0.node == node || $0.from == node || ($0.topic == .node && $0.node == nil) })
+        let own = findings.filter { finding in
+            let isGeneral = finding.node == nil && (finding.topic == .node || finding.topic == .engine)
+            return isGeneral || finding.node == node || finding.from == node
+        }
+        return Checkup(own)
     }
 
     var withoutDetails: Checkup {

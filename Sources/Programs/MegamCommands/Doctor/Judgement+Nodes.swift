@@ -1,3 +1,4 @@
+import ClusterPlanning
 import LaunchModel
 import Operations
 
@@ -7,6 +8,8 @@ extension Judgement {
     private static let mostClockSeconds = 30.0
     /// Beyond this, the logs of two nodes are in a misleading order.
     private static let noticedClockSeconds = 2.0
+    /// A sound server can always test these.
+    private static let essentialHops: [Way.Hop] = [.door, .route, .store, .engine]
 
     var nodes: [Finding] {
         guard let check = facts.check else { return [] }
@@ -64,12 +67,16 @@ extension Judgement {
         let unknown = ways.filter { $0.state == .unknown }
         for result in unknown {
             guard let text = result.text else { continue }
-            findings.append(Finding(.unknown, .way, "this may be meant: \(text)", fix: result.next, node: node.name))
+            var finding = Finding(.unknown, .way, "this may be meant: \(text)", fix: result.next, node: node.name)
+            finding.isEssential = Self.essentialHops.contains(result.way.hop)
+            findings.append(finding)
         }
         let untested = unknown.count { $0.text == nil } + min(max(0, node.omitted), 1 << 30)
         if untested > 0 {
-            findings.append(
-                Finding(.unknown, .way, "\(node.name) could not test \(Words.count(untested, "way"))", node: node.name))
+            let text = "\(node.name) could not test \(Words.count(untested, "way"))"
+            var finding = Finding(.unknown, .way, text, node: node.name)
+            finding.isEssential = node.omitted > 0 || unknown.contains { Self.essentialHops.contains($0.way.hop) }
+            findings.append(finding)
         }
         return findings
     }
@@ -134,7 +141,17 @@ extension Judgement {
             case .unknown where port.verdict.rule != nil: (.unknown, "\(start) may close \(subject) by \(rule)")
             case .unknown: (.unknown, "\(start) could not be read for \(subject)")
             }
-        return Finding(result, .firewall, text, fix: port.verdict.rule == nil ? nil : fix, node: name)
+        var finding = Finding(result, .firewall, text, fix: port.verdict.rule == nil ? nil : fix, node: name)
+        finding.isEssential = isDoorsOwn && !isSeenOpen(port: place.port.number, on: node)
+        return finding
+    }
+
+    /// Whether the node's probe or this computer has found a way in at a port of the node's door.
+    private func isSeenOpen(port: Int, on node: ClusterCheck.Node) -> Bool {
+        if node.ways.contains(where: { $0.way.hop == .entrance && $0.state == .ok && $0.way.port == port }) {
+            return true
+        }
+        return view.doors.contains { $0.server == node.name && $0.port == port && $0.answer == .accepted }
     }
 
     private func finding(about disk: NodeCheck.Disk, of node: String) -> Finding {
@@ -161,9 +178,14 @@ extension Judgement {
             guard let ahead = node.clockAheadMilliseconds else { continue }
             let offset = Double(ahead) / 1_000 - middle
             let certain = abs(offset) - Double(node.clockErrorMilliseconds ?? 0) / 1_000
-            guard certain > Self.noticedClockSeconds else {
+            guard abs(offset) > Self.noticedClockSeconds else {
                 findings.append(
                     Finding(.ok, .clock, "the clock of \(node.name) agrees with the cluster's", node: node.name))
+                continue
+            }
+            guard certain > Self.noticedClockSeconds else {
+                let text = "\(node.name) has answered too slowly to compare its clock"
+                findings.append(Finding(.unknown, .clock, text, fix: "run megam doctor again", node: node.name))
                 continue
             }
             findings.append(

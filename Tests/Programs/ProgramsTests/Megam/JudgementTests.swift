@@ -193,4 +193,39 @@ private struct Scene {
         let saved = String(decoding: try JSONEncoder().encode(scene.checkup.withoutDetails), as: UTF8.self)
         #expect(scene.checkup.table.contains("AKIA123") && !saved.contains("AKIA123") && saved.contains("has failed"))
     }
+
+    @Test func aDoorWhoseFirewallIsUnknownIsReadyOnlyIfSomebodyGotIn() {
+        var scene = Scene()
+        scene.judge(443, .unknown)
+        #expect(scene.checkup.servers == .unknown)
+        #expect(scene.checkup.about("a").servers == .unknown)
+        scene.knock(at: four, .accepted)
+        #expect(scene.checkup.servers == .ok)
+    }
+
+    @Test func anUntestedWayCountsUnlessASoundServerMayLackIt() {
+        var scene = Scene()
+        scene.nodes[0].ways.append(ClusterCheck.Result(way: Way(.resolver), state: .unknown))
+        #expect(scene.checkup.servers == .ok)
+        scene.nodes[0].omitted = 1
+        #expect(scene.checkup.servers == .unknown)
+        scene.nodes[0].omitted = 0
+        scene.nodes[0].ways.append(ClusterCheck.Result(way: Way(.door), state: .unknown))
+        #expect(scene.checkup.servers == .unknown)
+    }
+
+    @Test func aNewNodeIsNotReadyWithoutAnEngineOrWithoutItsOwnAnswer() {
+        var scene = Scene()
+        #expect(scene.checkup.about("a").servers == .ok)
+        #expect(scene.checkup.about("b").servers == .unknown)
+        scene.facts.hasEngine = false
+        #expect(scene.checkup.about("a").servers == .failed)
+    }
+
+    @Test func aClockThatWasReadTooSlowlyIsUnknown() {
+        var scene = Scene()
+        scene.nodes = [soundNode("a"), soundNode("b"), soundNode("c", clockAheadSeconds: 9)]
+        scene.nodes[2].clockErrorMilliseconds = 8_000
+        #expect(scene.results(.clock) == [.ok, .ok, .unknown, .ok])
+    }
 }
