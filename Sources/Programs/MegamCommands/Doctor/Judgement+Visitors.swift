@@ -173,7 +173,8 @@ extension Judgement {
             guard certificate.source == .authority else {
                 return Finding(.ok, .certificate, "\(start) is from \(certificate.issuer), and valid until \(end)")
             }
-            guard facts.hasAcme == true else {
+            // Only an admin can see whether ACME is set.
+            if facts.hasAcme == false {
                 return Finding(
                     .todo, .certificate, "the cluster signs certificates itself, so browsers warn",
                     fix: "run megam certificates acme set letsencrypt --agree")

@@ -72,7 +72,11 @@ struct Judgement {
         let text = "the last backup reached the bucket \(Words.age(since: time, now: now)) ago"
         // A backup may take a while, and one may be missed during an election.
         let ageSeconds = (Double(now.milliseconds) - Double(time.milliseconds)) / 1_000
-        guard ageSeconds > 2 * Double(status.everySeconds) + 600 else { return [Finding(.ok, .bucket, text)] }
-        return [Finding(.failed, .bucket, "\(text), and the next is overdue", fix: "megam offsite run shows why")]
+        if ageSeconds > 2 * Double(status.everySeconds) + 600 {
+            return [Finding(.failed, .bucket, "\(text), and the next is overdue", fix: "megam offsite run shows why")]
+        }
+        guard let missing = status.missingFiles else { return [Finding(.ok, .bucket, text)] }
+        let lack = "\(text), but lacks \(Words.count(missing, "bundle")) of files or images that no node has"
+        return [Finding(.warning, .bucket, lack, fix: "megam update FILE sends those of the present revision again")]
     }
 }

@@ -228,4 +228,20 @@ private struct Scene {
         scene.nodes[2].clockErrorMilliseconds = 8_000
         #expect(scene.results(.clock) == [.ok, .ok, .unknown, .ok])
     }
+
+    @Test func aBackupThatLacksFilesIsAWarning() {
+        var scene = Scene()
+        scene.facts.bucket = OffsiteStatus(to: "s3:https://s3.test/b", everySeconds: 3_600)
+        scene.facts.bucket?.time = later(-600)
+        scene.facts.bucket?.missingFiles = 2
+        #expect(scene.results(.bucket) == [.warning])
+    }
+
+    @Test func onlyACallerWhoSeesThatACMEIsMissingIsToldToSetIt() {
+        var scene = Scene()
+        scene.serve(.authority, until: later(7_000_000))
+        #expect(!scene.says("acme set"))
+        scene.facts.hasAcme = false
+        #expect(scene.says("acme set"))
+    }
 }
