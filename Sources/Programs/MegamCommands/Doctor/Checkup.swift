@@ -1,3 +1,5 @@
+import LaunchModel
+
 /// The findings of `megam doctor`. Its JSON is part of the interface.
 struct Checkup: Encodable, Sendable {
     /// The subjects, in the order in which they are shown.
@@ -43,6 +45,18 @@ struct Checkup: Encodable, Sendable {
             self.node = node
         }
 
+        /// A node or a gateway has written parts of it. JSON escapes only some control characters, and limits no length.
+        fileprivate var cleaned: Finding {
+            let longestText = 2_000
+            var finding = self
+            finding.text = text.printable(limit: longestText)
+            finding.fix = fix?.printable(limit: longestText)
+            finding.detail = detail?.printable(limit: longestText)
+            finding.node = node?.printable(limit: longestText)
+            finding.from = from?.printable(limit: longestText)
+            return finding
+        }
+
         /// The text, the detail and the fix as one sentence.
         var line: String { text + (detail.map { " (\($0))" } ?? "") + (fix.map { "; \($0)" } ?? "") }
     }
@@ -56,7 +70,7 @@ struct Checkup: Encodable, Sendable {
 
     init(_ all: [Finding]) {
         var seen: Set<Finding> = []
-        let distinct = all.filter { seen.insert($0).inserted }
+        let distinct = all.map { $0.cleaned }.filter { seen.insert($0).inserted }
         findings = Topic.allCases.flatMap { topic in distinct.filter { $0.topic == topic } }
         let own = distinct.filter { $0.topic.isOfServers }
         // Some ways and rules stay unknown on a sound server, such as a resolver in a network without one.

@@ -45,8 +45,8 @@ extension OutsideView {
         var calls: [(sighting: DoorSighting, ip: String)] = []
         for door in facts.check?.doors ?? [] where !skipped.contains(door.address) {
             let all = ips(of: door.address)
-            guard let ip = all.first(where: { !$0.contains(":") }) ?? all.first, isLocal || !HostAndPort.isLoopback(ip),
-                !Self.closedNetworks.contains(where: { $0.contains(ip) })
+            guard let ip = all.first(where: { !$0.contains(":") }) ?? all.first,
+                Self.mayCall(ip, isLocal: isLocal)
             else { continue }
             for port in door.ports where (1...65_535).contains(port) {
                 calls.append(
@@ -54,6 +54,13 @@ extension OutsideView {
             }
         }
         doors = await Self.knock(Array(calls.prefix(Self.mostConnections)))
+    }
+
+    /// Whether this computer may connect to an address that the cluster has named.
+    static func mayCall(_ ip: String, isLocal: Bool) -> Bool {
+        // A resolver may answer with a zone, as in `fe80::1%eth0`. No range would match that text.
+        guard IPNetwork.isAddress(ip), isLocal || !HostAndPort.isLoopback(ip) else { return false }
+        return !closedNetworks.contains { $0.contains(ip) }
     }
 
     /// Returns the IP addresses of a host name, or the address itself.

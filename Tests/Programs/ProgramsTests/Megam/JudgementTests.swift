@@ -244,4 +244,22 @@ private struct Scene {
         scene.facts.hasAcme = false
         #expect(scene.says("acme set"))
     }
+
+    @Test func aNodesTextIsShortenedAndLosesItsControlCharacters() {
+        var scene = Scene()
+        let path = "/\u{9B}2J" + String(repeating: "x", count: 100_000)
+        scene.nodes[0].disks = [NodeCheck.Disk(path: path, freeBytes: 1, capacityBytes: 1, filling: nil, full: nil)]
+        let lengths: [Int] = scene.checkup.findings.filter { $0.topic == .disk }.map { $0.text.count }
+        #expect(lengths == [2_000])
+        #expect(scene.says("/ 2J"))
+    }
+
+    /// This only asks the rule, and connects to nothing.
+    @Test func aDoorsAddressLeadsThisComputerToNothingBesideIt() {
+        for address in ["127.0.0.1", "::ffff:127.0.0.1", "::", "169.254.0.1", "fe80::1", "fe80::1%eth0"] {
+            #expect(!OutsideView.mayCall(address, isLocal: false))
+        }
+        #expect(OutsideView.mayCall(six, isLocal: false))
+        #expect(OutsideView.mayCall("127.0.0.1", isLocal: true))
+    }
 }
