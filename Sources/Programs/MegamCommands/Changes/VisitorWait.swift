@@ -18,8 +18,10 @@ extension Session {
             let check: VisitorCheck
             do { check = try await cluster.checkVisitors(of: name) } catch {
                 try Task.checkCancellation()
-                if blocker != nil, error.isNotFound { throw CommandFailure(.failed, "\(name) was destroyed meanwhile") }
-                // A gateway of release 0.4 has no such route.
+                // A gateway of release 0.4 has no such route, and may take turns with newer ones during an upgrade.
+                if blocker != nil, error.isNotFound, await isDestroyed(name) {
+                    throw CommandFailure(.failed, "\(name) was destroyed meanwhile")
+                }
                 if blocker == nil, !error.isNotFound { warn(["the ways to \(name) were not tested: \(error)"]) }
                 return blocker == nil
             }
@@ -51,6 +53,15 @@ extension Session {
         guard !isOpen, let blocker else { return }
         throw CommandFailure(
             .timedOut, "\(name) runs, but was not reachable within \(Words.duration(limit)): \(blocker)")
+    }
+
+    private func isDestroyed(_ name: String) async -> Bool {
+        do {
+            _ = try await cluster.progress(of: name)
+            return false
+        } catch {
+            return error.isNotFound
+        }
     }
 
     private func refuse(_ state: AssemblyState?, of name: String) throws {
