@@ -640,7 +640,7 @@ addWing(
                 ClusterPlanning Digests EtcdClient EventStream Feedback GatewayClient HostModel HostPort
                 IncidentOperations Incidents LaunchModel LaunchRequests Lifecycle LocalCredentials MachineBoot MessageQueues NIOCore
                 NIOPosix Offsite Operations Policy Provisioners REST Refusals Release RouteOperations SecretHiding
-                StoreFlags TextForms Trust Voters Waiting Yams
+                StoreFlags TLS TextForms Trust Voters Waiting Yams
                 """),
         .library(
             "MegamdFlags",

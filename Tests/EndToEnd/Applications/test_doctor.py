@@ -6,7 +6,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from doors import Door, site_with_doors
+from certificates import Authority
+from doors import Door, echo, site_with_doors
 from harness import Processes, Server
 from launch_harness import Programs, freeze, thaw
 from waiting import Complaint, wait_until
@@ -47,3 +48,19 @@ def test_doctor_passes_with_steps_left_and_names_a_frozen_door(door: Door, tmp_p
     assert results(saved["checkup"], "bucket") == ["todo"]
     assert all(each.get("fix") for each in saved["checkup"]["findings"] if each["result"] == "failed")
     assert "cannot be written" in site.megam("doctor", "--save", tmp_path / "no" / "folder", expect=1).text
+
+
+def test_a_certificate_passes_only_if_this_computer_trusts_what_the_door_shows(door: Door, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    site, root = door.agent.site, Authority(tmp_path / "root")
+    own = root.issue("own", ("DNS:www.own.test",))
+    site.megam("certificates", "add", own.cert, own.key, root.cert)
+    site.megam("launch", site.write({"name": site.name("own"), "components": [echo("web", [{"host": "www.own.test", "tls": "own"}])]}), "--wait")
+
+    def is_judged(wanted: str) -> bool | Complaint:
+        checkup = json.loads(site.megam("doctor", "-o", "json", expect=None).out)
+        return results(checkup, "certificate") == [wanted] or Complaint(checkup)
+
+    monkeypatch.setenv("SSL_CERT_FILE", str(root.cert))
+    wait_until(lambda: is_judged("ok"), "the door to show the certificate")
+    monkeypatch.delenv("SSL_CERT_FILE")
+    assert is_judged("warning") is True

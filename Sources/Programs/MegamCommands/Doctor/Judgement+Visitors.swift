@@ -4,6 +4,7 @@ import HostPort
 import LaunchModel
 import Operations
 import RouteOperations
+import TLS
 
 /// A visitor's way from outside: names, doors and certificates.
 extension Judgement {
@@ -171,7 +172,7 @@ extension Judgement {
                 return Finding(.warning, .certificate, "\(start) expires at \(end)", fix: fix)
             }
             guard certificate.source == .authority else {
-                return Finding(.ok, .certificate, "\(start) is from \(certificate.issuer), and valid until \(end)")
+                return finding(aboutServing: host, "\(start) is from \(certificate.issuer), and valid until \(end)")
             }
             // Only an admin can see whether ACME is set.
             if facts.hasAcme == false {
@@ -182,5 +183,27 @@ extension Judgement {
             let text = "the cluster has signed \(start) itself, so browsers warn"
             return Finding(.todo, .certificate, text, fix: "megam certificates shows whether it waits for another")
         }
+    }
+
+    /// The records say only what the doors should show.
+    private func finding(aboutServing host: String, _ recorded: String) -> Finding {
+        let made = view.handshakes.filter { $0.host == host }
+        func door(rejectedFor reasons: TLSError.Reason...) -> String? {
+            made.first { handshake in reasons.contains { handshake.outcome == .rejected($0) } }?.door
+        }
+        if let door = door(rejectedFor: .expired, .notYetValid, .wrongName, .wrongUsage, .badCertificate) {
+            return Finding(
+                .failed, .certificate, "\(recorded), but \(door) shows one that is not valid for it now",
+                fix: "check this computer's clock, and that no other server has the door's port")
+        }
+        if let door = door(rejectedFor: .unknownAuthority) {
+            return Finding(
+                .warning, .certificate, "\(recorded), but this computer does not trust the one that \(door) shows",
+                fix: "unless it is from a private authority, add it with its whole chain, or leave ACME's staging")
+        }
+        guard made.contains(where: { $0.outcome == .trusted }) else {
+            return Finding(.unknown, .certificate, "\(recorded), but no door has shown it to this computer")
+        }
+        return Finding(.ok, .certificate, "\(recorded); this computer trusts it")
     }
 }

@@ -6,6 +6,7 @@ import LaunchModel
 import Operations
 import RouteOperations
 import Synchronization
+import TLS
 import Waiting
 
 /// A cluster as this computer finds it.
@@ -16,6 +17,7 @@ struct OutsideView: Sendable {
     var addresses: [String: [String]] = [:]
     /// The connections that were tried, each under its door's own address.
     var doors: [DoorSighting] = []
+    var handshakes: [Handshake] = []
     /// The doors' addresses that the caller tries and explains itself.
     var skipped: Set<String> = []
     /// Whether this computer needs a proxy, so that a direct connection may fail for that alone.
@@ -31,6 +33,7 @@ extension OutsideView {
     private static let resolverPatience = Duration.seconds(4)
     private static let mostNames = 128
     private static let mostConnections = 128
+    private static let handshakesAtOnce = 32
     /// A node names its own address, which must not lead this computer to a service beside it.
     private static let closedNetworks: [IPNetwork] =
         (["169.254.0.0/16", "fe80::/10", "0.0.0.0", "::"] + HostAddresses.ofCloudMetadata).compactMap { IPNetwork($0) }
@@ -54,7 +57,20 @@ extension OutsideView {
             }
         }
         doors = await Self.knock(Array(calls.prefix(Self.mostConnections)))
+        // A door's first port is that of HTTPS.
+        let open = calls.filter { call in
+            var accepted = call.sighting
+            accepted.answer = .accepted
+            return doors.contains(accepted)
+                && facts.check?.doors.first { $0.address == accepted.address }?.ports.first == accepted.port
+        }
+        // No browser trusts the cluster's own authority, so its certificates need no look.
+        let hosts = facts.certificates.filter { ($0.certificate?.source ?? .authority) != .authority }
+        handshakes = await Self.shakeHands(for: hosts.compactMap(\.host), with: open)
     }
+
+    /// Returns a name that a host stands for. A resolver and a certificate's check refuse the star.
+    static func example(of host: String) -> String { host.replacingOccurrences(of: "*", with: "any-name") }
 
     /// Whether this computer may connect to an address that the cluster has named.
     static func mayCall(_ ip: String, isLocal: Bool) -> Bool {
@@ -81,13 +97,32 @@ extension OutsideView {
         }
     }
 
+    private static func shakeHands(for hosts: [String], with doors: [(sighting: DoorSighting, ip: String)]) async
+        -> [Handshake]
+    {
+        guard !hosts.isEmpty, !doors.isEmpty, let client = try? TLSClient() else { return [] }
+        // With many hosts, one door for each comes before the others.
+        let pairs = doors.lazy.flatMap { door in hosts.lazy.map { (door: door, host: $0) } }.prefix(mostConnections)
+        var made: [Handshake] = []
+        // A door limits the connections of one caller.
+        await withTaskGroup(of: Handshake.self) { group in
+            for (index, pair) in pairs.enumerated() {
+                if index >= handshakesAtOnce, let done = await group.next() { made.append(done) }
+                let handshake = Handshake(host: pair.host, door: pair.door.sighting.address)
+                let (ip, port) = (pair.door.ip, pair.door.sighting.port)
+                group.addTask { await handshake.made(at: ip, port: port, by: client) }
+            }
+            for await done in group { made.append(done) }
+        }
+        return made.sorted { $0.door < $1.door }
+    }
+
     /// A look-up cannot be cancelled, so each has a thread that is left behind if it is late.
     private static func resolve(_ names: [String]) async -> [String: [String]] {
         let answers = Answers()
         for name in names {
             Thread.detachNewThread {
-                // A resolver refuses the star, so any other label stands in for it.
-                let found = HostAddresses.resolve(name.replacingOccurrences(of: "*", with: "any-name"))
+                let found = HostAddresses.resolve(example(of: name))
                 answers.all.withLock { $0[name] = found }
                 answers.ended.withLock { $0 += 1 }
             }

@@ -166,9 +166,23 @@ private struct Scene {
 
     @Test func aCertificateIsJudgedByItsEnd() {
         var scene = Scene()
+        scene.view.handshakes = [Handshake(host: "a.shop.test", door: four, outcome: .trusted)]
         let cases: [(Int64, Checkup.Result)] = [(7_000_000, .ok), (86_400, .warning), (-1, .failed)]
         for (seconds, result) in cases {
             scene.serve(.own, until: later(seconds))
+            #expect(scene.results(.certificate) == [result])
+        }
+    }
+
+    @Test func aSoundRecordOfACertificateIsNotEnough() {
+        var scene = Scene()
+        scene.serve(.acme, until: later(7_000_000))
+        let cases: [([Handshake.Outcome], Checkup.Result)] = [
+            ([], .unknown), ([.unfinished, .rejected(.closed)], .unknown), ([.unfinished, .trusted], .ok),
+            ([.trusted, .rejected(.unknownAuthority)], .warning), ([.trusted, .rejected(.expired)], .failed),
+        ]
+        for (outcomes, result) in cases {
+            scene.view.handshakes = outcomes.map { Handshake(host: "a.shop.test", door: four, outcome: $0) }
             #expect(scene.results(.certificate) == [result])
         }
     }
