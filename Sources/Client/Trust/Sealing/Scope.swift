@@ -7,7 +7,7 @@ package struct Scope: Hashable, Sendable, Codable {
     package enum Kind: String, Sendable, Codable, CaseIterable {
         /// A node's assignments, preflights and reports, and a door's certificates.
         case node
-        /// An assembly's specification, revisions, files, state, former secrets and CAMP origin.
+        /// An assembly's specification, revisions, files, state, former secrets, CAMP origin, deployments and settings.
         case assembly
         /// An assembly's events, which its components can read through their agent.
         case events
@@ -57,6 +57,10 @@ package struct Scope: Hashable, Sendable, Codable {
         case ("megam", "assemblies", let assembly) where rest.hasPrefix("events/"): self.init(.events, assembly)
         case ("megam", "assemblies", let assembly) where Self.sealedRecords.contains(rest.prefix { $0 != "/" }):
             self.init(.assembly, assembly)
+        // The organisation comes first in these keys, and then the assembly.
+        case ("megam", "deployments", _), ("megam", "deployment-orders", _), ("megam", "deployment-logs", _),
+            ("megam", "waiting-settings", _):
+            self.init(.assembly, String(rest.prefix { $0 != "/" }))
         case ("megam", "secrets", let assembly) where parts.count == 4,
             ("app", let assembly, "secrets") where parts.count == 4:
             self.init(.secret, "\(assembly)/\(rest)")

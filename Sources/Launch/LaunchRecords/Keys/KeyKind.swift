@@ -9,6 +9,8 @@ package enum KeyKind: Int, CaseIterable, Sendable {
     // Assemblies
     case specification, revision, source, steering, wanted, state, event, ownership, plan, formerSecrets, secret
     case network, subnet, names, routes
+    // Deployments
+    case deployment, deploymentOrder, deploymentLog, waitingSettings
     // The cluster
     case request, ticket, rules, registries, engineCandidate, engineStatus, analytics, analyticsAlive
     // Host names and certificates
@@ -100,6 +102,12 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .subnet: Row("/megam/names/_subnets/NODE", "ContainerSubnet", by: .engine, workers: .all)
         case .names: Row("/megam/names/NAME", "NameRecord", by: .engine, workers: .all)
         case .routes: Row("/megam/routes/NAME", "PublishedRoutes", by: .engine, workers: .doors)
+
+        case .deployment: Row("/megam/deployments/ORGANISATION/NAME/N", "Deployment", by: .user, .engine)
+        case .deploymentOrder: Row("/megam/deployment-orders/ORGANISATION/NAME/N", "DeploymentOrder", by: .user)
+        case .deploymentLog:
+            Row("/megam/deployment-logs/ORGANISATION/NAME/N/SEQUENCE", "DeploymentLogPiece", by: .engine)
+        case .waitingSettings: Row("/megam/waiting-settings/ORGANISATION/NAME", "WaitingSettings", by: .user)
 
         case .request: Row("/megam/requests/ID", "Request", by: .user, .engine)
         case .ticket: Row("/megam/tickets/HASH", nil, by: .user)

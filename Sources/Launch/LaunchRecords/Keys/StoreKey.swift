@@ -104,7 +104,8 @@ package enum StoreKey: Hashable, Sendable {
             self = .cloud(kind, last)
         case .doorCertificate, .doorChallenge, .source, .plan, .formerSecrets, .secret, .names, .ticket, .analytics,
             .analyticsAlive, .maintenance, .rollout, .recovery, .offsite, .offsiteTurn, .incident, .channel,
-            .channelStatus, .delivery, .gatewayFailures, .network, .subnet, .builder:
+            .channelStatus, .delivery, .gatewayFailures, .network, .subnet, .builder, .deployment, .deploymentOrder,
+            .deploymentLog, .waitingSettings:
             self = .other(kind)
         }
     }

@@ -56,6 +56,7 @@ import Trust
     @Test func theScopesCoverThePlatformsKeys() throws {
         let instance = try #require(InstanceID("shop.web.0"))
         let secret = try #require(SecretID(assembly: "shop", name: "db"))
+        let deployment = DeploymentID(organisation: "red", assembly: "shop", number: 3)
         let expected: [Scope?: [String]] = [
             Scope(.node, "n1"): [
                 Keys.assignment("n1", instance), Preflight.ID(instance, on: "n1").key, Keys.report("n1", instance),
@@ -63,7 +64,8 @@ import Trust
             ],
             Scope(.assembly, "shop"): [
                 Keys.specification("shop"), Keys.revision("shop", 2), Keys.source("shop", 2), Keys.state("shop"),
-                Keys.formerSecrets("shop"),
+                Keys.formerSecrets("shop"), Keys.waitingSettings(of: "shop", in: "red"), deployment.key,
+                deployment.orderKey, deployment.logKey(piece: 0),
             ],
             Scope(.events, "shop"): [Keys.event("shop", 1)],
             Scope(.secret, "shop/db"): [secret.valueKey, secret.recordKey],
