@@ -376,8 +376,8 @@ addWing(
         .library(
             "AssemblySources",
             imports: """
-                AssemblyFile Bundles CArchive CZlib ComposeFile LaunchModel Lifecycle Operations SecretHiding TOSCA
-                TOSCAMapping TOSCAModel TextForms YAMLInput
+                AgentCalls AssemblyFile Bundles CArchive CZlib ComposeFile LaunchModel Lifecycle Operations
+                SecretHiding TOSCA TOSCAMapping TOSCAModel TextForms YAMLInput
                 """),
         .library(
             "Caretaker",

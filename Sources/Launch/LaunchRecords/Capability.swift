@@ -115,8 +115,11 @@ public struct Capability: Hashable, Sendable {
     public static let forwards = Capability(name: "forwards", program: .agent)
     /// The agent tests the ways of its traffic, also on request. Release 0.4 lacks this too.
     public static let probes = Capability(name: "probes", program: .agent)
+    /// The engine drives deployments, and keeps an assembly's settings when it rolls back. Release 0.4 lacks this too.
+    public static let deployments = Capability(name: "deployments", program: .engine)
 
     private static let all = [
+        deployments,
         archives, archivesInEngine, forwards, probes,
         primaries, primariesInEngine,
         offsite, upkeep, incidents,

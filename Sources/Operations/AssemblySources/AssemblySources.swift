@@ -23,6 +23,8 @@ public struct LoadedAssembly: Sendable {
     /// The sender of an ``Excerpt`` says that the agents have these already.
     public var sentAhead: Set<FileBundle> = []
     public var warnings: [String] = []
+    /// The settings and kept values that take the place of the file's, and the effect of each changed setting.
+    public var settingNotes: [SettingNote] = []
     /// The file to store with the revision.
     public var file: KeptFile?
     /// The path of a template within its package.

@@ -6,9 +6,9 @@ import Synchronization
 import TOSCA
 
 /// A file with all that its reading has touched on a person's machine, so that a gateway can read it the same way.
-public struct Excerpt: Codable, Sendable {
+public struct Excerpt: Codable, Hashable, Sendable {
     /// The answers that the reader of a template has got, by path.
-    struct Template: Codable {
+    struct Template: Codable, Hashable {
         var root: String
         var entry: String?
         var files: [String: Data] = [:]

@@ -114,6 +114,18 @@ public struct Upload: Codable, Sendable {
         }
     }
 
+    /// Reads the file for a deployment. See ``SourceFile/excerptToDeploy(name:inputs:)``.
+    ///
+    /// - Parameter earlier: its kept files surround a text.
+    public func excerptToDeploy(among earlier: EarlierRevision?) async throws -> Excerpt.Reading {
+        try await ReadingThreads.run {
+            let source = try open(among: earlier)
+            do { return try source.excerptToDeploy(name: name, inputs: inputs ?? [:]) } catch let error as SourceError {
+                throw SourceError(try declaredRedaction(try? source.outline()).hide(in: error.errors))
+            }
+        }
+    }
+
     /// Decodes base64 that may be wrapped into lines or lack its padding.
     package static func bytes(ofBase64 text: String) -> [UInt8]? {
         if let data = Data(base64Encoded: text) { return Array(data) }

@@ -20,6 +20,8 @@ public struct AssemblySpecification: Record {
     public var workflows: [String: String]?
     /// How many of the newest revisions stay when a command writes this one; nil for all.
     public var keepRevisions: Int?
+    /// The settings that are merged into this revision, and that the next one keeps; nil for none.
+    public var settings: AssemblySettings?
     /// Describes this revision; nil before it is stored, or if an earlier release wrote it.
     public var revision: RevisionNote?
 

@@ -173,6 +173,7 @@ private let notFromTheFile: Set = [
     // An assembly with names has none. ComposeDefaultsTests reads and writes one without.
     "ContainerSpecification.portsForRoutes",
     "ImageBuild.architecture", "ImageBuild.archive",
+    "AssemblySpecification.settings",
 ]
 
 private func read(_ text: String) throws -> AssemblySpecification {

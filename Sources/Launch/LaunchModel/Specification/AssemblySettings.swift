@@ -1,0 +1,58 @@
+/// The variables and backups that a person has set on the cluster. They apply to whichever file comes next.
+///
+/// They are part of the revision, so a rollback restores them with everything else (docs/decisions/130-settings.md).
+public struct AssemblySettings: Record {
+    /// Sorted by name and then by component; nil for none.
+    public var variables: [VariableSetting]?
+    /// Sorted by component; nil for none.
+    public var backups: [BackupSetting]?
+
+    public init(variables: [VariableSetting]? = nil, backups: [BackupSetting]? = nil) {
+        self.variables = variables
+        self.backups = backups
+    }
+
+    /// The most variables of one assembly.
+    public static let maximumVariables = 500
+    /// The limit of their names and values together.
+    public static let maximumBytes = 128 << 10
+}
+
+/// Marks a variable as set by a person. Its value is the revision's input ``inputName``, and is hidden like any input.
+public struct VariableSetting: Record {
+    public var name: String
+    /// The only component that gets it; nil for the whole assembly.
+    public var component: String?
+    /// Whether the value is a secret; nil if the file or the name decides.
+    public var isSecret: Bool?
+    /// The stored secret that holds the value. There is no input then.
+    public var storedSecret: String?
+    /// The component that got it as the assembly's only one. It keeps the variable when the file gains others.
+    public var addedTo: String?
+
+    public init(name: String, component: String? = nil) {
+        self.name = name
+        self.component = component
+    }
+
+    /// A compose file names the input for a secret line of a service's `env_file` in the same way.
+    public var inputName: String { component.map { "\($0)-\(name)" } ?? name }
+}
+
+/// A person's choice of backups for the volumes of one component.
+public struct BackupSetting: Record {
+    public var component: String
+    /// false ends the backups. true keeps the file's place for them, and otherwise uses the cluster's bucket.
+    public var isEnabled: Bool
+    /// A cron expression; nil for the file's, or that of automatic backups.
+    public var schedule: String?
+    /// The number of backups to keep for each period, such as `daily`; nil for the file's, or the default.
+    public var keep: [String: Int]?
+    /// nil for all volumes of the component.
+    public var volumes: [String]?
+
+    public init(component: String, isEnabled: Bool) {
+        self.component = component
+        self.isEnabled = isEnabled
+    }
+}
