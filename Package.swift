@@ -384,6 +384,7 @@ addWing(
             imports: """
                 AssemblySources Controllers Engine EtcdClient LaunchModel Logging Operations Planning Voters Waiting
                 """),
+        .library("Deployments", imports: "AssemblySources LaunchModel Operations Refusals"),
         .library(
             "IncidentOperations",
             imports:
@@ -583,8 +584,8 @@ addWing(
         .library(
             "LaunchRequests",
             imports: """
-                AgentCalls AssemblySources CloudOperations HostModel LaunchModel Operations REST RouteOperations
-                Voters
+                AgentCalls AssemblySources CloudOperations Deployments HostModel LaunchModel Operations REST
+                RouteOperations Voters
                 """),
         .library(
             "LaunchRoutes",
@@ -637,7 +638,7 @@ addWing(
             imports: """
                 AccountModel AgentCalls AnalyticsClient AnalyticsModel ArgumentParser AssemblyFile AssemblySources
                 AtomicFiles Bundles Certificates ChildProcess CloudModel CloudOperations ClusterBuilding
-                ClusterPlanning Digests EtcdClient EventStream Feedback GatewayClient HostModel HostPort
+                ClusterPlanning Deployments Digests EtcdClient EventStream Feedback GatewayClient HostModel HostPort
                 IncidentOperations Incidents LaunchModel LaunchRequests Lifecycle LocalCredentials MachineBoot MessageQueues NIOCore
                 NIOPosix Offsite Operations Policy Provisioners REST Refusals Release RouteOperations SecretHiding
                 StoreFlags TLS TextForms Trust Voters Waiting Yams

@@ -1,0 +1,13 @@
+// # Deployments: a launch or an update as a stored record that the cluster carries out
+//
+//   megam deploy ─┐   the agents: bundles           the leading engine
+//   megam env ────┼─▶ the store:  Deployment ─────▶ read ─▶ build ─▶ rollout ─▶ check
+//   the page ─────┘               DeploymentOrder     │
+//         ▲                       DeploymentLogPiece ◀┘
+//         └───────────────────────────┘
+//
+// A caller sends the files, writes the record with its order in one transaction, and may then leave. The deployments of
+// one assembly run in the order of their numbers. The record and the log have no secrets. The order has some, and is
+// deleted as soon as it has become a revision.
+//
+// docs/decisions/131-deployments.md has the reasons.
