@@ -9,7 +9,11 @@ extension SourceFile {
             return
         }
         let shown = fileName ?? "archive"
-        let tree = try FileTree(upload: bytes, file: shown)
+        try self.init(archive: bytes, unpacked: FileTree(upload: bytes, file: shown), shown: shown, entry: entry)
+    }
+
+    /// Finds the file to read in an archive.
+    init(archive bytes: [UInt8], unpacked tree: FileTree, shown: String, entry: String?) throws {
         let wrapper = tree.wrapper
         let files = tree.templateFiles(in: wrapper)
         let hasMetadata = ["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: files.exists)
@@ -17,7 +21,7 @@ extension SourceFile {
             !$0.hasPrefix(".") && [".yaml", ".yml"].contains(where: $0.lowercased().hasSuffix)
         }
         let usual = entry == nil ? Self.composePath(in: "", exists: files.exists) : nil
-        let entry = entry ?? usual
+        let entry = entry ?? usual ?? Self.projectFile(among: files)
         guard entry != nil || hasMetadata || names.count == 1 else {
             let found = names.isEmpty ? "none" : names.sorted().prefix(10).joined(separator: ", ")
             throw SourceError(
@@ -29,7 +33,9 @@ extension SourceFile {
             let candidates = [entry, wrapper + entry].map { TemplateFiles.path($0, from: "") }
             guard let path = candidates.first(where: { tree.file(at: $0) != nil }), let content = tree.file(at: path)
             else { throw SourceError(file: shown, field: "entry", "\(shown) has no file \(entry); correct `entry`") }
-            if hasMetadata, try Self.isTemplate(content, at: path) {
+            if Self.split(path).name == ImpliedCompose.dockerfile {
+                try self.init(dockerfile: content, at: path, in: tree)
+            } else if hasMetadata, try Self.isTemplate(content, at: path) {
                 let form = Form.template(root: shown, folder: wrapper, entry: String(path.trimmingPrefix(wrapper)))
                 self.init(bytes: content, shownName: shown, form: form, tree: tree)
             } else {

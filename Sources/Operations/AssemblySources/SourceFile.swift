@@ -51,6 +51,9 @@ public struct SourceFile: Sendable {
             template.check(name: name, inputs: inputs, into: &result)
         } else if isCompose {
             checkCompose(name: name, given: inputs, into: &result)
+            for text in ImpliedCompose.warnings(about: bytes) {
+                result.warnings.append(Remark(file: shownName, element: "", text: text, message: text))
+            }
         } else {
             do { try checkAssembly(name: name, given: inputs, into: &result) } catch { result.errors = [Remark(error)] }
         }
@@ -72,6 +75,7 @@ public struct SourceFile: Sendable {
         var loaded =
             try source.template?.load(name: name, inputs: inputs) ?? source.loadAssembly(name: name, inputs: inputs)
         loaded.specification.givenInputs = inputs.keys.sorted()
+        loaded.warnings += ImpliedCompose.warnings(about: bytes)
         let touched = excerpt(recordedBy: recorder)
         do { loaded.file = try KeptFile(touched, readAs: loaded) } catch { throw SourceError(error, file: shownName) }
         if !loaded.generated.names.isEmpty {
@@ -165,11 +169,16 @@ public struct SourceFile: Sendable {
 }
 
 extension SourceFile {
-    /// Opens a file of any form, a CSAR, or a folder with an unpacked CSAR or a compose file. `-` is standard input.
+    /// Opens a file of any form, a CSAR, a Dockerfile, or a project's folder. `-` is standard input.
     public init(path given: String) throws {
-        let inFolder = Disk.isFolder(given) ? Self.composePath(in: given, exists: Disk.files(in: given).exists) : nil
+        let found = Disk.isFolder(given) ? Self.projectFile(among: Disk.files(in: given)) : nil
+        let inFolder = found.map { given.hasSuffix("/") ? given + $0 : "\(given)/\($0)" }
         var path = inFolder ?? given
         let (bytes, shown) = (try Disk.contents(of: path, limit: TOSCA.maximumFileBytes), Disk.shownName(of: path))
+        if Self.split(path).name == ImpliedCompose.dockerfile, !Disk.isFolder(path) {
+            try self.init(dockerfile: bytes, at: path, in: nil)
+            return
+        }
         if inFolder == nil, ComposeFile.isMeant(bytes) { path = Self.followingLink(path) }
         var (form, tree): (Form, FileTree?) = (.assembly(path: path), nil)
         if Disk.isFolder(path) {
@@ -187,7 +196,9 @@ extension SourceFile {
             form = .template(root: folder, folder: folder, entry: name)
         }
         self.init(bytes: bytes, shownName: shown, form: form, tree: tree, isUpload: false)
-        if inFolder != nil { overlays = Self.overrides(exists: Disk.files(in: given).exists) }
+        if let found, ComposeFile.usualNames.contains(found) {
+            overlays = Self.overrides(exists: Disk.files(in: given).exists)
+        }
     }
 
     /// Whether a path holds something that ``init(path:)`` takes. A folder counts only if it is an unpacked CSAR.

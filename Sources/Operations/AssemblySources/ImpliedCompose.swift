@@ -1,0 +1,34 @@
+import TextForms
+
+/// Writes the compose file of a project that has only a Dockerfile.
+enum ImpliedCompose {
+    static let dockerfile = "Dockerfile"
+    /// Names the text in messages, and in the revision that keeps it.
+    static let fileName = "implied-compose.yaml"
+
+    static func text(forDockerfile bytes: [UInt8]) -> String {
+        // A comment in another encoding does not stop a build.
+        let content = (try? TextFile.decode(bytes)) ?? String(decoding: bytes, as: UTF8.self)
+        return text(port: ExposedPort.first(in: content))
+    }
+
+    /// Returns the warnings for any file's content. They follow from the text, because the cluster reads only that.
+    static func warnings(about bytes: [UInt8]) -> [String] {
+        guard bytes.elementsEqual(text(port: nil).utf8) else { return [] }
+        return ["the Dockerfile exposes no TCP port, so web gets no address; for one, add a line such as EXPOSE 8000"]
+    }
+
+    private static func text(port: Int?) -> String {
+        let service = """
+            # megam has written this for the Dockerfile. To change it, save it as compose.yaml in the project.
+            services:
+              web:
+                build: .
+                restart: unless-stopped
+                env_file: [{path: .env, required: false}]
+
+            """
+        guard let port else { return service }
+        return service + "    expose: [\"\(port)\"]\n    x-megam: {routes: [auto]}\n"
+    }
+}

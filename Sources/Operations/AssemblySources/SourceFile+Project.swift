@@ -1,0 +1,73 @@
+import AssemblyFile
+import ComposeFile
+import Foundation
+import TOSCA
+import TextForms
+
+/// Finds the file that describes the project in a folder, by one rule for the disk and for uploads.
+extension SourceFile {
+    private static let ownNames = ["megam.yaml", "assembly.yaml"]
+    /// A folder with more YAML files at its top must name its file.
+    private static let mostCandidates = 100
+
+    /// Names the file in messages.
+    public var displayName: String { shownName }
+
+    /// The name for an assembly whose file has none. It is nil for a compose file, whose reading has its own rule.
+    public var nameOfFolder: String? {
+        guard case .assembly(let path) = form, path != "-", tree == nil, !isCompose else { return nil }
+        let folder = URL(fileURLWithPath: path).standardizedFileURL.deletingLastPathComponent().lastPathComponent
+        let words = folder.lowercased().split { !$0.isASCII || !($0.isLetter || $0.isNumber) }
+        return words.isEmpty ? nil : words.joined(separator: "-")
+    }
+
+    /// Whether a folder on disk holds a project that ``init(path:)`` takes.
+    public static func isProject(folder: String) -> Bool {
+        Disk.isFolder(folder) && (projectFile(among: Disk.files(in: folder)) != nil || exists(at: folder))
+    }
+
+    /// Returns the name of the project's file, which may be a Dockerfile.
+    ///
+    /// It is nil for an unpacked CSAR, and if no file or several could be meant.
+    static func projectFile(among files: TemplateFiles) -> String? {
+        guard !["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: files.exists) else { return nil }
+        if let compose = ComposeFile.usualNames.first(where: files.exists) { return compose }
+        let names: [String] = files.list("").filter { name in
+            !name.hasPrefix(".") && [".yaml", ".yml"].contains(where: name.lowercased().hasSuffix)
+        }
+        if names.count > 1, let own = ownNames.first(where: files.exists) { return own }
+        guard names.count <= mostCandidates else { return nil }
+        var meant: [String] = []
+        for name in names {
+            guard let bytes = try? files.read(name), bytes.count <= TOSCA.maximumFileBytes else { continue }
+            let text = (try? TextFile.decode(bytes)) ?? String(decoding: bytes, as: UTF8.self)
+            if text.contains("tosca_definitions_version") { return nil }
+            let isLoneCompose = names.count == 1 && ComposeFile.isMeant(bytes)
+            if isLoneCompose || ownNames.contains(name) || looksLikeOwnForm(text) { meant.append(name) }
+        }
+        guard meant.isEmpty else { return meant.count == 1 ? meant.first : nil }
+        return files.exists(ImpliedCompose.dockerfile) ? ImpliedCompose.dockerfile : nil
+    }
+
+    /// A broken file counts too, so that its error is shown and the Dockerfile is not deployed in its place.
+    private static func looksLikeOwnForm(_ text: String) -> Bool {
+        let lines = text.split(whereSeparator: \.isNewline)
+        // The description of an API has `components` too.
+        if lines.contains(where: { $0.hasPrefix("openapi:") || $0.hasPrefix("asyncapi:") }) { return false }
+        if lines.contains(where: { $0.hasPrefix("components:") }) { return true }
+        return lines.contains(where: { $0.hasPrefix("{") }) && text.contains("components")
+    }
+
+    /// Opens the compose file that a Dockerfile implies.
+    ///
+    /// - Parameter tree: the upload that holds the Dockerfile; nil for the disk.
+    init(dockerfile bytes: [UInt8], at path: String, in tree: FileTree?) throws {
+        guard bytes.count <= AssemblyFile.maximumBytes else {
+            throw SourceError(file: path, "\(path) is too large for a Dockerfile; keep data in files beside it")
+        }
+        let text = ImpliedCompose.text(forDockerfile: bytes)
+        let place = Self.split(path).folder + ImpliedCompose.fileName
+        self.init(
+            bytes: Array(text.utf8), shownName: place, form: .assembly(path: place), tree: tree, isUpload: tree != nil)
+    }
+}
