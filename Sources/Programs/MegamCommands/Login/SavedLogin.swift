@@ -16,7 +16,7 @@ struct SavedLogin: Record {
 
 /// The file of the saved login, which only its owner can read.
 struct LoginFile {
-    private let folder: String
+    let folder: String
     var path: String { "\(folder)/login.json" }
 
     /// Returns nil if the environment names no place for it.

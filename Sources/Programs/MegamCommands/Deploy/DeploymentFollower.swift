@@ -1,0 +1,75 @@
+import Deployments
+import LaunchModel
+import Waiting
+
+extension Session {
+    /// Shows a deployment's log on standard error until it ends, and throws unless it has ended well.
+    ///
+    /// - Parameter limit: nil to wait for as long as it takes.
+    func follow(_ deployment: Deployment, limit: Duration?) async throws -> Deployment {
+        let ended = try await awaitEnd(of: deployment, limit: limit)
+        if let failure = ended.failure { throw failure }
+        return ended
+    }
+
+    /// Shows a deployment's log on standard error, and returns the deployment when it has ended in any way.
+    ///
+    /// - Parameter hasShownPlan: the caller has just printed the plan, with which the log begins.
+    func awaitEnd(of deployment: Deployment, limit: Duration?, hasShownPlan: Bool = false) async throws -> Deployment {
+        let goesOn = "\(deployment.title) goes on; \(deployment.waysOn)"
+        let note = InterruptNote("\nmegam: \(goesOn)\n")
+        defer { note.withdraw() }
+        inform(deployment.title)
+        if !deployment.hasEnded, let warning = await cluster.engineWarning() { warn([warning]) }
+        let follower = DeploymentFollower(session: self, id: deployment.id, skipsPlan: hasShownPlan)
+        guard let limit else { return try await follower.run() }
+        if let ended = try await within(limit, { try await follower.run() }) { return ended }
+        let blocker: String = await follower.blocker.map { ", because \($0)" } ?? ""
+        throw CommandFailure(.timedOut, "the wait has ended after \(Words.duration(limit))\(blocker); \(goesOn)")
+    }
+
+    /// Writes a line for people to standard error, so that standard output has only the result.
+    func inform(_ line: String) { console.writeError(printable(line) + "\n") }
+}
+
+/// Asks for the news of a deployment until its log is complete.
+private actor DeploymentFollower {
+    private let session: Session
+    private let id: DeploymentID
+    private var skipsPlan: Bool
+    /// The reason for which the deployment waits now.
+    private(set) var blocker: String?
+
+    init(session: Session, id: DeploymentID, skipsPlan: Bool) {
+        self.session = session
+        self.id = id
+        self.skipsPlan = skipsPlan
+    }
+
+    func run() async throws -> Deployment {
+        var line = 0
+        var position: Int64?
+        while true {
+            try Task.checkCancellation()
+            let progress = try await session.cluster.progress(of: id, fromLine: line, after: position)
+            show(progress, askedFrom: line)
+            if progress.isComplete { return progress.deployment }
+            line = max(line, progress.offset + progress.lines.count)
+            position = progress.position
+        }
+    }
+
+    private func show(_ progress: DeploymentProgress, askedFrom line: Int) {
+        // An earlier deployment changes the revision that the printed plan was made for.
+        if progress.waitsFor != nil { skipsPlan = false }
+        var news = progress
+        if skipsPlan { news.lines.removeAll { $0.step == .read } }
+        for text in news.logLines(askedFrom: line) { session.inform(text) }
+
+        var reason: String? = progress.deployment.reason?.text
+        if let earlier = progress.waitsFor { reason = "deployment \(earlier) has not ended" }
+        if progress.deployment.hasEnded { reason = nil }
+        if let reason, printable(reason) != blocker { session.inform("waiting, because \(reason)") }
+        blocker = reason.map(printable)
+    }
+}
