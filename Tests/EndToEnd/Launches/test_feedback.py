@@ -80,7 +80,7 @@ def test_a_whole_process_tree_is_counted_once_and_the_store_sees_nothing(site: S
     assert sum(span * metrics.get("cpu", 0) for span, metrics in watched()) == pytest.approx(used, abs=0.15)
     assert sum(span * metrics["disk-write"] for span, metrics in watched()) == pytest.approx(written, abs=1 << 20)
     assert "network-in" not in watched()[-1][1] and site.revision() == revision
-    assert {"cpu", "memory", "disk-write", "disk-free", "network-in"} <= top(site)[0]["metrics"].keys()
+    assert {"cpu", "memory", "disk-write", "disk-free", "disk-used", "network-in"} <= top(site)[0]["metrics"].keys()
     assert "no component" in site.megam("top", f"{name}.none", expect=1).err
 
 

@@ -26,7 +26,11 @@ struct NodeMeter {
             metrics["memory-free"] = kibibytes[2] * 1_024
         }
         var disk = statvfs()
-        if statvfs(dataDirectory, &disk) == 0 { metrics["disk-free"] = Double(disk.f_bavail) * Double(disk.f_frsize) }
+        if statvfs(dataDirectory, &disk) == 0 {
+            let blockBytes = Double(disk.f_frsize)
+            metrics["disk-free"] = Double(disk.f_bavail) * blockBytes
+            metrics["disk-used"] = max(0, Double(disk.f_blocks) - Double(disk.f_bfree)) * blockBytes
+        }
         let sample = Sample(metrics)
         if series.names != sample.names { series = Series(instance: Sample.node, names: sample.names) }
         change.add(series, sample.values)

@@ -26,6 +26,7 @@ package struct Figure: Sendable {
         "healthy": (.plain, "1 while the instance runs, 0 while its health check fails."),
         "memory-free": (.bytes, "Memory that is available."),
         "disk-free": (.bytes, "Free disk space for the data of components."),
+        "disk-used": (.bytes, "Used space of the disk with the data of components."),
         "instances": (.plain, "Instances that are up."),
         "capacity-cpu": (.cores, "CPU that components may reserve."),
         "capacity-memory": (.bytes, "Memory that components may reserve."),
