@@ -13,8 +13,8 @@ package final class BuildContext {
     private var patterns: [IgnorePattern] = []
     /// The files that the builder reads, by their paths in the bundle. They travel even if they are ignored.
     private var kept: [String: [UInt8]] = [:]
-    /// The folders before the first wildcard of each exception.
-    private var exceptions: [[Substring]] = []
+    /// For each exception, the folders before its first wildcard, and the most names of a path that it matches.
+    private var exceptions: [(folders: [Substring], depth: Int)] = []
     private var stepsLeft: Int
     private let namesGit: Bool
     /// Whether ``pack(_:)`` has left `.git` out for its size.
@@ -52,7 +52,10 @@ package final class BuildContext {
                 throw BundleError("the pattern \(text.prefix(60)) of .dockerignore is malformed; correct it")
             }
             patterns.append(pattern)
-            if isException { exceptions.append(Array(names.prefix { !$0.contains(where: "*?[\\".contains) })) }
+            guard isException else { continue }
+            let folders = Array(names.prefix { !$0.contains(where: "*?[\\".contains) })
+            let isEndless = names.contains { $0.hasPrefix("**") }
+            exceptions.append((folders: folders, depth: isEndless ? Int.max : names.count))
         }
     }
 
@@ -68,6 +71,12 @@ package final class BuildContext {
             if isMatch { return pattern.isNegated }
         }
         return true
+    }
+
+    /// Whether a path travels, or something below it may.
+    package func needs(_ path: String, isFolder: Bool) throws -> Bool {
+        if try includes(path) { return true }
+        return isFolder && mayInclude(below: path)
     }
 
     /// Returns those entries of an uploaded folder that travel.
@@ -185,7 +194,11 @@ package final class BuildContext {
 
     private func mayInclude(below folder: String) -> Bool {
         let names = folder.split(separator: "/")
-        return kept.keys.contains { $0.hasPrefix(folder + "/") }
-            || exceptions.contains { $0.starts(with: names) || names.starts(with: $0) }
+        if kept.keys.contains(where: { $0.hasPrefix(folder + "/") }) { return true }
+        // An exception that ends at this folder or above it has had its say about the folder already.
+        return exceptions.contains { exception in
+            guard exception.depth > names.count else { return false }
+            return exception.folders.starts(with: names) || names.starts(with: exception.folders)
+        }
     }
 }

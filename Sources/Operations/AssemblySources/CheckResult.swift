@@ -41,6 +41,10 @@ public struct CheckResult: Codable, Sendable {
     public var relationships: [Relationship] = []
     public var inputs: [Input] = []
     public var outputs: [String] = []
+    /// Only for an upload: a path that its sender has left out, and that the check needs.
+    public var leftOut: String?
+    /// Only for an upload with errors: true if it only lacks values, which a deployment can take from the cluster.
+    public var lacksOnlyValues: Bool?
     public var warnings: [Remark] = []
     public var errors: [Remark] = [] { didSet { valid = errors.isEmpty } }
 

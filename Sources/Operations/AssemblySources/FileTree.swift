@@ -5,6 +5,8 @@ import TOSCA
 package struct FileTree: Sendable {
     /// By path, with all folders but the root.
     package var contents: [String: BundleEntry.Content]
+    /// The ignored paths that were not unpacked; nil for none. Each look-up tells it what it has missed.
+    var omissions: Omissions?
 
     package init(_ entries: [BundleEntry] = []) {
         contents = Dictionary(entries.map { ($0.path, $0.content) }) { _, last in last }
@@ -38,8 +40,11 @@ package struct FileTree: Sendable {
             if name == ".." {
                 guard done.popLast() != nil else { return nil }
             } else if name != "." {
-                switch contents[(done + [name]).joined(separator: "/")] {
-                case nil: return nil
+                let place = (done + [name]).joined(separator: "/")
+                switch contents[place] {
+                case nil:
+                    omissions?.noteMiss(at: place, before: Array(waiting.reversed()))
+                    return nil
                 case .link(let target): waiting += target.split(separator: "/").reversed()
                 default: done.append(name)
                 }
@@ -62,7 +67,8 @@ package struct FileTree: Sendable {
         var rules = ["": outer]
         try addIgnoreFile(in: real, to: &rules["", default: outer])
         // Each folder sorts before its contents. An ignored folder gets no rules, which leaves its contents out.
-        return try entries.sorted { $0.path.utf8.lexicographicallyPrecedes($1.path.utf8) }.filter { entry in
+        let sorted = entries.sorted { $0.path.utf8.lexicographicallyPrecedes($1.path.utf8) }
+        let chosen = try sorted.filter { entry in
             let slash = entry.path.utf8.lastIndex(of: UInt8(ascii: "/"))
             let name = String(
                 decoding: entry.path.utf8[(slash ?? entry.path.startIndex)...].dropFirst(slash == nil ? 0 : 1),
@@ -77,6 +83,11 @@ package struct FileTree: Sendable {
             rules[entry.path] = inner
             return true
         }
+        try omissions?.notePacking(of: real) { path, isFolder in
+            guard let own = rules[ArchiveSelection.parent(of: path)] else { return false }
+            return try !own.ignores(String(path.split(separator: "/").last ?? ""), isFolder: isFolder)
+        }
+        return chosen
     }
 
     /// Returns the contents of a resolved folder, with paths from there, in no order.
@@ -96,7 +107,12 @@ package struct FileTree: Sendable {
     /// Returns the files as a template sees them whose root is `folder`, which is empty or ends with a slash.
     func templateFiles(in folder: String) -> TemplateFiles {
         var files: [String: [UInt8]] = [:]
-        for (path, content) in contents where content != .folder { files[path] = content.bytes ?? file(at: path) }
+        // A link into an ignored folder is no reason to unpack that folder.
+        var present = self
+        present.omissions = nil
+        for (path, content) in contents where content != .folder {
+            files[path] = content.bytes ?? present.file(at: path)
+        }
         let whole = TemplateFiles(files)
         func place(_ path: String) -> String {
             let written = TemplateFiles.path("/\(folder)\(path)", from: "")

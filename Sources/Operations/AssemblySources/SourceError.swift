@@ -7,6 +7,8 @@ public struct SourceError: Error, Sendable, CustomStringConvertible {
     public var errors: [Remark]
     /// Names the file in the sentence that counts several errors.
     var subject = "the template"
+    /// A path that the sender of an archive has left out, and that the reading needs.
+    public var leftOut: String?
 
     public init(_ errors: [Remark]) { self.errors = errors }
 

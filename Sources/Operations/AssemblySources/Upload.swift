@@ -20,6 +20,10 @@ public struct Upload: Codable, Sendable {
     public var fileName: String?
     /// The file to read within an archive.
     public var entry: String?
+    /// The ignored paths that the sender has not put into the archive. A folder's ends with a slash.
+    ///
+    /// A reading that needs one fails with ``SourceError/leftOut``, where it would otherwise miss the files unseen.
+    public var leftOut: [String]?
     public var inputs: [String: String]?
     /// The assembly's name, in place of the file's.
     public var name: String?
@@ -48,6 +52,7 @@ public struct Upload: Codable, Sendable {
             inputs: fields.decodeIfPresent([String: InputValue].self, forKey: .inputs)?.mapValues(\.text),
             name: string(.name), organisation: string(.organisation))
         excerpt = try fields.decodeIfPresent(Excerpt.self, forKey: .excerpt)
+        leftOut = try fields.decodeIfPresent([String].self, forKey: .leftOut)
         ownMachines = try fields.decodeIfPresent(Bool.self, forKey: .ownMachines)
     }
 
@@ -59,24 +64,32 @@ public struct Upload: Codable, Sendable {
     /// - Parameter earlier: the revision whose file the text replaces.
     public func check(among earlier: EarlierRevision? = nil) async -> CheckResult {
         do {
-            return try await ReadingThreads.run {
-                var source = try open(among: earlier)
+            return try await read(among: earlier) { opened -> CheckResult in
+                var source = opened
                 // A check knows no cluster, so any digest may be right.
                 source.storedBundle = { FileBundle(digest: $0, bytes: 1) }
                 var result = source.check(name: name, inputs: inputs ?? [:])
+                if !result.valid, result.form == "compose" {
+                    let reading = try? source.excerptToDeploy(name: name, inputs: inputs ?? [:])
+                    if reading != nil { result.lacksOnlyValues = true }
+                }
                 let outline = try? source.outline()
                 if let outline { result.describe(outline, name: name) }
                 return try declaredRedaction(outline).hide(in: result)
             }
-        } catch { return CheckResult(file: shownName, errors: SourceError(error, file: shownName).errors) }
+        } catch {
+            let failure = SourceError(error, file: shownName)
+            var result = CheckResult(file: shownName, errors: failure.errors)
+            result.leftOut = failure.leftOut
+            return result
+        }
     }
 
     /// Translates a compose file into our own form.
     ///
     /// - Throws: ``SourceError``.
     public func convert() async throws -> SourceFile.Conversion {
-        try await ReadingThreads.run {
-            let source = try open()
+        try await read { source -> SourceFile.Conversion in
             do { return try source.convert(name: name, inputs: inputs ?? [:]) } catch let error as SourceError {
                 throw SourceError(try declaredRedaction(try? source.outline()).hide(in: error.errors))
             }
@@ -87,26 +100,29 @@ public struct Upload: Codable, Sendable {
     ///
     /// - Throws: ``SourceError``.
     public func load() async throws -> LoadedAssembly {
-        try await ReadingThreads.run { try load(open()) { try $0.load(name: name, inputs: inputs ?? [:]) } }
+        try await read { source -> LoadedAssembly in
+            try load(source) { try $0.load(name: name, inputs: inputs ?? [:]) }
+        }
     }
 
     /// Returns the name of the assembly that the upload is meant for; nil if it names none.
     public func assemblyName() async throws -> String? {
         if let name { return name }
         // The upload is opened again later, so that no unpacked archive stays in memory while the store is slow.
-        return try await ReadingThreads.run { try open().outline().name }
+        return try await read { source -> String? in try source.outline().name }
     }
 
     /// Reads the file as the next revision of its assembly. Without a file, it reads the kept one.
     ///
     /// The parameters are those of ``SourceFile/load(name:inputs:resetting:after:isEdit:)``.
-    public func load(resetting reset: [String], after earlier: EarlierRevision?, isEdit: Bool) async throws
-        -> LoadedAssembly
-    {
+    public func load(
+        resetting reset: [String], after earlier: EarlierRevision?, isEdit: Bool, settings: SettingOrder = SettingOrder()
+    ) async throws -> LoadedAssembly {
         let stored = earlier.map { Array($0.specification.referencedBundles.values) } ?? []
         let name = name ?? earlier?.specification.name
-        return try await ReadingThreads.run {
-            var source = try open(among: earlier)
+        return try await read(among: earlier) { opened -> LoadedAssembly in
+            var source = opened
+            source.settingOrder = settings
             source.storedBundle = { digest in stored.first { $0.digest == digest } }
             return try load(source) {
                 try $0.load(name: name, inputs: inputs ?? [:], resetting: reset, after: earlier, isEdit: isEdit)
@@ -118,8 +134,7 @@ public struct Upload: Codable, Sendable {
     ///
     /// - Parameter earlier: its kept files surround a text.
     public func excerptToDeploy(among earlier: EarlierRevision?) async throws -> Excerpt.Reading {
-        try await ReadingThreads.run {
-            let source = try open(among: earlier)
+        try await read(among: earlier) { source -> Excerpt.Reading in
             do { return try source.excerptToDeploy(name: name, inputs: inputs ?? [:]) } catch let error as SourceError {
                 throw SourceError(try declaredRedaction(try? source.outline()).hide(in: error.errors))
             }
@@ -165,7 +180,7 @@ public struct Upload: Codable, Sendable {
         return Self.excess(ofSecrets: SecretInputs.values(among: inputs ?? [:]))
     }
 
-    private static func excess(ofSecrets secrets: Set<String>) -> String? {
+    static func excess(ofSecrets secrets: Set<String>) -> String? {
         // Every text of every answer is searched for each line of a secret.
         let lines = secrets.reduce(0) { $0 + 1 + $1.count(where: \.isNewline) }
         return lines > 2_000 ? "the secret inputs pass 2,000 lines; put large data into files" : nil
@@ -177,8 +192,17 @@ public struct Upload: Codable, Sendable {
         (1...1_024).contains(text.utf8.count) && !text.utf8.contains(0)
     }
 
+    /// Opens the file and runs a reading on one of the ``ReadingThreads``. For an archive it may run several times.
+    ///
     /// - Parameter earlier: its kept files surround a text.
-    private func open(among earlier: EarlierRevision? = nil) throws -> SourceFile {
+    private func read<Value: Sendable>(
+        among earlier: EarlierRevision? = nil, _ reading: @escaping @Sendable (SourceFile) throws -> Value
+    ) async throws -> Value {
+        try await ReadingThreads.run { try open(among: earlier, for: reading) }
+    }
+
+    private func open<Value>(among earlier: EarlierRevision?, for reading: (SourceFile) throws -> Value) throws -> Value
+    {
         func require(_ holds: Bool, _ field: String, _ text: String) throws {
             guard holds else { throw SourceError(file: shownName, field: field, text) }
         }
@@ -189,14 +213,25 @@ public struct Upload: Codable, Sendable {
             try require(path.map(Self.isPath) ?? true, field, "`\(field)` has 1 to 1,024 bytes and no NUL; correct it")
         }
         if let excess = excessOfInputs { throw SourceError(file: shownName, field: "inputs", excess) }
-        if let excerpt { return try SourceFile(excerpt) }
-        if let earlier, fileCount == 0 { return try earlier.open(text: earlier.requireFile().text) }
-        if let earlier, let text, earlier.accepts(text) { return try earlier.open(text: text) }
+        if let excerpt { return try reading(SourceFile(excerpt)) }
+        if let earlier, fileCount == 0 { return try reading(earlier.open(text: earlier.requireFile().text)) }
+        if let earlier, let text, earlier.accepts(text) { return try reading(earlier.open(text: text)) }
         guard let bytes = text.map({ Array($0.utf8) }) ?? base64.flatMap(Self.bytes(ofBase64:)) else {
             throw SourceError(file: shownName, field: "base64", "`base64` is not valid base64; encode the file again")
         }
         try require(bytes.count <= SourceFile.maximumBytes, "", "\(shownName) is larger than 64 MiB; send fewer files")
-        return try SourceFile(upload: bytes, fileName: fileName, entry: entry)
+        guard SourceFile.isArchive(bytes, named: fileName ?? "") else {
+            return try reading(SourceFile(upload: bytes, fileName: fileName, entry: entry))
+        }
+        let archive = ProjectArchive(bytes: bytes, shownName: fileName ?? "archive", leftOut: leftOut ?? [])
+        return try archive.read { tree -> Value in
+            let source = try SourceFile(archive: bytes, unpacked: tree, shown: archive.shownName, entry: entry)
+            // A template lists folders, and no ignore file applies to it.
+            if case .template = source.form, let omissions = tree.omissions {
+                omissions.want(Array(omissions.paths.keys))
+            }
+            return try reading(source)
+        }
     }
 }
 

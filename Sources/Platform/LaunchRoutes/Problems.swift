@@ -32,6 +32,9 @@ private func problem(for error: any Error) -> Problem? {
         let places = error.errors.map {
             Problem.Detail(field: $0.field, message: $0.text, file: $0.file, line: $0.line, column: $0.column)
         }
+        if let path = error.leftOut {
+            return Problem(422, error.description, cause: .init(.notFound, .files, path), errors: places)
+        }
         return Problem(422, error.description, cause: .init(.invalidFile), errors: places)
     default: return nil
     }

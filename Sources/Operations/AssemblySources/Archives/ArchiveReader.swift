@@ -24,11 +24,12 @@ final class ArchiveReader {
         ([0x28, 0xb5, 0x2f, 0xfd], ARCHIVE_FILTER_ZSTD), (Array("BZh".utf8), ARCHIVE_FILTER_BZIP2),
     ]
 
-    init(_ file: OpenFile, limits: BundleLimits) throws {
+    init(_ file: OpenFile, limits: BundleLimits, outerLimits outer: BundleLimits? = nil) throws {
         self.file = file
         contents = try OpenFile.scratch()
         draft = BundleDraft(limits: limits)
-        outerLimits = BundleLimits(bytes: 4 * limits.bytes + 2_048 * limits.entries, entries: 4 * limits.entries)
+        let usual = BundleLimits(bytes: 4 * limits.bytes + 2_048 * limits.entries, entries: 4 * limits.entries)
+        outerLimits = outer ?? usual
     }
 
     deinit { archive_read_free(archive) }
@@ -36,6 +37,51 @@ final class ArchiveReader {
     /// - Parameter unwraps: whether to take off a folder around everything. An archive of `.` has none.
     /// - Parameter takesLayers: whether the archive may be compressed several times.
     func read(unwraps: Bool, takesLayers: Bool = true) throws -> BundleDraft {
+        var hasRoot = false
+        try forEachEntry(takesLayers: takesLayers) { entry, path in
+            hasRoot = hasRoot || path == .root
+            try draft.add(item(entry, at: path), at: path)
+        }
+        try checkGzip()
+        if unwraps, !hasRoot { draft.unwrap() }
+        return draft
+    }
+
+    /// Reads the chosen entries of an archive that ``survey()`` has found sound.
+    func read(chosenBy selection: ArchiveSelection) throws -> BundleDraft {
+        try forEachEntry(takesLayers: false) { entry, path in
+            guard try selection.keeps(path.description, isFolder: isFolder(entry)) else { return }
+            try draft.add(item(entry, at: path), at: path)
+        }
+        return draft
+    }
+
+    /// Finds the `.dockerignore` files. A file that is too large for a build counts as absent.
+    func survey() throws -> ArchiveSurvey {
+        var survey = ArchiveSurvey()
+        var bytesLeft = 16 << 20
+        try forEachEntry(takesLayers: false) { entry, path in
+            let name = path.description
+            guard name == ".dockerignore" || name.hasSuffix("/.dockerignore"), bytesLeft > 0,
+                archive_entry_filetype(entry) == S_IFREG, archive_entry_is_encrypted(entry) == 0
+            else { return }
+            var content: [UInt8] = []
+            while content.count <= 64 << 10 {
+                let count = archive_read_data(archive, &buffer, buffer.count)
+                guard count >= 0 else { throw unreadable() }
+                if count == 0 { break }
+                content += buffer[..<count]
+            }
+            bytesLeft -= 1_024 + content.count
+            if content.count <= 64 << 10 { survey.ignoreFiles[ArchiveSelection.parent(of: name)] = content }
+        }
+        survey.workBytes = Int(archive_filter_bytes(archive, 0)) + 4_096 * Int(archive_file_count(archive))
+        try checkGzip()
+        return survey
+    }
+
+    /// Passes over the entries that no bundle has, such as `.git`.
+    private func forEachEntry(takesLayers: Bool, _ body: (OpaquePointer, BundlePath) throws -> Void) throws {
         // libarchive converts names to the thread's locale, and loses those that the C locale cannot spell.
         let locale = gulp_new_utf8_locale()
         let previous = uselocale(locale)
@@ -44,19 +90,17 @@ final class ArchiveReader {
             if let locale { freelocale(locale) }
         }
         try open(takesLayers: takesLayers)
-        var hasRoot = false
         while let entry = try nextEntry() {
             let path = try BundlePath(text(archive_entry_pathname(entry)))
-            hasRoot = hasRoot || path == .root
-            if !path.isLeftOut {
-                try draft.add(item(entry, at: path), at: path)
-            } else if archive_entry_size(entry) > outerLimits.bytes {
-                throw tooLarge
-            }
+            if !path.isLeftOut { try body(entry, path) }
+            // The next header comes after all of this entry's content, also if nobody has read that.
+            if archive_entry_size(entry) > outerLimits.bytes { throw tooLarge }
         }
-        if try file.read(0..<2) == Archive.gzipSignature { try checkGzip() }
-        if unwraps, !hasRoot { draft.unwrap() }
-        return draft
+    }
+
+    /// Some programs of Windows mark a folder only by a backslash at its end.
+    private func isFolder(_ entry: OpaquePointer) throws -> Bool {
+        try text(archive_entry_pathname(entry)).hasSuffix("/") || archive_entry_filetype(entry) == S_IFDIR
     }
 
     private func open(takesLayers: Bool) throws {
@@ -99,10 +143,8 @@ final class ArchiveReader {
             }
             return item
         }
-        // Some programs of Windows mark a folder only by a backslash at its end.
-        if try text(archive_entry_pathname(entry)).hasSuffix("/") { return .folder }
+        if try isFolder(entry) { return .folder }
         switch archive_entry_filetype(entry) {
-        case S_IFDIR: return .folder
         case S_IFLNK: return .link(try text(archive_entry_symlink(entry)))
         case S_IFREG:
             try draft.checkRoom(for: Int(archive_entry_size(entry)), at: path)
@@ -137,6 +179,7 @@ final class ArchiveReader {
 
     /// libarchive ignores gzip's checksum and tar has none for contents, so damage would otherwise pass unseen.
     private func checkGzip() throws {
+        guard try file.read(0..<2) == Archive.gzipSignature else { return }
         lseek(file.descriptor, 0, SEEK_SET)
         guard let stream = gzdopen(dup(file.descriptor), "r") else { throw BundleError(cannot: "read", file.name) }
         defer { gzclose(stream) }

@@ -30,6 +30,19 @@ public enum Archive {
         return try ArchiveReader(file, limits: .inMemory).read(unwraps: unwraps, takesLayers: false).entries()
     }
 
+    static func survey(ofUpload bytes: [UInt8]) throws -> ArchiveSurvey { try projectReader(bytes).survey() }
+
+    /// Returns a part of a surveyed archive. Only that part counts for the limits of an upload.
+    static func entries(ofUpload bytes: [UInt8], chosenBy selection: ArchiveSelection) throws -> [BundleEntry] {
+        try projectReader(bytes).read(chosenBy: selection).entries()
+    }
+
+    private static func projectReader(_ bytes: [UInt8]) throws -> ArchiveReader {
+        let file = try OpenFile.scratch()
+        try file.append(bytes)
+        return try ArchiveReader(file, limits: .inMemory, outerLimits: ArchiveSurvey.limits)
+    }
+
     static let gzipSignature: [UInt8] = [0x1f, 0x8b]
     /// The name decides whether a file is unpacked, because a jar or a wheel is a zip file that must arrive whole.
     package static let suffixes = [
