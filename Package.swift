@@ -378,13 +378,14 @@ addWing(
             imports: """
                 AgentCalls AssemblyFile Bundles CArchive CZlib ComposeFile LaunchModel Lifecycle Operations
                 SecretHiding TOSCA TOSCAMapping TOSCAModel TextForms YAMLInput
+                EtcdClient
                 """),
         .library(
             "Caretaker",
             imports: """
                 AssemblySources Controllers Engine EtcdClient LaunchModel Logging Operations Planning Voters Waiting
                 """),
-        .library("Deployments", imports: "AssemblySources LaunchModel Operations Refusals"),
+        .library("Deployments", imports: "AssemblySources EtcdClient LaunchModel Operations Refusals SecretHiding"),
         .library(
             "IncidentOperations",
             imports:
@@ -439,6 +440,7 @@ addWing(
             imports: """
                 AssemblyFile Certificates CloudModel ClusterPlanning EtcdClient GRPC HostModel LaunchModel
                 MachineBoot NIOCore Offsite Operations PoolPlanning Provisioners Refusals RouteOperations Trust
+                Deployments
                 """),
         .library(
             "ClusterBuilding",
@@ -594,6 +596,8 @@ addWing(
                 CloudOperations ClusterPlanning EtcdClient EventStream Feedback HostModel IncidentOperations
                 Incidents LaunchModel LaunchRequests Logging MessageQueues Operations Planning Prometheus REST
                 RouteOperations SecretHiding Shares TextForms Voters Waiting
+                MachineBoot
+                Deployments
                 """),
         .library("Page", imports: "EmbeddedFiles REST", exclude: ["Files", "Lint"]),
         .library("REST", imports: "Digests HostPort LaunchRecords Refusals Shares TextForms"),

@@ -74,6 +74,7 @@ REFUSED = {
         GET="/v2/clusters /v2/clusters/{cluster} /v2/clusters/{cluster}/machines",
         POST="/v2/clusters /v2/clusters/{cluster}/entry", DELETE="/v2/clusters/{cluster}",
     ),
+    **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST="/v2/join-lines"),
     **_rows(STRANGERS, GET="/v2/routes /v2/domain /v2/certificates /v2/route-authority"),
     **_rows(set(), GET="/v2/authority /v2/recovery"),
     **_rows(

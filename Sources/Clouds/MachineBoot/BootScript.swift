@@ -1,9 +1,7 @@
 import CloudModel
 import Foundation
-import GRPC
 import HostPort
 import LaunchModel
-import NIOCore
 
 /// The places from which a machine fetches its packages.
 enum PackageSources {
@@ -28,7 +26,8 @@ struct BootScript {
     /// Whether its gateway serves the page through the doors, with the accounts from the store.
     var joinsGateways = false
     var cloud: Cloud.Kind?
-    /// Set on a person's own server: the address at which the others reach it. Such a machine may have other work.
+    /// Set on a person's own server: the address at which the others reach it, or empty if gulp-join is to find that.
+    /// Such a machine may have other work.
     var serverAddress: String?
 
     /// - Parameter cluster: a join URL, or the addresses of an open cluster's members.
@@ -76,10 +75,7 @@ struct BootScript {
     }
 
     /// As plain text it would not fit into the user data.
-    private static let packedSetup: String = {
-        let packed = Array(ShellFile.setup.text().utf8).withUnsafeBytes { Gzip.compress($0) }
-        return Data(packed.map { Array($0.readableBytesView) } ?? []).base64EncodedString()
-    }()
+    private static let packedSetup = ShellLine.pack(ShellFile.setup.text())
 
     private var setupOptions: [String] {
         let callsLibvirt = cloud == .libvirt && (services.contains(.engine) || services.contains(.gateway))

@@ -73,6 +73,21 @@ package actor MachineBoot {
         try await client.delete(.key(CloudKeys.userData(machine)))
     }
 
+    /// Returns a line of shell that makes a person's own server a worker. The server fetches its packages from this process.
+    ///
+    /// - Parameter makeURL: makes the join URL. It is not called if the packages are missing.
+    /// - Throws: ``CloudError`` if a person must act; else the errors of the store and of `makeURL`.
+    package func joinLine(
+        for name: String, at address: String?, by client: EtcdClient, makeURL: @Sendable () async throws -> JoinURL
+    ) async throws -> String {
+        let packages = try folder.packages(for: [])
+        let places = try await sources(near: client.voterEndpoints())
+        let url = try await makeURL()
+        let script = BootScript(
+            name: name, labels: [:], services: [], patienceSeconds: 600, serverAddress: address ?? "")
+        return ShellLine.running(try script.joining(url.text, packages: packages, from: places))
+    }
+
     /// Opens the port of the packages, unless it is open or they are at a URL. Machines of an earlier leader may wait for it.
     package func servePackages(by client: EtcdClient) async {
         guard servers.isEmpty else { return }

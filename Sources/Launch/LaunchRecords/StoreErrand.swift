@@ -1,6 +1,8 @@
 /// A command of `gulpctl` that an admin may have a voter run, without a shell there.
 package enum StoreErrand: String, Record, CaseIterable {
     case workerURL = "worker-url"
+    /// A workers' URL that ends after ``briefSeconds``.
+    case briefWorkerURL = "brief-worker-url"
     case voterURL = "voter-url"
     case rotateAuthority = "rotate-authority"
     case rotateSealingKey = "rotate-sealing-key"
@@ -14,6 +16,9 @@ package enum StoreErrand: String, Record, CaseIterable {
 
         package init(output: String) { self.output = output }
     }
+
+    /// A pasted line stays in the shell's history, so its join URL ends soon.
+    package static let briefSeconds: Int64 = 3_600
 
     /// The agent's method. It takes an errand and gives an ``Answer``, both in JSON.
     package static let method = "/megam.Maintenance/Errand"

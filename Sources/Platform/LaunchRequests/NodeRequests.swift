@@ -12,6 +12,32 @@ public struct RetirementOrder: Codable, Sendable, Exemplified {
     public init(abandonVolumes: Bool? = nil) { self.abandonVolumes = abandonVolumes }
 }
 
+/// The request for a line that adds a server.
+public struct JoinOrder: Codable, Sendable, Exemplified {
+    public static let examples = [#"{"name": "n4"}"#]
+
+    /// The name of the new node.
+    public var name: String
+    /// The server's address at which the other nodes reach it; nil lets the server choose.
+    public var address: String?
+
+    public init(name: String, address: String? = nil) {
+        self.name = name
+        self.address = address
+    }
+}
+
+/// A line of shell that makes a server a worker. It is a secret until it is used or has expired.
+public struct JoinLine: Codable, Sendable {
+    public var line: String
+    public var expiresAt: Timestamp
+
+    public init(line: String, expiresAt: Timestamp) {
+        self.line = line
+        self.expiresAt = expiresAt
+    }
+}
+
 /// A page of the nodes, with the state of the cluster.
 public struct NodePage: Codable, Sendable {
     public var items: [NodeList.Node]

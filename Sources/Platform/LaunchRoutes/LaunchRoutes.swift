@@ -1,6 +1,7 @@
 import CloudOperations
 import EtcdClient
 import Logging
+import MachineBoot
 import Operations
 import REST
 import Shares
@@ -20,6 +21,7 @@ public final class Launches: Sendable {
     let commands: CommandClient
     let broadcast: Broadcast
     let outlooks: Outlooks
+    let boot: MachineBoot
     let forecasts = Shares(each: 2, assured: 1)
     let organisationExists: @Sendable (String) async throws -> Bool
     let graphs = SharedAnswers<Encoded<FeedbackSeries>>()
@@ -37,6 +39,7 @@ public final class Launches: Sendable {
         broadcast = Broadcast(view)
         outlooks = Outlooks(client: client, view: view)
         commands = CommandClient(as: client)
+        boot = MachineBoot(packageFolder: MachineBoot.standardFolder, logger: logger)
     }
 
     /// Follows the store and feeds the streams until the task is cancelled.
@@ -56,9 +59,10 @@ public final class Launches: Sendable {
     public var routes: [Route] {
         [
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
+            deploymentRoutes,
             workflowRoutes, volumeRoutes, commandRoutes,
             nodeRoutes, dataRoutes, secretRoutes, registryRoutes, requestRoutes, commandLineRoutes, organisationRoutes,
-            cloudRoutes,
+            cloudRoutes, [joiningRoute],
             poolRoutes, machineRoutes, certificateRoutes, addedRouteRoutes, issuerRoutes, upkeepRoutes,
             incidentRoutes, networkRoutes, builderRoutes, [metricsRoute], ClusterRoutes(client: client).routes,
         ].joined().map(KeyVerbs.applied)

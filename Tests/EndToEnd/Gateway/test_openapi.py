@@ -206,6 +206,7 @@ def tour_upkeep(tour: Tour) -> None:
         ("PUT /v2/offsite", bucket, "s3:https"), ("POST /v2/offsite/backup", None, "no bucket"),
         ("POST /v2/offsite/automatic", None, "no bucket"), ("DELETE /v2/offsite/automatic", None, "no bucket"),
         ("POST /v2/builder/renew", {"attempt": "first"}, "no node can make"),
+        ("POST /v2/join-lines", {"name": "n9"}, "package"),
         ("GET /v2/recovery", None, "no record"), ("POST /v2/recovery/key", None, "open cluster"), ("GET /v2/authority", None, "open cluster"),
     ):  # fmt: skip
         method, path = line.format(errand="reclaim").split()

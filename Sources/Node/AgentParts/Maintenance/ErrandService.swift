@@ -43,6 +43,8 @@ final class ErrandService: RPCLoopService {
         switch errand {
         case .workerURL, .voterURL:
             return [["join-url", errand == .workerURL ? "worker" : "voter", "--new", "--once", "--expire", "24h"]]
+        case .briefWorkerURL:
+            return [["join-url", "worker", "--new", "--once", "--expire", "\(StoreErrand.briefSeconds / 3_600)h"]]
         case .rotateAuthority: return [["authority", "rotate"]]
         case .rotateSealingKey: return [["sealing-key", "rotate"]]
         case .reclaim:

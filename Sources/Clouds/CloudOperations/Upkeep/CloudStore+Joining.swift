@@ -1,0 +1,51 @@
+import CloudModel
+import LaunchModel
+import MachineBoot
+import Operations
+import Trust
+
+extension CloudStore {
+    /// Returns a line of shell that installs gulpd on a person's own server, and joins it as a worker.
+    ///
+    /// The line has a join URL for one use, so it is a secret until then.
+    ///
+    /// - Parameter address: the others reach the server there; nil lets the server choose.
+    package func joinLine(for name: String, at address: String?, by boot: MachineBoot) async throws -> (
+        line: String, expiresAt: Timestamp
+    ) {
+        try requireName(name, of: "node")
+        if let address, !isWord(address, with: ".:-") || address.hasPrefix("-") {
+            throw OperationError.field("address", "write one of the server's IP addresses, such as 10.0.0.4")
+        }
+        if try await store.nodes().nodes.contains(where: { $0.record.name == name }) {
+            throw OperationError(
+                .refused, "the cluster has a node \(name) already; choose another name",
+                cause: .init(.nameTaken, .node, name))
+        }
+        guard try await storesCredentials() else {
+            throw OperationError(
+                .refused,
+                "an open cluster has no join URLs; install the package gulpd on the server, and run gulp-join there with a member's address"
+            )
+        }
+        // The URL is made later, so it lasts at least as long as this says.
+        let expiresAt = Timestamp(milliseconds: Timestamp.now.milliseconds + StoreErrand.briefSeconds * 1_000)
+        do {
+            let line = try await boot.joinLine(for: name, at: address, by: client) { [self] in
+                try await self.briefJoinURL()
+            }
+            return (line, expiresAt)
+        } catch let error as CloudError {
+            let advice = error.advice.map { "; " + $0 } ?? ""
+            throw OperationError(.refused, "the gateway's machine cannot offer the packages: \(error.detail)\(advice)")
+        }
+    }
+
+    private func briefJoinURL() async throws -> JoinURL {
+        let words = try await run(StoreErrand.briefWorkerURL).output.split(whereSeparator: \.isWhitespace)
+        for word in words {
+            if let url = try? JoinURL(String(word)) { return url }
+        }
+        throw OperationError(.refused, "the voter's gulpctl has printed no join URL; read gulpd's log on the voters")
+    }
+}
