@@ -9,9 +9,9 @@ struct Megam: ParsableCommand {
         abstract: "Deploys applications on a gulp cluster, and manages them.",
         discussion: """
             A day with it:
-              megam launch hello.yaml --wait
-              megam status; megam list; megam show hello; megam logs hello -f
-              megam plan hello.yaml; megam update hello.yaml --wait
+              cd hello; megam deploy
+              megam status; megam ps; megam logs -f; megam open
+              megam env set LOG=debug; megam deploy --plan; megam deployments
               megam why hello; megam rollback hello --wait
               megam destroy hello --wait
 
@@ -23,13 +23,15 @@ struct Megam: ParsableCommand {
     @OptionGroup var global: GlobalOptions
 
     /// Returns the arguments before `--` that are neither flags nor the values of global flags.
-    static func words(in arguments: [String]) -> [String] {
+    ///
+    /// - Parameter others: further flags that have a value.
+    static func words(in arguments: [String], skippingValuesOf others: [String] = []) -> [String] {
         var words: [String] = []
         var rest = arguments[...]
         while let word = rest.popFirst(), word != "--" {
             if !word.hasPrefix("-") {
                 words.append(word)
-            } else if GlobalOptions.withValues.contains(word) {
+            } else if GlobalOptions.withValues.contains(word) || others.contains(word) {
                 _ = rest.popFirst()
             }
         }
@@ -39,16 +41,21 @@ struct Megam: ParsableCommand {
     /// Throws for a word that stands where a command should and is none, which the parser would call unexpected, or, after
     /// `help`, pass over.
     static func checkCommand(_ arguments: [String]) throws {
-        var words = words(in: arguments)
+        // These may follow a group whose default command takes them, as in `megam env --name shop`.
+        var words = words(in: arguments, skippingValuesOf: ["--name", "--organisation"])
         if words.first == "help" { words.removeFirst() }
         var command: any ParsableCommand.Type = Megam.self
         var path = "megam"
-        for word in words {
+        for (position, word) in words.enumerated() {
             let commands = command.configuration.subcommands
             if commands.isEmpty { return }
             let names = commands.compactMap { $0.configuration.commandName }
             guard let index = names.firstIndex(of: word) else {
-                let hint = Spelling.nearest(to: word, among: names).map { "did you mean \($0)?" }
+                // Its default command takes an assembly's name.
+                if command is DeploymentsCommand.Type { return }
+                let hint: String? =
+                    HabitHints.advice(for: Array(words[...position]))
+                    ?? Spelling.nearest(to: word, among: names).map { "did you mean \($0)?" }
                 throw CommandFailure(
                     .usage,
                     "there is no command \"\(path) \(word)\"; \(hint ?? "there are \(names.joined(separator: ", "))") "

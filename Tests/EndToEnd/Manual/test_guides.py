@@ -42,7 +42,7 @@ def unknown_words(line: str, command: dict[str, Any]) -> list[str]:
 
 def test_every_command_exists(programs: Programs) -> None:
     megam = json.loads(subprocess.check_output([programs.megam, "--experimental-dump-help"], timeout=60))["command"]
-    assert unknown_words("deploy .", megam) == ["deploy"] and unknown_words("routes --all", megam) == ["--all"]
+    assert unknown_words("explode .", megam) == ["explode"] and unknown_words("routes --all", megam) == ["--all"]
     lines = [line for page in PAGES for line in re.findall(r"(?m)(?:^|\| )megam (.*)", shell_lines(page))]
     assert lines and {line: words for line in lines if (words := unknown_words(line, megam))} == {}
 

@@ -57,3 +57,11 @@ extension DeploymentProgress {
         return texts
     }
 }
+
+extension Deployment.Source {
+    /// `compose.yaml`, or `settings: LOG, KEY`
+    var summary: String {
+        guard kind == .settings, let settings, !settings.isEmpty else { return fileName ?? kind.rawValue }
+        return "settings: \(settings.joined(separator: ", "))"
+    }
+}

@@ -6,8 +6,6 @@ import Operations
 
 /// The project in the working directory, whose assembly a command means if it names none.
 enum ProjectFolder {
-    static let argumentHelp = "(default: that of the project in this folder)"
-
     static var exists: Bool { SourceFile.isProject(folder: ".") }
 
     /// Returns the given name, or else that of the project in the working directory.

@@ -26,7 +26,8 @@ struct CommandTopic: Sendable {
     static let all: [CommandTopic] = [
         CommandTopic(
             "Deploy",
-            Row("Deploy a file, or a ready-made application", LaunchCommand.self, CatalogueCommand.self),
+            Row("Deploy the project in this folder", DeployCommand.self, UpCommand.self),
+            Row("Launch a file, or a ready-made application", LaunchCommand.self, CatalogueCommand.self),
             Row("Check a file, or print it in megam's own form", CheckCommand.self, ConvertCommand.self),
             Row("Preview, roll out or undo a change", PlanCommand.self, UpdateCommand.self, RollbackCommand.self),
             Row("Set the number of instances, or autoscale", ScaleCommand.self, PolicyCommand.self),
@@ -37,6 +38,8 @@ struct CommandTopic: Sendable {
         CommandTopic(
             "Inspect",
             Row("Show applications, and explain what is wrong", ListCommand.self, ShowCommand.self, WhyCommand.self),
+            Row("List instances; open the application's address", PsCommand.self, OpenCommand.self),
+            Row("List, follow and cancel deployments", DeploymentsCommand.self),
             Row("Read and search logs; show metrics", LogsCommand.self, SearchCommand.self, TopCommand.self),
             Row("Show what has happened", EventsCommand.self, HistoryCommand.self, RequestsCommand.self),
             Row("Show cron jobs and message queues", SchedulesCommand.self, QueuesCommand.self),

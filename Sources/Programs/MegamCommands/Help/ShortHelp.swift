@@ -23,7 +23,7 @@ enum ShortHelp {
         """
         \(Megam.configuration.abstract)
 
-        Usage: megam COMMAND [OPTIONS], such as: megam launch compose.yaml --wait
+        Usage: megam COMMAND [OPTIONS], such as megam deploy in a project's folder
 
         \(CommandTopic.all.map(section).joined(separator: "\n\n"))
 

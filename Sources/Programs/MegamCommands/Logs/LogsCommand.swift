@@ -18,8 +18,8 @@ struct LogsCommand: StoreCommand {
             \(CommandStatus.help)
             """)
 
-    @Argument(help: "An assembly, one of its components, or one instance.")
-    var name: String
+    @Argument(help: "An assembly, one of its components, or one instance (default: the project in this folder).")
+    var name: String?
 
     @Flag(name: [.short, .long], help: "Go on with new lines.")
     var follow = false
@@ -40,17 +40,19 @@ struct LogsCommand: StoreCommand {
 
     func validate() throws {
         if let tail, tail < 1 { throw ValidationError("--tail must be at least 1") }
+        try ProjectFolder.validate(given: name)
     }
 
     func run(in session: Session) async throws {
-        do { try await print(in: session) } catch { throw await session.pointingToSearch(error, subject: name) }
+        let name = try await session.subject(named: self.name)
+        do { try await print(name, in: session) } catch { throw await session.pointingToSearch(error, subject: name) }
     }
 
-    private func print(in session: Session) async throws {
+    private func print(_ name: String, in session: Session) async throws {
         let printer = Mutex<LogPrinter?>(nil)
         try await session.cluster.logs(
             of: name, tail: tail, since: since, follow: follow, connectTimeout: min(session.timeout, .seconds(5))
-        ) { [name, follow, timestamps] news in
+        ) { [follow, timestamps] news in
             switch news {
             case .sources(let sources):
                 printer.withLock { $0 = $0 ?? LogPrinter(session, sources, showsTimes: timestamps) }

@@ -11,13 +11,16 @@ struct RestartCommand: StoreCommand {
             \(CommandStatus.help)
             """)
 
-    @Argument(help: "An assembly, or one of its components (shop.web).")
-    var name: String
+    @Argument(help: "An assembly, or one of its components, as shop.web (default: the project in this folder).")
+    var name: String?
 
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
+    func validate() throws { try ProjectFolder.validate(given: name) }
+
     func run(in session: Session) async throws {
+        let name = try await session.announcedSubject(named: self.name)
         let parts = name.split(separator: ".", omittingEmptySubsequences: false).map(String.init)
         guard parts.count <= 2 else {
             throw CommandFailure(.usage, "\"\(name)\" is not ASSEMBLY or ASSEMBLY.COMPONENT")

@@ -43,8 +43,9 @@ struct ShellOptions: ParsableArguments {
         \(CommandStatus.help)
         """
 
-    @Argument(help: "An assembly with one component, a component, or an instance.")
-    var name: String
+    @Argument(
+        help: "An assembly with one component, a component, or an instance (default: the project in this folder).")
+    var name: String?
 
     @Argument(help: .private)
     var misplaced: [String] = []
@@ -67,8 +68,9 @@ struct ShellOptions: ParsableArguments {
 
     func validate() throws {
         if let first = misplaced.first {
-            throw ValidationError("put -- before the command, as in: \(name) -- \(first)")
+            throw ValidationError("put -- before the command, as in: \(name ?? "") -- \(first)")
         }
+        try ProjectFolder.validate(given: name)
         if tty, noTty || noInput { throw ValidationError("--tty excludes --no-tty and --no-input") }
     }
 
@@ -76,6 +78,7 @@ struct ShellOptions: ParsableArguments {
         guard session.format == .table else {
             throw CommandFailure(.usage, "the output is the command's own; leave out -o and --json")
         }
+        let name = try await session.announcedSubject(named: self.name)
         let hasTerminal = tty || !noTty && !noInput && isatty(STDIN_FILENO) == 1 && session.console.isTerminal
         var terminal = hasTerminal ? Keyboard.size : nil
         terminal?.type = session.environment["TERM"].flatMap { $0.isEmpty ? nil : $0 }

@@ -14,7 +14,9 @@ struct ListCommand: StoreCommand {
 
     @OptionGroup var global: GlobalOptions
 
-    func run(in session: Session) async throws {
+    func run(in session: Session) async throws { try await Self.list(in: session) }
+
+    static func list(in session: Session) async throws {
         let rows = try await session.cluster.list()
         try session.print(rows) {
             var table = Table("NAME", "STATE", "RUNNING", "AGE", "REVISION", "ORGANISATION", "REASON")

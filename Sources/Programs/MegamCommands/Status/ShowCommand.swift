@@ -6,15 +6,18 @@ struct ShowCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "show", abstract: "Show an assembly and its instances.", discussion: CommandStatus.help)
 
-    @Argument(help: "The assembly.")
-    var name: String
+    @Argument(help: "The assembly (default: that of the project in this folder).")
+    var name: String?
 
     @Flag(help: "Print the current revision's file, as its author wrote it.")
     var file = false
 
     @OptionGroup var global: GlobalOptions
 
+    func validate() throws { try ProjectFolder.validate(given: name) }
+
     func run(in session: Session) async throws {
+        let name = try session.assembly(named: self.name)
         if file {
             let kept = try await session.cluster.keptFile(of: name)
             return try session.print(kept) { kept.text }
@@ -75,7 +78,7 @@ extension AssemblyDetail {
         return table.text(within: width)
     }
 
-    private func instancesText(within width: Int?) -> String {
+    func instancesText(within width: Int?) -> String {
         var table = Table("INSTANCE", "STATE", "NODE", "PID", "RESTARTS", "UPTIME", "TOKEN", "REVISION")
         for place in instances {
             let report = place.report

@@ -1,0 +1,137 @@
+import ArgumentParser
+import AssemblySources
+import Deployments
+import Foundation
+import LaunchModel
+import Operations
+
+/// The arguments and the work that `deploy` and `up` share.
+struct DeployOptions: ParsableArguments {
+    @Argument(help: "The project's folder or its file (default: this folder); - reads standard input.")
+    var path: String?
+
+    @Option(help: "The assembly's name, in place of the file's. Later commands in the folder use it too.")
+    var name: String?
+
+    @Option(
+        help: "The organisation, if the assembly is not launched yet (default: \"default\", or else your only one).")
+    var organisation: String?
+
+    @OptionGroup var inputs: InputOptions
+    @OptionGroup var imports: ImportOptions
+
+    @Option(
+        help: ArgumentHelp(
+            "An input that returns to the file's default; may be given several times.", valueName: "name"))
+    var resetInput: [String] = []
+
+    @Flag(help: "As for megam launch, if the assembly is not launched yet.")
+    var ownMachines = false
+
+    @Flag(name: .customLong("plan"), help: "Only show what would change.")
+    var onlyPlans = false
+
+    @Flag(name: [.short, .long], help: "Store the deployment, and do not wait for it.")
+    var detach = false
+
+    @Option(help: "How long to wait (default: until the deployment ends).", transform: duration)
+    var waitTimeout: Duration?
+
+    // Habits from Docker Compose and from megam launch. A deployment does both anyway.
+    @Flag(help: .private)
+    var build = false
+
+    @Flag(help: .private)
+    var wait = false
+
+    private var place: String { path ?? imports.files.first ?? "." }
+
+    func validate() throws {
+        if let complaint = name.flatMap(Names.complaint(about:)) { throw ValidationError("--name: \(complaint)") }
+        if let complaint = organisation.flatMap(Names.complaint(about:)) {
+            throw ValidationError("--organisation: \(complaint)")
+        }
+        if detach, waitTimeout != nil { throw ValidationError("--detach does not wait; leave --wait-timeout out") }
+        try inputs.validate(besides: place)
+        guard place == "-" || access(place, F_OK) == 0 else {
+            throw ValidationError(
+                "there is no file or folder \(printable(place)); give the project's folder, and a name by --name")
+        }
+        if isFolder, !SourceFile.isProject(folder: place) {
+            let folder = place == "." ? "this folder" : printable(place)
+            throw ValidationError(
+                "\(folder) has no compose.yaml, megam.yaml or Dockerfile, or several files could be meant; "
+                    + "go to the project's folder, or name its file"
+            )
+        }
+    }
+
+    private var isFolder: Bool { access(place + "/.", F_OK) == 0 }
+
+    func deploy(in session: Session) async throws {
+        let note = isFolder ? NotedName(ofFolder: place, session.environment) : nil
+        let noted: String? = try name == nil ? note?.read() : nil
+        if let noted { session.inform("using the name \(noted), which --name last gave to this folder") }
+
+        let source = try imports.open(place)
+        let values = try inputs.values(for: source)
+        let ownName: String? = (try? source.outline())?.name
+        let folderName: String? = ownName == nil ? source.nameOfFolder : nil
+        let reading = try source.excerptToDeploy(name: name ?? noted ?? folderName, inputs: values)
+        guard Names.complaint(about: reading.name) == nil else {
+            throw CommandFailure(.usage, "\(source.displayName) has no valid name; give --name NAME")
+        }
+        var order = RevisionOrder(excerpt: reading.excerpt, inputs: values.isEmpty ? nil : values)
+        order.resetInputs = resetInput.isEmpty ? nil : resetInput
+        order.ownMachines = ownMachines ? true : nil
+
+        let planned = try await session.cluster.planDeployment(order, of: reading.name, organisation: organisation)
+        try show(planned, of: reading, in: session)
+        if onlyPlans { return }
+
+        let stored = try await session.cluster.deploy(order, reading: reading, organisation: organisation) {
+            session.warn([$0])
+        }
+        if let name, let note { remember(name, unless: ownName ?? folderName, in: note, session) }
+        if detach {
+            await session.announce("\(stored.title) is stored; \(stored.waysOn)\n")
+            return session.conclude(stored)
+        }
+        try session.reportEnd(of: try await session.awaitEnd(of: stored, limit: waitTimeout, hasShownPlan: true))
+    }
+
+    /// Throws for a plan that the cluster will refuse, before any files are sent.
+    private func show(_ planned: DeploymentPlan, of reading: Excerpt.Reading, in session: Session) throws {
+        let lines = planned.lines(name: reading.name)
+        if onlyPlans {
+            try session.print(planned) { lines.map { $0 + "\n" }.joined() }
+        } else {
+            for line in lines { session.inform(line) }
+        }
+        let warnings: [String] = planned.plan?.warnings ?? []
+        session.warn(reading.warnings.filter { !warnings.contains($0) } + warnings)
+        if let refusal = planned.plan?.refusals?.first {
+            throw CommandFailure(.failed, "\(reading.name) cannot be deployed: \(printable(refusal.sentence))")
+        }
+    }
+
+    /// The deployment is stored by now, so a failure here is only a warning.
+    private func remember(_ name: String, unless usual: String?, in note: NotedName, _ session: Session) {
+        do { try note.write(name == usual ? nil : name) } catch {
+            session.warn(["\(error.text); give --name \(name) to later commands too"])
+        }
+    }
+}
+
+extension Session {
+    /// Prints the result of a deployment that has ended, and throws unless it has ended well.
+    func reportEnd(of ended: Deployment) throws {
+        conclude(ended)
+        if let failure = ended.failure { throw failure }
+        let addresses: [String] = ended.state == .succeeded ? ended.addresses ?? [] : []
+        if ended.state == .succeeded, addresses.isEmpty {
+            inform("\(ended.assembly) has no address; megam routes add \(ended.assembly).COMPONENT HOST gives it one")
+        }
+        for line in [ended.outcome] + addresses { progress(printable(line)) }
+    }
+}
