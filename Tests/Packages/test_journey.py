@@ -121,7 +121,7 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
     reader.edit(".env", "BACKUP_TO=", f"BACKUP_TO=node:{founder}")
     reader.type("secrets set", "for the backups\n")
     reader.type("registries add", LOGIN.partition(":")[2] + "\n")
-    warnings = [line for line in reader.type("megam launch").splitlines() if "warning" in line]
+    warnings = [line for line in reader.type("megam deploy").splitlines() if "warning" in line]
     # The test's registry has no Debian to make the builder of.
     assert {"becomes the volume dir-data" in line for line in warnings if "the builder's image cannot be made" not in line} == {True}
     reader.type("migrate")
@@ -140,7 +140,7 @@ def test_the_journey(reader: Reader, laptop: Laptop, internet: Internet, mail: M
         # A good release within seconds would end the trouble before it is an incident.
         wait_until(lambda: "rolled-back" in laptop.megam("incidents", "--json").stdout, "the failed release to open an incident", seconds=PATIENCE)
         reader.edit("guestbook.py", "8001", "8000")
-        reader.type("megam update", key=key)
+        reader.type("megam deploy", key=key)
         wait_until(lambda: answers[-10:] == [after] * 10, "the old release to stop answering")
     print(f"{len(answers)} requests during the update")
     assert set(answers) == {before, after}
