@@ -97,7 +97,8 @@ struct DeployOptions: ParsableArguments {
             await session.announce("\(stored.title) is stored; \(stored.waysOn)\n")
             return session.conclude(stored)
         }
-        try session.reportEnd(of: try await session.awaitEnd(of: stored, limit: waitTimeout, hasShownPlan: true))
+        let ended = try await session.awaitEnd(of: stored, limit: waitTimeout, hasShownPlan: planned.plan != nil)
+        try session.reportEnd(of: ended)
     }
 
     /// Throws for a plan that the cluster will refuse, before any files are sent.

@@ -17,7 +17,8 @@ extension DeploymentPlan {
     }
 
     private var headline: String {
-        guard let plan, let revision = plan.revision else { return "a new assembly" }
+        guard let plan else { return "there is no plan until an earlier deployment has ended" }
+        guard let revision = plan.revision else { return "a new assembly" }
         if plan.changed { return "revision \(revision) → \(revision + 1)" }
         guard let image = plan.unknownImages?.first else { return "revision \(revision) has this content already" }
         return "revision \(revision) may be out of date, as the look-up of image \(printable(image)) has failed"
