@@ -74,7 +74,7 @@ struct DeployOptions: ParsableArguments {
         if let noted { session.inform("using the name \(noted), which --name last gave to this folder") }
 
         let source = try imports.open(place)
-        let values = try inputs.values(for: source)
+        let values = try inputs.values(for: source, on: session.console)
         let ownName: String? = (try? source.outline())?.name
         let folderName: String? = ownName == nil ? source.nameOfFolder : nil
         let reading = try source.excerptToDeploy(name: name ?? noted ?? folderName, inputs: values)
@@ -97,7 +97,7 @@ struct DeployOptions: ParsableArguments {
             await session.announce("\(stored.title) is stored; \(stored.waysOn)\n")
             return session.conclude(stored)
         }
-        let ended = try await session.awaitEnd(of: stored, limit: waitTimeout, hasShownPlan: planned.plan != nil)
+        let ended = try await session.awaitEnd(of: stored, limit: waitTimeout, shownPlan: planned.plan)
         try session.reportEnd(of: ended)
     }
 

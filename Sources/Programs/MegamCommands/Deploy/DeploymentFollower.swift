@@ -1,5 +1,6 @@
 import Deployments
 import LaunchModel
+import Operations
 import Waiting
 
 extension Session {
@@ -14,14 +15,14 @@ extension Session {
 
     /// Shows a deployment's log on standard error, and returns the deployment when it has ended in any way.
     ///
-    /// - Parameter hasShownPlan: the caller has just printed the plan, with which the log begins.
-    func awaitEnd(of deployment: Deployment, limit: Duration?, hasShownPlan: Bool = false) async throws -> Deployment {
+    /// - Parameter shownPlan: the plan that the caller has just printed. The log has it too, and its warnings.
+    func awaitEnd(of deployment: Deployment, limit: Duration?, shownPlan: Plan? = nil) async throws -> Deployment {
         let goesOn = "\(deployment.title) goes on; \(deployment.waysOn)"
         let note = InterruptNote("\nmegam: \(goesOn)\n")
         defer { note.withdraw() }
         inform(deployment.title)
         if !deployment.hasEnded, let warning = await cluster.engineWarning() { warn([warning]) }
-        let follower = DeploymentFollower(session: self, id: deployment.id, skipsPlan: hasShownPlan)
+        let follower = DeploymentFollower(session: self, id: deployment.id, shownPlan: shownPlan)
         guard let limit else { return try await follower.run() }
         if let ended = try await within(limit, { try await follower.run() }) { return ended }
         let blocker: String = await follower.blocker.map { ", because \($0)" } ?? ""
@@ -37,13 +38,17 @@ private actor DeploymentFollower {
     private let session: Session
     private let id: DeploymentID
     private var skipsPlan: Bool
+    private var skipped: [DeploymentLogPiece.Line] = []
+    private let shownWarnings: Set<String>
     /// The reason for which the deployment waits now.
     private(set) var blocker: String?
 
-    init(session: Session, id: DeploymentID, skipsPlan: Bool) {
+    init(session: Session, id: DeploymentID, shownPlan: Plan?) {
         self.session = session
         self.id = id
-        self.skipsPlan = skipsPlan
+        skipsPlan = shownPlan != nil
+        let warnings: [String] = shownPlan?.warnings ?? []
+        shownWarnings = Set(warnings.map { "warning: \($0)" })
     }
 
     func run() async throws -> Deployment {
@@ -63,7 +68,15 @@ private actor DeploymentFollower {
         // An earlier deployment changes the revision that the printed plan was made for.
         if progress.waitsFor != nil { skipsPlan = false }
         var news = progress
-        if skipsPlan { news.lines.removeAll { $0.step == .read } }
+        news.lines = []
+        for entry in progress.lines where !shownWarnings.contains(entry.text) {
+            if skipsPlan, entry.step == .read { skipped.append(entry) } else { news.lines.append(entry) }
+        }
+        // If the reading itself has failed, its lines have the errors.
+        if progress.deployment.state == .failed, progress.deployment.currentStep == .read {
+            news.lines = skipped + news.lines
+            skipped = []
+        }
         for text in news.logLines(askedFrom: line) { session.inform(text) }
 
         var reason: String? = progress.deployment.reason?.text
