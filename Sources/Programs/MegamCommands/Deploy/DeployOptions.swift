@@ -97,7 +97,9 @@ struct DeployOptions: ParsableArguments {
             await session.announce("\(stored.title) is stored; \(stored.waysOn)\n")
             return session.conclude(stored)
         }
-        let ended = try await session.awaitEnd(of: stored, limit: waitTimeout, shownPlan: planned.plan)
+        let ended = try await session.awaitEnd(
+            of: stored, limit: waitTimeout, hasShownPlan: planned.plan != nil,
+            shownWarnings: planned.plan?.warnings ?? [])
         try session.reportEnd(of: ended)
     }
 

@@ -1,28 +1,24 @@
 import Deployments
 import LaunchModel
-import Operations
 import Waiting
 
 extension Session {
-    /// Shows a deployment's log on standard error until it ends, and throws unless it has ended well.
-    ///
-    /// - Parameter limit: nil to wait for as long as it takes.
-    func follow(_ deployment: Deployment, limit: Duration?) async throws -> Deployment {
-        let ended = try await awaitEnd(of: deployment, limit: limit)
-        if let failure = ended.failure { throw failure }
-        return ended
-    }
-
     /// Shows a deployment's log on standard error, and returns the deployment when it has ended in any way.
     ///
-    /// - Parameter shownPlan: the plan that the caller has just printed. The log has it too, and its warnings.
-    func awaitEnd(of deployment: Deployment, limit: Duration?, shownPlan: Plan? = nil) async throws -> Deployment {
+    /// - Parameters:
+    ///   - limit: nil to wait for as long as it takes.
+    ///   - hasShownPlan: the caller has just printed the plan, with which the log begins.
+    ///   - shownWarnings: the warnings that the caller has printed, and that the log may have too.
+    func awaitEnd(
+        of deployment: Deployment, limit: Duration?, hasShownPlan: Bool = false, shownWarnings: [String] = []
+    ) async throws -> Deployment {
         let goesOn = "\(deployment.title) goes on; \(deployment.waysOn)"
         let note = InterruptNote("\nmegam: \(goesOn)\n")
         defer { note.withdraw() }
         inform(deployment.title)
         if !deployment.hasEnded, let warning = await cluster.engineWarning() { warn([warning]) }
-        let follower = DeploymentFollower(session: self, id: deployment.id, shownPlan: shownPlan)
+        let follower = DeploymentFollower(
+            session: self, id: deployment.id, skipsPlan: hasShownPlan, shownWarnings: shownWarnings)
         guard let limit else { return try await follower.run() }
         if let ended = try await within(limit, { try await follower.run() }) { return ended }
         let blocker: String = await follower.blocker.map { ", because \($0)" } ?? ""
@@ -43,12 +39,11 @@ private actor DeploymentFollower {
     /// The reason for which the deployment waits now.
     private(set) var blocker: String?
 
-    init(session: Session, id: DeploymentID, shownPlan: Plan?) {
+    init(session: Session, id: DeploymentID, skipsPlan: Bool, shownWarnings: [String]) {
         self.session = session
         self.id = id
-        skipsPlan = shownPlan != nil
-        let warnings: [String] = shownPlan?.warnings ?? []
-        shownWarnings = Set(warnings.map { "warning: \($0)" })
+        self.skipsPlan = skipsPlan
+        self.shownWarnings = Set(shownWarnings.map { "warning: \($0)" })
     }
 
     func run() async throws -> Deployment {
