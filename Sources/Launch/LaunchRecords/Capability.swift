@@ -117,9 +117,11 @@ public struct Capability: Hashable, Sendable {
     public static let probes = Capability(name: "probes", program: .agent)
     /// The engine drives deployments, and keeps an assembly's settings when it rolls back. Release 0.4 lacks this too.
     public static let deployments = Capability(name: "deployments", program: .engine)
+    /// The agent heeds ``BuildOrder/seenLines`` and ``BuildOrder/isCancelled``. Release 0.4 lacks this too.
+    public static let buildControl = Capability(name: "build-control", program: .agent)
 
     private static let all = [
-        deployments,
+        deployments, buildControl,
         archives, archivesInEngine, forwards, probes,
         primaries, primariesInEngine,
         offsite, upkeep, incidents,

@@ -9,9 +9,13 @@ public struct LaunchStore: Sendable {
     /// Returns current records of all nodes, agents and engines, for a program that follows them anyway. Without it,
     /// the checks of a launch read every node's record.
     package var followedRecords: (@Sendable () async throws -> Inventory)?
+    /// Returns the additions to the transaction of a request. It is asked before each attempt, and throws to prevent it.
+    package var rider: (@Sendable (_ request: Request, _ id: String) async throws -> Rider)?
+    /// Gets the logs of the builds.
+    package var buildWatch: BuildWatch?
     package let caller: String?
     /// nil rather than false, so that records leave the field out.
-    let verified: Bool?
+    package let verified: Bool?
     let warn: @Sendable (String) -> Void
 
     /// - Parameters:

@@ -49,6 +49,10 @@ public struct BuildOrder: Record {
     public var renewal: String?
     /// Whether the caller has the result, so that the same order should build again; nil for false.
     public var isCollected: Bool?
+    /// The number of log lines that the caller has, by attempt. The answer then has all later lines, also with a result.
+    public var seenLines: [String: Int]?
+    /// Whether the build should stop; nil for false. Only an agent with ``Capability/buildControl`` may get it.
+    public var isCancelled: Bool?
 
     public init(assembly: String, recipe: ImageBuild) {
         self.assembly = assembly
@@ -60,6 +64,15 @@ public struct BuildOrder: Record {
         let nothing = FileBundle(digest: String(repeating: "0", count: 64), bytes: 0)
         var order = BuildOrder(assembly: "", recipe: ImageBuild(context: nothing, dockerfile: "Dockerfile"))
         order.renewal = attempt
+        return order
+    }
+
+    /// The order without the fields that differ between the calls about one build.
+    public var identity: BuildOrder {
+        var order = self
+        order.isCollected = nil
+        order.seenLines = nil
+        order.isCancelled = nil
         return order
     }
 

@@ -6,6 +6,9 @@ final class BuildLog: Sendable {
     /// The most lines that an answer has for a caller that follows the log.
     static let mostLines = 1_000
     private static let mostBytes = 128 << 10
+    /// A deployment asks for all lines that it lacks, and stores about this much.
+    private static let keptLines = 16_000
+    private static let keptBytes = 1 << 20
     private static let linesOfFailure = 40
     private static let mostLineBytes = 400
     private static let mostSteps = 1_000
@@ -19,7 +22,7 @@ final class BuildLog: Sendable {
         var warning: String?
     }
 
-    private let attempt = String(UInt64.random(in: 0 ... .max), radix: 16)
+    let attempt = String(UInt64.random(in: 0 ... .max), radix: 16)
     private let state = Mutex(State())
 
     /// The last lines, including an unfinished one.
@@ -33,8 +36,24 @@ final class BuildLog: Sendable {
     /// The number of whole lines so far.
     var count: Int { state.withLock { $0.dropped + $0.lines.count } }
 
+    /// The end of the log, for a caller that does not say which lines it has.
     var output: BuildOrder.Output {
-        state.withLock { BuildOrder.Output(attempt: attempt, offset: $0.dropped, lines: Array($0.lines)) }
+        state.withLock { state in
+            var lines = state.lines.suffix(Self.mostLines)
+            var bytes = lines.reduce(0) { $0 + $1.utf8.count }
+            while bytes > Self.mostBytes, let first = lines.popFirst() { bytes -= first.utf8.count }
+            let offset = state.dropped + state.lines.count - lines.count
+            return BuildOrder.Output(attempt: attempt, offset: offset, lines: Array(lines))
+        }
+    }
+
+    /// Returns the lines from a number on, as far as they are kept.
+    func output(fromLine first: Int) -> BuildOrder.Output {
+        state.withLock { state in
+            let skipped = min(max(first, state.dropped) - state.dropped, state.lines.count)
+            let lines = Array(state.lines.dropFirst(skipped))
+            return BuildOrder.Output(attempt: attempt, offset: state.dropped + skipped, lines: lines)
+        }
     }
 
     /// The beginnings of the ids of the images that the build's steps have made, or found in the engine's cache.
@@ -69,7 +88,7 @@ final class BuildLog: Sendable {
         state.unfinished = []
         state.lines.append(line)
         state.bytes += line.utf8.count
-        while state.lines.count > mostLines || state.bytes > mostBytes {
+        while state.lines.count > keptLines || state.bytes > keptBytes {
             state.bytes -= state.lines.removeFirst().utf8.count
             state.dropped += 1
         }

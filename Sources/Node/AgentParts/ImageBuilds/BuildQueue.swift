@@ -12,6 +12,7 @@ actor BuildQueue {
 
     private struct Job {
         let log = BuildLog()
+        var task: Task<Void, Never>?
         var result: BuildOrder.Answer?
         var lastUse = ContinuousClock.now
         /// The number of the log's lines that some answer has had; nil before the first answer.
@@ -32,17 +33,20 @@ actor BuildQueue {
     init(build: @escaping Build) { self.build = build }
 
     /// Starts the build unless it is known, and waits a few seconds for its end or for new lines of its log.
-    func answer(_ order: BuildOrder) async -> BuildOrder.Answer {
+    func answer(_ call: BuildOrder) async -> BuildOrder.Answer {
+        let order = call.identity
         // A failure that nobody fetched must not answer a later attempt, nor may an image whose base can be newer by now.
         jobs = jobs.filter { order, job in
             let seconds = job.result?.failure != nil ? 30 : order.pullsBases ? 90 : 600
             return job.result == nil || ContinuousClock.now - job.lastUse < .seconds(seconds)
         }
         var answer = BuildOrder.Answer()
-        if order.isCollected == true {
-            var collected = order
-            collected.isCollected = nil
-            if jobs[collected]?.result != nil { jobs[collected] = nil }
+        if call.isCollected == true {
+            if jobs[order]?.result != nil { jobs[order] = nil }
+            return answer
+        }
+        if call.isCancelled == true {
+            jobs.removeValue(forKey: order)?.task?.cancel()
             return answer
         }
         if jobs[order] == nil {
@@ -50,18 +54,25 @@ actor BuildQueue {
                 answer.failure = "too many builds of your organisation wait there; try again later"
                 return answer
             }
-            let job = Job()
-            jobs[order] = job
-            Task {
-                await run(order, log: job.log)
+            var job = Job()
+            let log = job.log
+            job.task = Task {
+                await run(order, log: log)
                 slot.hold()
             }
+            jobs[order] = job
+        }
+        if let seen = call.seenLines, let attempt = jobs[order]?.log.attempt {
+            jobs[order]?.answeredLines = max(0, seen[attempt] ?? 0)
         }
         await waitForNews(of: order)
         guard let job = jobs[order] else { return answer }
         // A launch that succeeds has no place for a log, so the last lines get an answer of their own before the result.
-        if let result = job.result, job.newLines == 0 || result.needsMetadata == true { answer = result }
-        let output = job.log.output
+        let takesAllLines = call.seenLines != nil
+        if let result = job.result, takesAllLines || job.newLines == 0 || result.needsMetadata == true {
+            answer = result
+        }
+        let output = call.seenLines.map { job.log.output(fromLine: $0[job.log.attempt] ?? 0) } ?? job.log.output
         answer.log = job.log.lines
         answer.output = output
         jobs[order]?.answeredLines = output.offset + output.lines.count
@@ -88,6 +99,7 @@ actor BuildQueue {
             return turn != nil
         }
         defer { turn?.hold() }
+        if Task.isCancelled { return }
         let work = Task.detached { [build] in try await build(order, log) }
         let limit = Task {
             try await Task.sleep(for: Self.longestBuild)
@@ -96,7 +108,11 @@ actor BuildQueue {
         defer { limit.cancel() }
         var result = BuildOrder.Answer()
         do {
-            let image = try await work.value
+            let image = try await withTaskCancellationHandler {
+                try await work.value
+            } onCancel: {
+                work.cancel()
+            }
             result.imageId = image.id
             result.archive = image.archive
             result.warning = log.warning
@@ -104,6 +120,8 @@ actor BuildQueue {
             result.failure = error is CancellationError ? "it took more than an hour" : "\(error)"
             if error is WalledEngine.Obstacle { result.needsMetadata = true }
         }
+        // After a cancellation, the same order may have started another build.
+        if Task.isCancelled { return }
         log.add("\n")
         jobs[order]?.result = result
         jobs[order]?.lastUse = .now

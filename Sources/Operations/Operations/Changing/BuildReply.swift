@@ -110,8 +110,11 @@ struct BuildReply: Sendable {
     }
 
     /// The log of a build that is under way.
-    private var log: RefusalCause.BuildLog? {
-        guard answer.imageId == nil, let output = answer.output else { return nil }
+    private var log: RefusalCause.BuildLog? { answer.imageId == nil ? output : nil }
+
+    /// The lines in the answer, also if the build has ended.
+    var output: RefusalCause.BuildLog? {
+        guard let output = answer.output else { return nil }
         return .init(
             component: component, node: node.name, attempt: output.attempt, offset: output.offset, lines: output.lines)
     }

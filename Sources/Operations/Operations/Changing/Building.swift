@@ -54,11 +54,13 @@ extension LaunchStore {
         let granted = try await enforcedPermissions(of: organisation)
         let ofBuilds = specification.components.compactMap(\.container?.imageBuild?.secretTexts).flatMap(\.values)
         let secrets = SecretFilter(SecretInputs.values(of: [specification]).union(ofBuilds))
-        let replies = try await withThrowingTaskGroup(of: BuildReply.self) { [client] group in
+        try await buildWatch?.willBuild()
+        let replies = try await withThrowingTaskGroup(of: BuildReply.self) { [client, buildWatch] group in
             for component in components {
                 guard let recipe = component.pendingBuild else { continue }
                 var order = BuildOrder(assembly: name, recipe: recipe)
                 order.organisation = organisation ?? Ownership.standard
+                order.seenLines = buildWatch?.seenLines
                 if !recipe.usedComponents.isEmpty { order.bases = specification.bases(of: recipe) }
                 if let granted, !Confinement(of: .image, granted: granted).reachesMetadata {
                     order.closesMetadata = true
@@ -66,7 +68,11 @@ extension LaunchStore {
                 group.addTask { [order] in try await BuildReply.ask(order, for: component, among: nodes, as: client) }
             }
             var replies: [BuildReply] = []
-            for try await reply in group { replies.append(reply.hiding(secrets)) }
+            for try await reply in group {
+                let hidden = reply.hiding(secrets)
+                buildWatch?.add(hidden)
+                replies.append(hidden)
+            }
             return replies.sorted { $0.component < $1.component }
         }
         if replies.contains(where: { $0.answer.failure != nil }) || replies.allSatisfy({ $0.answer.imageId != nil }) {

@@ -2,6 +2,17 @@ import EtcdClient
 import LaunchModel
 
 extension LaunchStore {
+    /// A caller's own conditions and writes, which hold and happen together with a change.
+    package struct Rider: Sendable {
+        let compares: [Transaction.Compare]
+        let operations: [Transaction.Operation]
+
+        package init(compares: [Transaction.Compare], operations: [Transaction.Operation]) {
+            self.compares = compares
+            self.operations = operations
+        }
+    }
+
     func newRequest(_ action: Request.Action, _ subject: String) -> Request {
         var request = Request(action, subject: subject, time: .now, by: caller)
         request.verified = verified
@@ -17,6 +28,11 @@ extension LaunchStore {
     func submit(_ request: Request, with change: Transaction) async throws -> TrackedRequest? {
         let id = String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16)
         let key = Keys.request(id)
+        var change = change
+        if let rider {
+            let additions = try await rider(request, id)
+            change = change.and(additions.compares).then(additions.operations)
+        }
         do {
             let transaction = change.and([.isAbsent(key)]).then(.put(key, request.json)).else(.get(.key(key)))
             let result = try await Self.passingAlarm(for: request.action) {

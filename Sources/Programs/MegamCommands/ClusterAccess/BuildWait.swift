@@ -18,25 +18,3 @@ func waitingForBuilds<Value>(_ progress: BuildProgress, _ call: () async throws 
         for line in lines { progress(line) }
     }
 }
-
-/// Picks the new lines from the overlapping ends of the builds' logs.
-struct BuildFollower {
-    /// The number of lines that were seen, by attempt.
-    private var seen: [String: Int] = [:]
-    private var lastSummary = ""
-
-    /// - Parameter summary: is shown in place of the logs, which an agent or a gateway of release 0.3 does not send.
-    mutating func news(in logs: [RefusalCause.BuildLog]?, summary: String) -> [String] {
-        defer { lastSummary = summary }
-        guard let logs else { return summary == lastSummary ? [] : [summary] }
-        var news: [String] = []
-        for log in logs where (0..<Int(Int32.max)).contains(log.offset) {
-            if seen[log.attempt] == nil { news.append("building \(log.component) on \(log.node)") }
-            let count = seen[log.attempt] ?? 0
-            let gap = log.offset > count ? ["(\(log.offset - count) lines are left out)"] : []
-            news += (gap + log.lines.dropFirst(max(0, count - log.offset))).map { "\(log.component) | \($0)" }
-            seen[log.attempt] = max(count, log.offset + log.lines.count)
-        }
-        return news
-    }
-}

@@ -1,7 +1,6 @@
+import Operations
 import Refusals
 import Testing
-
-@testable import MegamCommands
 
 private func log(_ attempt: String, from offset: Int, _ lines: String...) -> [RefusalCause.BuildLog] {
     [.init(component: "web", node: "n1", attempt: attempt, offset: offset, lines: lines)]
