@@ -30,10 +30,9 @@ extension LaunchStore {
         specification = try await namingRoutes(of: specification, after: nil)
         _ = try await keepVolumes(of: &specification, after: nil)
         let backupNotes = try await addBackups(to: &specification, after: nil)
-        try specification.requireSound()
-        if try await client.get(.key(Keys.wanted(name))).first != nil { throw try await nameTaken(name) }
-        if let field = specification.firstNewerField { try await requireUpgrade(for: field) }
-        try await requireCapabilities(for: specification)
+        if let first = try await obstacles(to: specification, organisation: organisation, replacing: nil).first {
+            throw first
+        }
         try await requireRules(for: specification, organisation: organisation, replacing: nil)
         var secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
         try await claim(for: specification, organisation: organisation, replacing: nil).requireFree()
@@ -55,7 +54,8 @@ extension LaunchStore {
         specification.revision?.verified = verified
         let json = specification.json
         // An empty range meets any compare; a key that exists was created after revision 0.
-        let launch = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0), secretsStay)
+        let isFree = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0), secretsStay)
+        let launch = source.takingWaitingSettings(isFree)
             .then(.put(Keys.specification(name), json), .put(Keys.wanted(name), Wanted(.running).json))
             .then(organisation.map { [.put(Keys.organisation(name), Ownership(organisation: $0).json)] } ?? [])
         var submitted: TrackedRequest?
@@ -77,6 +77,7 @@ extension LaunchStore {
         guard let submitted else {
             _ = try await requireOwnSecrets(of: name, organisation: organisation)
             if try await client.get(.key(Keys.specification(name))).first == nil {
+                try await requireSameWaitingSettings(as: source, of: name)
                 throw OperationError(
                     .refused, "\(name) or its secrets were changed meanwhile; launch it again",
                     cause: .init(.conflict, .assembly, name))
@@ -88,6 +89,10 @@ extension LaunchStore {
             name: name, launch: submitted.position, instances: specification.steered(by: nil).instances,
             request: submitted, warnings: pinWarnings + userWarnings + portWarnings + bindingWarnings + warnings,
             addresses: addresses)
+    }
+
+    func requireFreeName(_ name: String) async throws {
+        if try await client.get(.key(Keys.wanted(name))).first != nil { throw try await nameTaken(name) }
     }
 
     private func nameTaken(_ name: String) async throws -> OperationError {

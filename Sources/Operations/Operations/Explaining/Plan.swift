@@ -42,7 +42,7 @@ public struct Plan: Codable, Sendable {
     public var changes: [FieldChange] = []
     public var instances: [Step] = []
     public var warnings: [String] = []
-    /// The reasons for which the organisation's permissions or quota will refuse the change; nil for none.
+    /// The reasons for which the change will be refused, such as the organisation's quota; nil for none.
     public var refusals: [Cause]?
     /// The machines that the pools would make for it; nil for none. An update may need more in its later rounds.
     public var machines: [PlannedMachine]?
@@ -57,6 +57,15 @@ extension LaunchStore {
     public func plan(
         _ file: AssemblySpecification, source: RevisionSource = RevisionSource(), organisation: String? = nil
     ) async throws -> Plan {
+        try await foresee(file, source: source, organisation: organisation).plan
+    }
+
+    /// Returns a plan together with the errors that the launch or the update would throw.
+    ///
+    /// `objection` comes from the organisation's rules or from a host name that is taken, and `obstacle` from anything else.
+    package func foresee(_ file: AssemblySpecification, source: RevisionSource, organisation: String?) async throws -> (
+        plan: Plan, obstacle: OperationError?, objection: OperationError?
+    ) {
         try file.requireSound()
         let inventory = try await inventory(Assembly.ranges(file.name) + Inventory.clusterRanges + CloudView.ranges)
         var plan = Plan(name: file.name)
@@ -65,7 +74,7 @@ extension LaunchStore {
         var file = file
         let newSecrets = try await resolveGeneratedInputs(
             of: &file, from: source, replacing: current, organisation: owner, draws: false)
-        var (goal, novelty) = (file, file.firstNewerField)
+        var goal = file
         try await requireSealedSecrets(in: file, from: source, replacing: current?.specification)
         if let assembly = current {
             try assembly.wanted?.refuseDestroyed(file.name)
@@ -78,7 +87,6 @@ extension LaunchStore {
             plan.unknownImages = draft.failedLookups.isEmpty ? nil : draft.failedLookups.map(\.image)
             plan.warnings += draft.pinWarnings + newSecrets.warnings
             if let rollout = assembly.record?.rollout { plan.warnings.append("an update is under way: \(rollout)") }
-            novelty = plan.changed ? "a new revision of \(file.name)" : nil
         } else {
             goal = try await namingRoutes(of: file, after: nil)
             plan.warnings = try await pinImages(of: &goal, replacing: nil, organisation: owner).warnings
@@ -88,16 +96,19 @@ extension LaunchStore {
             plan.warnings += try await doorPortWarnings(about: goal) + networkWarnings(about: goal)
             plan.warnings += try await providerWarnings(about: goal, organisation: owner)
         }
-        if let novelty, let complaint = try await upgradeComplaint(about: novelty) { plan.warnings.append(complaint) }
-        if let complaint = try await capabilityComplaint(about: goal) { plan.warnings.append(complaint) }
+        var obstacles: [OperationError] = []
+        var objection: OperationError?
         if plan.changed {
-            var objections = try await objections(to: goal, organisation: owner, replacing: current)
-            objections += try await claim(for: goal, organisation: owner, replacing: current).objections.prefix(20)
-            plan.refusals = objections.isEmpty ? nil : objections
-            plan.warnings += objections.map { "this will be refused: \($0.sentence)" }
-            if let complaint = try await bucketComplaint(about: goal) {
-                plan.warnings.append("this will be refused: \(complaint)")
-            }
+            obstacles = try await self.obstacles(to: goal, organisation: owner, replacing: current)
+            let ofRules = try await objections(to: goal, organisation: owner, replacing: current)
+            let routeClaim = try await claim(for: goal, organisation: owner, replacing: current)
+            do throws(OperationError) { try routeClaim.requireFree() } catch { objection = error }
+            objection = OperationError(objections: ofRules) ?? objection
+            let causes: [Cause] = ofRules + routeClaim.objections.prefix(20)
+            for cause in causes { plan.refuse(cause) }
+            for obstacle in obstacles { plan.refuse(Cause(text: obstacle.description)) }
+        } else if let complaint = try await capabilityComplaint(about: goal) {
+            plan.warnings.append(complaint)
         }
         let dryRun = inventory.dryRun
         let forecast = dryRun.forecast(goal, isChange: plan.changed, organisation: owner)
@@ -111,7 +122,15 @@ extension LaunchStore {
         if forecast.isApproximate {
             plan.warnings.append("the plan replaces several instances at once, so the engine may choose other nodes")
         }
-        return plan
+        return (plan, obstacles.first, objection)
+    }
+}
+
+extension Plan {
+    /// Notes a reason for which the change will be refused.
+    package mutating func refuse(_ cause: Cause) {
+        refusals = (refusals ?? []) + [cause]
+        warnings.append("this will be refused: \(cause.sentence)")
     }
 }
 

@@ -1,5 +1,6 @@
 import AgentCalls
 import AssemblySources
+import Deployments
 import EtcdClient
 import LaunchModel
 import LaunchRequests
@@ -86,7 +87,7 @@ extension Launches {
         return named
     }
 
-    private func requireAvailable(_ name: String, to caller: Caller, in snapshot: ClusterSnapshot) throws {
+    func requireAvailable(_ name: String, to caller: Caller, in snapshot: ClusterSnapshot) throws {
         try caller.requireUnreserved(name)
         if let owner = snapshot.organisation(of: name), !caller.may(.viewer, in: owner) { throw Self.taken(name) }
     }
@@ -152,7 +153,9 @@ extension Launches {
     private func launchUpload(_ call: Call, _ upload: Upload) async throws -> Launched {
         // A caller who may not launch is refused before the file is read. Only a limited key's rights depend on the name in it.
         if call.caller.limits?.assemblies == nil { _ = try await choose(upload.organisation, for: call.caller) }
-        var loaded = try await explaining(hiding: upload.redaction) { try await upload.load() }
+        let name = try? await upload.assemblyName()
+        let waiting = try await waitingSettings(of: name, in: upload.organisation, for: call.caller)
+        var loaded = try await explaining(hiding: upload.redaction) { try await upload.load(waiting: waiting) }
         if upload.ownMachines == true { loaded.specification.reserveMachines() }
         call.audit(subject: loaded.specification.name)
         let organisation = try await choose(upload.organisation, for: call.caller.about(loaded.specification.name))
@@ -163,7 +166,13 @@ extension Launches {
     }
 
     private func plan(_ call: Call, _ file: NextFile) async throws -> Plan {
-        let (loaded, grant) = try await load(file) { try await grantPlan(of: $0, to: call.caller) }
+        let (loaded, grant) = try await load(file) { (name: String) async throws -> Grant in
+            var checked = try await grantPlan(of: name, to: call.caller)
+            guard checked.isForFreeName else { return checked }
+            checked.waitingSettings = try await waitingSettings(
+                of: name, in: file.upload.organisation, for: call.caller)
+            return checked
+        }
         var organisation: String?
         var specification = loaded.specification
         if grant.isForFreeName {
@@ -175,10 +184,27 @@ extension Launches {
             organisation = file.upload.organisation ?? caller.keyOrganisation ?? usual
             try caller.require(.operator, in: organisation ?? Ownership.standard)
         }
+        let owner = grant.isForFreeName ? organisation ?? Ownership.standard : grant.organisation
+        let complaint = try await refusal(of: specification, in: owner, by: grant, to: call.caller.about(grant.name))
         return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
             var plan = try await store.plan(specification, source: loaded.source, organisation: organisation)
+            if let complaint { plan.refuse(Cause(text: complaint)) }
             plan.warnings = loaded.warnings + plan.warnings
             return plan
+        }
+    }
+
+    /// Returns why the gateway itself would refuse a launch or an update; nil if it would not.
+    private func refusal(of next: AssemblySpecification, in organisation: String, by grant: Grant, to caller: Caller)
+        async throws -> String?
+    {
+        let current = grant.snapshot.inventory.specifications[grant.name]?.value
+        do {
+            try caller.requireProviders(of: next, in: organisation, after: current)
+            if grant.isForFreeName { try await requireNoForeignData(grant.name, for: organisation, caller) }
+            return nil
+        } catch let problem as Problem where problem.status < 500 {
+            return problem.detail
         }
     }
 
@@ -239,7 +265,8 @@ extension Launches {
                 throw Problem.missing(
                     .assembly, grant.name, "there is no assembly \(grant.name); give a file to plan its launch")
             }
-            return try await upload.load(resetting: reset, after: nil, isEdit: false)
+            let waiting = grant?.waitingSettings ?? SettingOrder()
+            return try await upload.load(resetting: reset, after: nil, isEdit: false, settings: waiting)
         }
         // An archive and an excerpt bring all their files.
         guard upload.text != nil || !upload.hasFile else {
@@ -277,13 +304,8 @@ extension Caller {
     fileprivate func requireProviders(
         of next: AssemblySpecification, in organisation: String, after current: AssemblySpecification?
     ) throws {
-        let bound = Set(current?.components.flatMap(\.foreignBindings) ?? [])
-        for provider in next.components.flatMap(\.foreignBindings) where !bound.contains(provider) {
-            guard keyCovers(provider.assembly, in: provider.organisation ?? organisation) else { throw beyondKey }
-        }
-        let read = Set(current?.components.compactMap(\.archive?.reads) ?? [])
-        for source in next.components.compactMap(\.archive?.reads) where !read.contains(source) {
-            guard keyCovers(source, in: organisation) else { throw beyondKey }
+        for provider in next.newProviders(in: organisation, after: current) {
+            guard keyCovers(provider.assembly, in: provider.organisation) else { throw beyondKey }
         }
     }
 }

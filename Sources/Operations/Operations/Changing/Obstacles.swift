@@ -1,0 +1,32 @@
+import LaunchModel
+
+extension LaunchStore {
+    /// Returns the reasons for which the cluster cannot take a new revision, apart from the organisation's rules.
+    ///
+    /// A launch and a plan both go by this list, so that the plan foresees the launch's answer.
+    ///
+    /// - Parameter current: nil for a launch.
+    func obstacles(to next: AssemblySpecification, organisation: String?, replacing current: Assembly?) async throws
+        -> [OperationError]
+    {
+        var found: [OperationError] = []
+        do {
+            try next.requireSound()
+            if current == nil {
+                try await requireFreeName(next.name)
+                _ = try await requireOwnSecrets(of: next.name, organisation: organisation)
+            }
+        } catch let error as OperationError {
+            found.append(error)
+        }
+        let novelty: String? = current == nil ? next.firstNewerField : "a new revision of \(next.name)"
+        if let novelty, let complaint = try await upgradeComplaint(about: novelty) {
+            found.append(OperationError(.refused, complaint, cause: .init(.upgradeNeeded)))
+        }
+        if let complaint = try await capabilityComplaint(about: next) {
+            found.append(OperationError(.refused, complaint, cause: .init(.upgradeNeeded)))
+        }
+        if let complaint = try await bucketComplaint(about: next) { found.append(OperationError(.refused, complaint)) }
+        return found
+    }
+}
