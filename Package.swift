@@ -384,6 +384,7 @@ addWing(
             "Caretaker",
             imports: """
                 AssemblySources Controllers Engine EtcdClient LaunchModel Logging Operations Planning Voters Waiting
+                AgentCalls Deployments Refusals Shares
                 """),
         .library("Deployments", imports: "AssemblySources EtcdClient LaunchModel Operations Refusals SecretHiding"),
         .library(

@@ -19,6 +19,10 @@ enum KeyVerbs {
         ([.launch], ["POST /v2/assemblies"]),
         ([.update], ["PUT \(one)", "POST \(one)/cancel", "POST \(one)/routes", "DELETE \(one)/routes"]),
         ([.update, .launch], ["POST /v2/plan", "POST /v2/bundles"]),
+        ([.read], ["GET /v2/deployments", "GET /v2/deployments/{name}/{number}"]),
+        ([.update, .launch], ["POST /v2/deployments", "POST /v2/deployments/plan"]),
+        ([.update, .launch], ["POST /v2/deployments/{name}/{number}/cancel"]),
+        ([.update], ["POST /v2/settings/{name}"]),
         ([.scale], ["POST \(one)/scale"]),
         ([.restart], ["POST \(one)/restart"]),
         ([.rollback], ["POST \(one)/rollback", "GET \(one)/rollback-preview"]),
@@ -27,6 +31,7 @@ enum KeyVerbs {
         ([.destroy], ["DELETE \(one)", "GET \(one)/destroy-preview"]),
         ([.exec], ["POST \(one)/commands", "POST \(one)/commands/input"]),
         ([.secrets], ["PUT /v2/secrets/{name}/{secret}", "DELETE /v2/secrets/{name}/{secret}"]),
+        ([.read], ["GET /v2/settings/{name}"]),
         ([.metrics], ["GET /v2/metrics"]),
         ([.backup], ["POST /v2/instances/{id}/backup"]),
     ]

@@ -96,6 +96,7 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
         return try await launches.assemblyNames(of: organisation)
     } afterRemoval: { organisation in
         try await launches.removeRegistries(of: organisation)
+        try await launches.removeDeployments(of: organisation)
         try await launches.forgetIncidents(of: organisation)
     }
 

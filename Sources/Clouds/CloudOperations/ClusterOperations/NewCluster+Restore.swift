@@ -1,5 +1,6 @@
 import CloudModel
 import ClusterPlanning
+import Deployments
 import EtcdClient
 import HostModel
 import LaunchModel
@@ -27,6 +28,7 @@ extension NewCluster {
                     [Keys.alive(name), Keys.node(name), Keys.maintenance(name)].map { .delete(.key($0)) }))
         }
         try await skipIncidentNumbers()
+        try await store.endDeploymentsAfterRestore()
         let voters = try await stored(Pool.self, at: CloudKeys.pool(Handover.voters))
         let kinds: [KeyKind] = [
             .machine, .poolStatus, .machineOrder, .userData, .drain, .door, .gateway, .engineCandidate, .offsiteTurn,

@@ -129,6 +129,8 @@ public struct Deployment: Record {
     public struct Cancellation: Record {
         public var time: Timestamp
         public var by: String?
+        /// A gateway has checked the login of ``by``.
+        public var verified: Bool?
 
         public init(time: Timestamp, by: String?) {
             self.time = time

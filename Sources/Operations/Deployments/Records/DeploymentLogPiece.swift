@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// Consecutive lines of a deployment's log, without secrets. A piece is written once.
+/// Consecutive lines of a deployment's log, without secrets. Only a small last piece is written again, with more lines.
 public struct DeploymentLogPiece: Record {
     public struct Line: Record {
         public var time: Timestamp

@@ -132,7 +132,7 @@ extension Cause {
 
 extension LaunchStore {
     /// Reads the doors and returns the URLs of an assembly; nil if it has no route.
-    func addresses(of specification: AssemblySpecification) async throws -> [String]? {
+    package func addresses(of specification: AssemblySpecification) async throws -> [String]? {
         specification.routes.isEmpty ? nil : try await inventory(Inventory.doorRanges).addresses(of: specification)
     }
 }

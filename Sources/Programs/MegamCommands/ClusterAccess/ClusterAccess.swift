@@ -15,8 +15,9 @@ import Operations
 /// Each command is written once against this protocol. The methods mean what those of `LaunchStore` mean. Through a
 /// gateway they throw `GatewayError`, see only the caller's organisations, and hide secret inputs. Methods that wait
 /// or follow go on where they were after an outage of the store or of the gateway.
-public protocol Cluster: SecretAccess, RegistryAccess, OrganisationAccess, WorkflowAccess, VolumeAccess, CommandAccess,
-    Sendable
+public protocol Cluster: DeploymentAccess,
+    SecretAccess, RegistryAccess, OrganisationAccess, WorkflowAccess, VolumeAccess, CommandAccess,
+    SettingAccess, Sendable
 {
     /// Takes a warning as soon as it is known.
     typealias Warn = @Sendable (String) -> Void

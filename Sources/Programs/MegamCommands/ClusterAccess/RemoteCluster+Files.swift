@@ -11,7 +11,7 @@ import Operations
 /// the secret inputs of earlier revisions (docs/decisions/031-megam-through-a-gateway.md).
 extension RemoteCluster {
     func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
-        let read = try file.source.excerpt(name: file.name, inputs: file.inputs, lacksInputs: false)
+        let read = try await excerpt(of: file, inputs: file.inputs, lacksInputs: false, organisation: organisation)
         read.warnings.forEach(warn)
         try await send(read.bundles, warn)
         var body = Upload(inputs: file.inputs, name: read.name, organisation: organisation)
@@ -25,7 +25,7 @@ extension RemoteCluster {
     }
 
     func plan(_ file: GivenFile, organisation: String?) async throws -> Plan {
-        var body = try await readNext(file).body
+        var body = try await readNext(file, organisation: organisation).body
         body.upload.organisation = organisation
         body.upload.ownMachines = file.hasOwnMachines ? true : nil
         return try await gateway.send(.post, ["plan"], body: body, mayRepeat: true)
@@ -39,21 +39,27 @@ extension RemoteCluster {
         }
     }
 
-    private func readNext(_ file: GivenFile) async throws -> (read: Excerpt.Reading, body: NextFile) {
+    private func readNext(_ file: GivenFile, organisation: String? = nil) async throws -> (
+        read: Excerpt.Reading, body: NextFile
+    ) {
         let outline = try file.source.outline()
         var earlier: AssemblySpecification?
         if let name = file.name ?? outline.name {
             do { earlier = try await specification(of: name) } catch let error where error.isNotFound {}
         }
-        let inputs = try CarriedInputs(given: file.inputs, reset: file.reset, outline: outline, earlier: earlier).values
+        // The file need not declare a setting, whose value the gateway replaces or removes.
+        let settings = Set((earlier?.settings?.variables ?? []).map(\.inputName)).filter { outline.inputs[$0] == nil }
+        let given = file.inputs.filter { !settings.contains($0.key) }
+        let reset = file.reset.filter { !settings.contains($0) }
+        let inputs = try CarriedInputs(given: given, reset: reset, outline: outline, earlier: earlier).values
         let known = inputs.filter { file.inputs[$0.key] != nil || !$0.value.contains(Redaction.mark) }
-        let read = try file.source.excerpt(name: file.name, inputs: known, lacksInputs: known != inputs)
+        let read = try await excerpt(of: file, inputs: known, lacksInputs: known != inputs, organisation: organisation)
         var upload = Upload(inputs: file.inputs, name: read.name)
         upload.excerpt = read.excerpt
         return (read, NextFile(upload, resetInputs: file.reset))
     }
 
-    private func send(_ bundles: [PackedBundle], _ warn: Warn) async throws {
+    func send(_ bundles: [PackedBundle], _ warn: Warn) async throws {
         for bundle in bundles {
             let warning = try await BundleRelay.send(bundle) { step in
                 try await gateway.send(.post, ["bundles"], body: step, mayRepeat: true)

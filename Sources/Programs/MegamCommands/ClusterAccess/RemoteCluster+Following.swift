@@ -98,7 +98,7 @@ extension RemoteCluster {
     }
 
     /// Repeats a call until it has a result, through outages.
-    private func persisting<Value>(while mayWait: @autoclosure () -> Bool = true, _ call: () async throws -> Value?)
+    func persisting<Value>(while mayWait: @autoclosure () -> Bool = true, _ call: () async throws -> Value?)
         async throws -> Value
     {
         var lastComplaint: String?

@@ -1,0 +1,92 @@
+import AssemblySources
+import LaunchModel
+import Operations
+
+/// The changes of a deployment's record.
+extension Deployment {
+    /// The step that is under way, or was the last.
+    package var currentStep: Step.Kind { steps.last?.kind ?? .read }
+
+    /// Ends the present step as done, and begins another. It does nothing if the deployment has had that step.
+    package mutating func begin(_ kind: Step.Kind, at now: Timestamp) {
+        guard !steps.contains(where: { $0.kind == kind }) else { return }
+        endStep(as: .done, at: now)
+        steps.append(Step(kind, startedAt: now))
+        state = .running
+        reason = nil
+    }
+
+    /// Ends the present step, unless it has ended.
+    package mutating func endStep(as state: Step.State, at now: Timestamp) {
+        guard let last = steps.indices.last, steps[last].endedAt == nil else { return }
+        steps[last].state = state
+        steps[last].endedAt = now
+    }
+
+    package mutating func end(as state: State, _ reason: Reason?, at now: Timestamp) {
+        switch state {
+        case .succeeded: endStep(as: .done, at: now)
+        case .failed: endStep(as: .failed, at: now)
+        case .cancelled, .superseded: endStep(as: .interrupted, at: now)
+        case .stored, .queued, .running, .other: endStep(as: .unknown, at: now)
+        }
+        self.state = state
+        self.reason = reason
+        endedAt = now
+    }
+
+    /// Returns the reason of a cancelled deployment.
+    ///
+    /// - Parameter effect: says what became of the assembly.
+    package func cancellationReason(_ effect: String) -> Reason {
+        let who = cancellation?.by.map { " by \($0)" } ?? ""
+        return Reason(.cancelled, "cancelled\(who); \(effect)")
+    }
+
+    /// The record within ``DeploymentLimits/recordBytes``. Long texts are cut first, and then the longest list.
+    package var fitted: Deployment {
+        guard json.count > DeploymentLimits.recordBytes else { return self }
+        var record = self
+        record.reason?.text = (reason?.text ?? "").cut(toBytes: 1_000)
+        if (record.reason?.json.count ?? 0) > DeploymentLimits.recordBytes / 2 {
+            record.reason?.cause = nil
+            record.reason?.refusal = nil
+        }
+        record.changes = changes?.prefix(200).map { change in
+            var short = change
+            short.old = change.old?.cut(toBytes: 200)
+            short.new = change.new?.cut(toBytes: 200)
+            return short
+        }
+        record.warnings = warnings?.prefix(100).map { $0.cut(toBytes: 600) }
+        record.notes = notes.map { Array($0.prefix(100)) }
+        while record.json.count > DeploymentLimits.recordBytes {
+            if !record.halveLongestList() { break }
+        }
+        return record
+    }
+
+    /// Returns false if all lists are empty. The addresses go last.
+    private mutating func halveLongestList() -> Bool {
+        let counts: [Int] = [changes?.count ?? 0, notes?.count ?? 0, warnings?.count ?? 0]
+        guard let longest = counts.max(), longest > 0 else {
+            guard let all = addresses, !all.isEmpty else { return false }
+            addresses = Array(all.prefix(all.count / 2))
+            return true
+        }
+        changes = changes.map { Array($0.prefix(longest / 2)) }
+        notes = notes.map { Array($0.prefix(longest / 2)) }
+        warnings = warnings.map { Array($0.prefix(longest / 2)) }
+        return true
+    }
+}
+
+extension String {
+    /// Cuts a long text between two scalars, and marks the cut. Hide its secrets first.
+    func cut(toBytes limit: Int) -> String {
+        guard utf8.count > limit else { return self }
+        var bytes = Array(utf8.prefix(limit + 1))
+        while let last = bytes.popLast(), last & 0xc0 == 0x80 {}
+        return String(decoding: bytes, as: UTF8.self) + "…"
+    }
+}

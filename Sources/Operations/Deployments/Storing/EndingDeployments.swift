@@ -1,0 +1,65 @@
+import EtcdClient
+import LaunchModel
+import Operations
+import Refusals
+
+/// Ends and deletes deployments from outside the engine.
+extension LaunchStore {
+    /// Orders the end of a deployment. A queued one ends at once, and the engine ends a running one.
+    public func orderCancellation(of id: DeploymentID) async throws -> Deployment {
+        try id.requireSound()
+        while true {
+            let key = try await client.get(.key(id.key)).first
+            guard let stored = key.flatMap(Deployment.stored) else { throw id.notFound }
+            var deployment = stored.value
+            guard !deployment.hasEnded else {
+                throw OperationError(
+                    .refused,
+                    "deployment \(id.number) of \(id.assembly) has ended already (\(deployment.state.rawValue))",
+                    cause: RefusalCause(.conflict, .deployment, "\(id.number)"))
+            }
+            if deployment.cancellation != nil { return deployment }
+            deployment.cancellation = Deployment.Cancellation(time: .now, by: caller)
+            deployment.cancellation?.verified = verified
+            if deployment.state == .queued {
+                deployment.end(as: .cancelled, deployment.cancellationReason("nothing was changed"), at: .now)
+                deployment.logBytes = 0
+            }
+            if try await client.change(deployment.replacing(stored)).succeeded { return deployment }
+        }
+    }
+
+    /// Ends the open deployments of a restored store. Their files were on the lost machines.
+    package func endDeploymentsAfterRestore() async throws {
+        for key in try await client.get(.prefix(Keys.deployments)).kvs {
+            guard let stored = Deployment.stored(key), !stored.value.hasEnded else { continue }
+            var deployment = stored.value
+            let reason = Deployment.Reason(.cancelled, "the cluster was restored from a backup; deploy again")
+            deployment.end(as: .cancelled, reason, at: .now)
+            let log = try await client.get(.prefix(deployment.id.logPrefix)).kvs
+            deployment.logBytes = log.reduce(0) { $0 + $1.value.count }
+            _ = try await client.change(deployment.replacing(stored), mayRepeat: true)
+        }
+    }
+
+    /// Deletes the deployments and the waiting settings of an organisation, so that the next one of its name gets none.
+    package func removeDeployments(of organisation: String) async throws {
+        let kinds: [KeyKind] = [.deployment, .deploymentOrder, .deploymentLog, .waitingSettings]
+        let deletions = kinds.map { Transaction.Operation.delete(.prefix($0.key(organisation))) }
+        _ = try await client.change(Transaction().then(deletions), mayRepeat: true)
+    }
+}
+
+extension Deployment {
+    /// Returns the operations that store this record. They delete the order as soon as it is not needed, because it has secrets.
+    package func operations(replacing stored: Stored<Deployment>) -> [Transaction.Operation] {
+        var operations: [Transaction.Operation] = [.put(id.key, fitted.json(keepingUnknownFieldsOf: stored.bytes))]
+        if hasEnded || revision != nil { operations.append(.delete(.key(id.orderKey))) }
+        return operations
+    }
+
+    /// Returns the transaction that stores this record, unless the stored one has changed.
+    package func replacing(_ stored: Stored<Deployment>) -> Transaction {
+        Transaction.if(.modRevision(.key(id.key), .equal, stored.modRevision)).then(operations(replacing: stored))
+    }
+}

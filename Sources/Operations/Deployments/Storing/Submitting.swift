@@ -1,0 +1,206 @@
+import AssemblySources
+import EtcdClient
+import LaunchModel
+import Operations
+import Refusals
+
+/// Plans and stores new deployments.
+extension LaunchStore {
+    /// An order as it would be read now.
+    private struct Preview {
+        var answer: DeploymentPlan
+        /// The refusal by the organisation's rules, or for a host name that is taken.
+        var objection: OperationError?
+    }
+
+    /// Foresees a deployment, and writes nothing. The answer has no secret inputs.
+    ///
+    /// - Throws: the errors of a launch or an update. Refusals by the organisation's rules stay in the plan.
+    public func planDeployment(
+        _ given: RevisionOrder, of name: String, in organisation: String, rights: DeploymentOrder.Rights? = nil
+    ) async throws -> DeploymentPlan {
+        let order = try DeploymentOrder(given, rights: rights).checked(for: name, in: organisation)
+        let current = try await launch(named: name, in: organisation)
+        if current == nil, order.revision.excerpt == nil, let changes = order.revision.settings {
+            let notes = try await previewWaiting(changes, of: name, organisation: organisation)
+            return DeploymentPlan(organisation: organisation, plan: nil, notes: notes)
+        }
+        try await requireEngine(with: .deployments, for: "a deployment")
+        let earlier = try await storedDeployments(of: name, in: organisation).first { !$0.hasEnded }
+        return try await preview(order, of: name, in: organisation, replacing: current, behind: earlier).answer
+    }
+
+    /// Stores a deployment, which the leading engine then carries out. A refused one stores nothing.
+    ///
+    /// - Parameters:
+    ///   - token: if a stored deployment of the assembly has it, that one is returned.
+    ///   - prepare: runs after the checks and before the write, to send the assembly's files.
+    public func submitDeployment(
+        _ order: DeploymentOrder, of name: String, in organisation: String, source: Deployment.Source, token: String?,
+        prepare: () async throws -> Void
+    ) async throws -> Deployment {
+        try await submit(order, of: name, in: organisation, source: source, token: token, prepare: prepare).deployment
+    }
+
+    /// Changes an assembly's settings by a deployment. Before the launch, it stores them for that.
+    public func submitSettings(
+        _ changes: SettingChanges, of name: String, in organisation: String, rights: DeploymentOrder.Rights?,
+        token: String?
+    ) async throws -> SettingsChanged {
+        let given = DeploymentOrder(RevisionOrder(settings: changes), rights: rights)
+        let order = try given.checked(for: name, in: organisation)
+        let resolved = order.revision.settings ?? changes
+        if try await launch(named: name, in: organisation) == nil {
+            do {
+                let notes = try await storeWaiting(resolved, of: name, organisation: organisation)
+                return SettingsChanged(deployment: nil, notes: notes)
+            } catch let error as OperationError where error.cause.code == .changed {
+                if try await launch(named: name, in: organisation) == nil { throw error }
+            }
+        }
+        let source = Deployment.Source(.settings)
+        let result = try await submit(order, of: name, in: organisation, source: source, token: token, prepare: {})
+        return SettingsChanged(deployment: result.deployment, notes: result.notes)
+    }
+
+    /// Reads an assembly; nil if the name is free. Throws if another organisation has it.
+    private func launch(named name: String, in organisation: String) async throws -> Assembly? {
+        guard let assembly = Assembly(name, in: try await inventory(Assembly.ranges(name))) else { return nil }
+        guard (assembly.organisation ?? Ownership.standard) == organisation else {
+            throw OperationError.takenElsewhere(name)
+        }
+        return assembly
+    }
+
+    private func submit(
+        _ given: DeploymentOrder, of name: String, in organisation: String, source: Deployment.Source, token: String?,
+        prepare: () async throws -> Void
+    ) async throws -> (deployment: Deployment, notes: [SettingNote]) {
+        let order = try given.checked(for: name, in: organisation)
+        // With a token, a transaction whose answer is lost can be sent again.
+        let token = token ?? String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16)
+        guard (1...64).contains(token.utf8.count) else {
+            throw OperationError.field("token", "give a random text of 1 to 64 bytes, or leave the field out")
+        }
+        let stored = try await storedDeployments(of: nil, in: organisation)
+        let own = stored.filter { $0.assembly == name }
+        if let known = own.first(where: { $0.token == token }) { return (known, known.notes ?? []) }
+        try await requireEngine(with: .deployments, for: "a deployment")
+        try DeploymentLimits.requireRoom(for: name, among: stored)
+        let current = try await launch(named: name, in: organisation)
+        let earlier = own.first { !$0.hasEnded }
+        let seen = try await preview(order, of: name, in: organisation, replacing: current, behind: earlier)
+        if let objection = seen.objection { throw objection }
+        try await prepare()
+
+        var source = source
+        source.fileName = source.fileName?.split(separator: "/").last.map { String($0).cut(toBytes: 255) }
+        source.settings = order.revision.settings.map { changes in
+            changes.names.prefix(20).map { $0.cut(toBytes: 128) }
+        }
+        let id = DeploymentID(organisation: organisation, assembly: name, number: 1)
+        var deployment = Deployment(id, source: source, time: .now, by: caller)
+        deployment.verified = verified
+        deployment.token = token
+        deployment.launch = current?.launch
+        return (try await append(deployment, with: order), seen.answer.notes)
+    }
+
+    /// Gives a deployment the next number, and writes it with its order.
+    private func append(_ new: Deployment, with order: DeploymentOrder) async throws -> Deployment {
+        let all = KeyRange.prefix(Keys.deployments(in: new.organisation))
+        let json = order.json
+        var deployment = new
+        while true {
+            let found = try await client.get(all)
+            let stored = Deployment.all(among: found.kvs)
+            if let known = stored.first(where: { $0.assembly == new.assembly && $0.token == new.token }) {
+                return known
+            }
+            try DeploymentLimits.requireRoom(for: new.assembly, among: stored)
+            // The keys count, so that a record which cannot be read is not overwritten.
+            let ids = found.kvs.compactMap { DeploymentID(key: $0.keyText) }.filter { $0.assembly == new.assembly }
+            deployment.number = min(ids.map(\.number).max() ?? 0, Int.max - 1) + 1
+            deployment.time = .now
+            let id = deployment.id
+            let write = Transaction.if(.createRevision(all, .less, found.header.revision + 1))
+                .then(.put(id.key, deployment.json), .put(id.orderKey, json))
+            do {
+                if try await client.change(write, mayRepeat: true).succeeded { return deployment }
+            } catch let error as OperationError where error.kind == .tooLarge {
+                throw OperationError(
+                    .tooLarge, "the store refuses a deployment of this size; use megam launch or megam update",
+                    cause: RefusalCause(.tooLarge, .deployment))
+            }
+        }
+    }
+
+    /// - Parameter earlier: an open deployment that comes first. It may bring a value that is missing now.
+    private func preview(
+        _ order: DeploymentOrder, of name: String, in organisation: String, replacing current: Assembly?,
+        behind earlier: Deployment?
+    ) async throws -> Preview {
+        if current == nil, order.revision.excerpt == nil {
+            throw OperationError(
+                .notFound, "there is no assembly \(name); give a file to launch it",
+                cause: RefusalCause(.notFound, .assembly, name))
+        }
+        // Behind an open deployment, the engine alone knows whether this one will be a launch.
+        if current != nil || earlier == nil { try order.rights?.requireVerb(launching: current == nil, name) }
+        let loaded: LoadedAssembly
+        do {
+            loaded = try await order.revision.load(name: name, organisation: organisation, after: current, in: self)
+        } catch let error as SourceError {
+            guard let earlier else { throw error }
+            let fault = order.redaction(of: [current?.specification]).hide(error.errors.first?.message ?? "")
+            let text = "this fails unless deployment \(earlier.number), which comes first, changes that: \(fault)"
+            let note = SettingNote(.other, text: text)
+            return Preview(answer: DeploymentPlan(organisation: organisation, plan: nil, notes: [note]))
+        }
+        let redaction = order.redaction(of: [current?.specification, loaded.specification])
+        do {
+            try order.rights?.requireProviders(
+                of: loaded.specification, in: organisation, after: current?.specification)
+            var result = try await foresee(loaded.specification, source: loaded.source, organisation: organisation)
+            if let obstacle = result.obstacle { throw obstacle }
+            result.plan.warnings = loaded.warnings + result.plan.warnings
+            let answer = DeploymentPlan(organisation: organisation, plan: result.plan, notes: loaded.settingNotes)
+            let shown = try redaction.hide(in: answer)
+            return Preview(answer: shown, objection: result.objection?.hiding(redaction))
+        } catch let error as OperationError {
+            throw error.hiding(redaction)
+        }
+    }
+}
+
+extension DeploymentLimits {
+    /// Throws if an assembly or its organisation has as many open deployments as it may.
+    ///
+    /// - Parameter stored: the organisation's deployments.
+    static func requireRoom(for name: String, among stored: [Deployment]) throws {
+        let open = stored.filter { !$0.hasEnded }
+        let isAssemblyFull = open.filter { $0.assembly == name }.count >= openPerAssembly
+        guard isAssemblyFull || open.count >= openPerOrganisation else { return }
+        let limit = isAssemblyFull ? openPerAssembly : openPerOrganisation
+        let holder = isAssemblyFull ? name : "your organisation"
+        throw OperationError(
+            .refused, "\(holder) has \(limit) deployments that have not ended; wait, or use megam deployments cancel",
+            cause: RefusalCause(.limitReached, .deployment, limit: limit))
+    }
+}
+
+extension OperationError {
+    /// The refusal of a name whose assembly or data another organisation has.
+    package static func takenElsewhere(_ name: String) -> OperationError {
+        OperationError(
+            .refused, "the name \(name) is taken in another organisation; use that organisation, or another name",
+            cause: RefusalCause(.nameTaken, .assembly, name))
+    }
+
+    fileprivate func hiding(_ redaction: Redaction) -> OperationError {
+        var shown = self
+        shown.description = redaction.hide(description)
+        if cause.subject != .assembly { shown.cause.name = cause.name.map { redaction.hide($0) } }
+        return shown
+    }
+}

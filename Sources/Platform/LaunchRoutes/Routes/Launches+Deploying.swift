@@ -1,0 +1,182 @@
+import AgentCalls
+import AssemblySources
+import Deployments
+import LaunchModel
+import LaunchRequests
+import Operations
+import REST
+
+/// The routes that plan and store a deployment, from a file or from a change of settings.
+extension Launches {
+    /// A request to deploy, after its file was read.
+    private struct Intent {
+        let grant: Grant
+        let order: RevisionOrder
+        /// nil without a file, and for an excerpt, whose sender has passed on the bundles.
+        let reading: Excerpt.Reading?
+        let secrets: Set<String>
+    }
+
+    var deployingRoutes: [Route] {
+        let access = Route.Access.role(.operator)
+        let planning = Route.json(
+            .post, "/v2/deployments/plan", "Shows what a deployment would do.", access: access,
+            body: DeployRequest.self, handler: planDeployment
+        ).described("With only `name` and `settings`, it plans a change of settings.")
+        let deploying = Route.json(
+            .post, "/v2/deployments", "Launches or updates an assembly by a stored deployment.", access: access,
+            body: DeployRequest.self, status: 202, handler: deploy
+        ).described("The cluster carries it out, also if the caller leaves. With a `token`, the call can be repeated.")
+        let setting = Route.json(
+            .post, "/v2/settings/{name}", "Changes an assembly's settings.", access: access,
+            parameters: [Parameters.name], body: SettingsRequest.self, handler: changeSettings
+        ).described("A deployment applies them. If the assembly is not launched, they wait for its launch.")
+        return [
+            planning.unaudited().limitingBody(to: Upload.maximumBodyBytes),
+            deploying.limitingBody(to: Upload.maximumBodyBytes), setting,
+        ]
+    }
+
+    private func planDeployment(_ call: Call, _ request: DeployRequest) async throws -> DeploymentPlan {
+        let intent = try await readIntent(request, call)
+        let grant = intent.grant
+        return try await perform(grant, secrets: intent.secrets) { store in
+            try await forbidding {
+                try await store.planDeployment(
+                    intent.order, of: grant.name, in: grant.organisation, rights: call.caller.deploymentRights)
+            }
+        }
+    }
+
+    private func deploy(_ call: Call, _ request: DeployRequest) async throws -> Deployment {
+        let intent = try await readIntent(request, call)
+        let (grant, upload) = (intent.grant, request.file.upload)
+        let order = DeploymentOrder(intent.order, rights: call.caller.deploymentRights)
+        let source = Deployment.Source(request.sourceKind, fileName: upload.fileName ?? upload.excerpt?.fileName)
+        let bundles = intent.reading?.bundles ?? []
+        let deployment: Deployment = try await perform(grant, secrets: intent.secrets) { store in
+            var warnings: [String] = []
+            var stored: Deployment = try await forbidding {
+                try await store.submitDeployment(
+                    order, of: grant.name, in: grant.organisation, source: source, token: request.token
+                ) {
+                    warnings = try await BundleUpload(store.client).send(bundles)
+                }
+            }
+            if !warnings.isEmpty { stored.warnings = warnings }
+            return stored
+        }
+        call.audit(detail: Self.auditDetail(of: deployment, setting: deployment.source.settings ?? []))
+        let location = "/v2/deployments/\(grant.name)/\(deployment.number)?organisation=\(grant.organisation)"
+        call.setHeader("Location", location)
+        return deployment
+    }
+
+    private func changeSettings(_ call: Call, _ request: SettingsRequest) async throws -> SettingsChanged {
+        let grant = try await grantDeployment(of: call[Parameters.name], in: request.organisation, call)
+        let changes = try await resolve(request.changes)
+        let changed: SettingsChanged = try await perform(grant, secrets: changes.secrets) { store in
+            try await forbidding {
+                try await store.submitSettings(
+                    changes, of: grant.name, in: grant.organisation, rights: call.caller.deploymentRights,
+                    token: request.token)
+            }
+        }
+        call.audit(detail: Self.auditDetail(of: changed.deployment, setting: changes.names))
+        return changed
+    }
+
+    private static func auditDetail(of deployment: Deployment?, setting names: [String]) -> String {
+        let subject = deployment.map { "deployment \($0.number)" } ?? "before the launch"
+        guard !names.isEmpty else { return subject }
+        return "\(subject); the settings \(names.prefix(20).joined(separator: ", "))"
+    }
+
+    /// Checks the right to deploy a name, which may be launched or free, and names it in the audit.
+    ///
+    /// The grant's store expects no particular launch, because an earlier deployment may launch the name at any moment.
+    /// The store's functions compare the organisation instead.
+    private func grantDeployment(of name: String, in named: String?, _ call: Call) async throws -> Grant {
+        if let complaint = Names.complaint(about: name) { throw Problem.invalid("name", complaint) }
+        call.audit(subject: name)
+        let caller = try call.caller.about(name)
+        let snapshot = try await snapshot()
+        let owner = snapshot.organisation(of: name)
+        // Without a role in the owner, the caller learns only that the name is taken.
+        let known = owner.flatMap { caller.may(.viewer, in: $0) ? $0 : nil }
+        call.audit(organisation: known)
+        if let known, let named, named != known {
+            throw Problem.invalid("organisation", "\(name) stays in \(known); leave the field out")
+        }
+        let organisation = try await choose(known ?? named, for: caller)
+        call.audit(organisation: organisation)
+        try requireAvailable(name, to: caller, in: snapshot)
+        if owner == nil { try await requireNoForeignData(name, for: organisation, caller) }
+        return Grant(
+            name: name, organisation: organisation, snapshot: snapshot, store: store(as: caller),
+            isForFreeName: owner == nil)
+    }
+
+    private func resolve(_ changes: SettingChanges) async throws -> SettingChanges {
+        guard changes.json.count <= 2 * DeploymentLimits.orderBytes else {
+            throw Problem.invalid("settings", "they are larger than a deployment can be; put large data into files")
+        }
+        return try await explaining { try changes.resolved() }
+    }
+
+    private func readIntent(_ request: DeployRequest, _ call: Call) async throws -> Intent {
+        var upload = request.file.upload
+        let hasChanges = request.settings != nil || upload.inputs != nil || request.file.resetInputs != nil
+        guard upload.hasFile || (upload.name != nil && hasChanges) else {
+            let text = "give the file as `text` or as `base64`, or give `name` with `settings` or `inputs`"
+            throw Problem(422, text, cause: .init(.invalidFile), errors: [Problem.Detail(field: "text", message: text)])
+        }
+        let found: String? = try await explaining(hiding: upload.redaction) { try await upload.assemblyName() }
+        guard let name = found else { throw Problem.invalid("name", "the file names no assembly; give a name") }
+        let grant = try await grantDeployment(of: name, in: upload.organisation, call)
+        upload.name = name
+
+        var order = RevisionOrder(excerpt: upload.excerpt, inputs: upload.inputs)
+        order.resetInputs = request.file.resetInputs
+        order.ownMachines = upload.ownMachines
+        if let settings = request.settings { order.settings = try await resolve(settings) }
+        let secrets = upload.secrets.union(order.settings?.secrets ?? [])
+        guard upload.text != nil || upload.base64 != nil else {
+            return Intent(grant: grant, order: order, reading: nil, secrets: secrets)
+        }
+        let redaction = grant.redaction(in: grant.snapshot, and: secrets)
+        let reading: Excerpt.Reading = try await explaining(hiding: redaction) {
+            try await readExcerpt(of: upload, for: grant)
+        }
+        order.excerpt = reading.excerpt
+        return Intent(grant: grant, order: order, reading: reading, secrets: secrets)
+    }
+
+    /// An archive brings all its files. A text is read among the files that are kept with the current revision.
+    private func readExcerpt(of upload: Upload, for grant: Grant) async throws -> Excerpt.Reading {
+        guard upload.text != nil, let assembly = Assembly(grant.name, in: grant.snapshot.inventory) else {
+            return try await upload.excerptToDeploy(among: nil)
+        }
+        var earlier = try await EarlierRevision(assembly, in: grant.store)
+        await earlier.fetchPackedFiles(BundleDownload(client).fetch)
+        return try await upload.excerptToDeploy(among: earlier)
+    }
+
+    /// Answers a refusal by the limits of a key with 403, as the other routes do.
+    private func forbidding<Value>(_ body: () async throws -> Value) async throws -> Value {
+        do { return try await body() } catch let error as OperationError where error.cause.code == .forbidden {
+            throw Problem.forbidden(error.description)
+        }
+    }
+}
+
+extension Caller {
+    /// The limits of the caller's key, for the engine; nil without any.
+    fileprivate var deploymentRights: DeploymentOrder.Rights? {
+        guard let limits else { return nil }
+        let covered: [String] = limits.organisations.map { "\($0.value)/\($0.key)" }.sorted()
+        return DeploymentOrder.Rights(
+            mayLaunch: limits.verbs?.contains(.launch) ?? true, mayUpdate: limits.verbs?.contains(.update) ?? true,
+            providers: limits.assemblies == nil ? nil : covered)
+    }
+}

@@ -1,0 +1,129 @@
+import AssemblySources
+import Deployments
+import LaunchModel
+import Operations
+import REST
+import Shares
+
+/// The routes that list, follow and cancel stored deployments. The assembly need not be launched.
+extension Launches {
+    private static let number = Parameter.path("number", "The deployment.", example: "1")
+    private static let deployer = Parameter.text(
+        "organisation", "The organisation, if it is not that of the assembly.", maxLength: 63)
+    private static let firstLine = Parameter.integer("line", "The number of log lines to skip.", 0...1 << 31).or(0)
+    private static let lastPosition = Parameter.integer(
+        "after", "The `position` of the last answer. The call then waits up to 15 s for news.", 0...1 << 53)
+    private static let followers = Shares(each: 1_024, assured: 16)
+
+    var deploymentRoutes: [Route] {
+        let one = "/v2/deployments/{name}/{number}"
+        let naming: [any AnyParameter] = [Parameters.name, Self.number, Self.deployer]
+        let following: [any AnyParameter] = [Self.firstLine, Self.lastPosition]
+        let filters: [any AnyParameter] = [Parameters.assembly, Self.deployer]
+        let listing = Route.json(
+            .get, "/v2/deployments", "Lists the deployments, the newest first.",
+            parameters: filters + Paging.parameters, handler: listDeployments)
+        let showing = Route.json(
+            .get, one, "Shows a deployment with its log, or waits for news.", parameters: naming + following,
+            handler: followDeployment
+        ).described("Go on with `line` as `offset` plus the number of `lines`, until `isComplete`.")
+        let cancelling = Route.json(
+            .post, "\(one)/cancel", "Cancels a deployment.", access: .role(.operator), parameters: naming,
+            handler: cancelDeployment)
+        return deployingRoutes + [listing, showing.sharing(Self.followers), cancelling]
+    }
+
+    /// Deletes the deployments and the waiting settings of an organisation that was removed.
+    public func removeDeployments(of organisation: String) async throws {
+        try await explaining { try await LaunchStore(client: client).removeDeployments(of: organisation) }
+    }
+
+    private func listDeployments(_ call: Call) async throws -> Listing<Deployment> {
+        let (caller, name) = (call.caller, call[Parameters.assembly])
+        var organisations: [String?] = caller.isAdmin ? [nil] : caller.roles.keys.map { Optional($0) }
+        if let named = call[Self.deployer] {
+            organisations = caller.personMay(.viewer, in: named) ? [named] : []
+        } else if let name {
+            let own = try await organisation(deploying: name, for: caller)
+            organisations = own == nil ? [] : [own]
+        }
+        var found: [Deployment] = []
+        for organisation in organisations {
+            found += try await explaining {
+                try await LaunchStore(client: client).storedDeployments(of: name, in: organisation)
+            }
+        }
+        var page = try call.page(found.filter { caller.sees($0.assembly, in: $0.organisation) }, descending: true) {
+            // The clocks of two callers may differ, so one assembly's deployments go by their numbers.
+            name == nil ? "\($0.time) \($0.id.key)" : $0.id.key
+        }
+        let snapshot = try await snapshot()
+        page.items = try page.items.map { try snapshot.redaction(ofDeployment: $0.id).hide(in: $0) }
+        return page
+    }
+
+    private func followDeployment(_ call: Call) async throws -> DeploymentProgress {
+        let id = try await addressedDeployment(call)
+        let line = call[Self.firstLine]
+        let position = call[Self.lastPosition].map { Int64($0) }
+        // A key that may not read the log gets the record alone.
+        let first = call.caller.mayReadDeploymentLogs ? line : Int(Int32.max)
+        var progress: DeploymentProgress = try await explaining {
+            try await LaunchStore(client: client).deploymentProgress(
+                id, fromLine: first, after: position, wait: .seconds(15))
+        }
+        if first != line { progress.offset = line }
+        return try await snapshot().redaction(ofDeployment: id).hide(in: progress)
+    }
+
+    private func cancelDeployment(_ call: Call) async throws -> Deployment {
+        call.audit(subject: call[Parameters.name])
+        let id = try await addressedDeployment(call)
+        call.audit(organisation: id.organisation, detail: "deployment \(id.number)")
+        try call.caller.requireUnreserved(id.assembly)
+        try call.caller.require(.operator, in: id.organisation)
+        let redaction = try await snapshot().redaction(ofDeployment: id)
+        let deployment: Deployment = try await explaining {
+            try await store(as: call.caller).orderCancellation(of: id)
+        }
+        return try redaction.hide(in: deployment)
+    }
+
+    /// Returns the deployment that the path names. One of another organisation looks like one that does not exist.
+    private func addressedDeployment(_ call: Call) async throws -> DeploymentID {
+        let name = call[Parameters.name]
+        guard let number = Int(call[Self.number]), number > 0 else {
+            throw Problem.invalid("number", "must be the number of a deployment, such as 1")
+        }
+        var chosen = call[Self.deployer]
+        if chosen == nil { chosen = try await organisation(deploying: name, for: call.caller) }
+        let id = DeploymentID(organisation: chosen ?? "", assembly: name, number: number)
+        guard chosen != nil, call.caller.sees(name, in: id.organisation) else { throw id.notFound.problem }
+        return id
+    }
+
+    private func organisation(deploying name: String, for caller: Caller) async throws -> String? {
+        try await explaining {
+            try await LaunchStore(client: client).organisation(deploying: name) { caller.sees(name, in: $0) }
+        }
+    }
+}
+
+extension Caller {
+    fileprivate func sees(_ assembly: String, in organisation: String) -> Bool {
+        personMay(.viewer, in: organisation) && keyCovers(assembly, in: organisation)
+    }
+
+    fileprivate var mayReadDeploymentLogs: Bool {
+        guard let verbs = limits?.verbs else { return true }
+        return verbs.contains(.logs) || verbs.contains(.launch) || verbs.contains(.update)
+    }
+}
+
+extension ClusterSnapshot {
+    /// The engine has hidden the secrets that it knew. This hides those that were marked since.
+    fileprivate func redaction(ofDeployment id: DeploymentID) -> Redaction {
+        guard organisation(of: id.assembly) == id.organisation else { return redaction(ofFile: [], named: id.assembly) }
+        return redaction(of: id.assembly)
+    }
+}

@@ -1,0 +1,76 @@
+import AssemblySources
+import Deployments
+import Foundation
+import GatewayClient
+import LaunchModel
+import LaunchRequests
+import Operations
+
+/// Deployments through a gateway.
+extension RemoteCluster {
+    func planDeployment(_ order: RevisionOrder, of name: String, organisation: String?) async throws -> DeploymentPlan {
+        let body = DeployRequest(order, name: name, organisation: organisation, token: nil)
+        return try await requiringDeployments { () async throws -> DeploymentPlan in
+            try await gateway.send(.post, ["deployments", "plan"], body: body, mayRepeat: true)
+        }
+    }
+
+    func deploy(
+        _ order: RevisionOrder, reading: Excerpt.Reading, organisation: String?, warn: @Sendable (String) -> Void
+    ) async throws -> Deployment {
+        try await send(reading.bundles, warn)
+        let body = DeployRequest(order, name: reading.name, organisation: organisation, token: UUID().uuidString)
+        return try await requiringDeployments { () async throws -> Deployment in
+            try await gateway.send(.post, ["deployments"], body: body, mayRepeat: true)
+        }
+    }
+
+    func deployments(of name: String?, organisation: String?) async throws -> [Deployment] {
+        try await requiringDeployments { () async throws -> [Deployment] in
+            try await gateway.list(["deployments"], query: ["assembly": name, "organisation": organisation])
+        }
+    }
+
+    func progress(of id: DeploymentID, fromLine line: Int, after position: Int64?) async throws -> DeploymentProgress {
+        let after: String? = position.map { "\($0)" }
+        let path = ["deployments", id.assembly, "\(id.number)"]
+        return try await persisting(while: position != nil) { () async throws -> DeploymentProgress? in
+            let progress = try await requiringDeployments { () async throws -> DeploymentProgress in
+                try await gateway.get(
+                    path, query: ["organisation": id.organisation, "line": "\(line)", "after": after])
+            }
+            return progress
+        }
+    }
+
+    func cancelDeployment(_ id: DeploymentID) async throws -> Deployment {
+        let path = ["deployments", id.assembly, "\(id.number)", "cancel"]
+        return try await requiringDeployments { () async throws -> Deployment in
+            try await gateway.send(.post, path, query: ["organisation": id.organisation])
+        }
+    }
+
+    /// Calls a route that release 0.4 lacks. During an upgrade old and new gateways take turns, so it tries several times.
+    func requiringDeployments<Value>(_ call: () async throws -> Value) async throws -> Value {
+        for _ in 0..<6 {
+            do { return try await call() } catch let error as GatewayError
+                where error.status == 404 && error.cause?.subject == .path
+            {
+                continue
+            }
+        }
+        throw OperationError(
+            .refused,
+            "the gateway \(gateway.address) is too old for deployments and settings; upgrade the cluster "
+                + "(megam upgrade), or use megam launch and megam update", cause: .init(.upgradeNeeded))
+    }
+}
+
+extension DeployRequest {
+    fileprivate init(_ order: RevisionOrder, name: String, organisation: String?, token: String?) {
+        var upload = Upload(inputs: order.inputs, name: name, organisation: organisation)
+        upload.excerpt = order.excerpt
+        upload.ownMachines = order.ownMachines
+        self.init(NextFile(upload, resetInputs: order.resetInputs), settings: order.settings, token: token)
+    }
+}
