@@ -1,7 +1,7 @@
 /// A loop of the platform that works in the background. An incident opens when one keeps failing.
 package enum ControllerKind: String, Codable, Sendable, CaseIterable {
     // The leading engine's
-    case placement, policies, rollout, pools, clusters, certificates, incidents, subnets
+    case placement, policies, rollout, pools, clusters, certificates, incidents, subnets, deployments
     case volumeMoves = "volume-moves"
     case routePasswords = "route-passwords"
     case publicAddress = "public-address"
@@ -32,7 +32,7 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
     package var program: Program? {
         switch self {
         case .placement, .policies, .rollout, .pools, .clusters, .certificates, .incidents, .volumeMoves,
-            .routePasswords, .publicAddress, .subnets:
+            .routePasswords, .publicAddress, .subnets, .deployments:
             .engine
         case .maintenance, .names, .credentials, .queues, .bundles, .images, .containers, .offsiteBackups,
             .storeUploads, .doorStatus, .metadataFilter, .firewall:
@@ -57,6 +57,7 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
         case .routePasswords: "repair the route passwords of release 0.4"
         case .publicAddress: "store the doors' addresses"
         case .subnets: "give each node a subnet for its containers"
+        case .deployments: "go on with a deployment"
         case .maintenance: "follow the orders to upgrade or reboot"
         case .names: "install the names"
         case .credentials: "renew the credentials of a component"

@@ -13,6 +13,7 @@ import Waiting
 ///                     ├─▶ PasswordRepairer ▶ Operations: revisions whose routes have a public password
 ///                     ├─▶ SubnetPlan ──────▶ SubnetKeeper: each node's subnet for containers
 ///                     └─▶ RolloutPlanner ──▶ RolloutKeeper: the record, and one node's order
+///   the deployments ────▶ DeploymentDriver ▶ Operations: launches and updates
 /// ```
 ///
 /// All derive their next step from the store, so a new leader goes on anywhere. While nothing is to do, they read only
@@ -25,11 +26,13 @@ package enum Caretaker {
         async let dividing: Void = giveSubnets(leading, from: containerRanges)
         async let carrying: Void = carryVolumes(leading, logger: logger)
         async let repairing: Void = repairPasswords(leading)
+        async let deploying: Void = DeploymentDriver(leading: leading, logger: logger).run()
         var keeper = RolloutKeeper(leading: leading, engine: engine, logger: logger)
         await control(.rollout, leading) { try await keeper.work(on: $0) }
         await carrying
         await repairing
         await dividing
+        await deploying
     }
 
     private static func giveSubnets(_ leading: Leading, from ranges: [IPRange]) async {

@@ -1,0 +1,246 @@
+import AgentCalls
+import AssemblySources
+import Deployments
+import Engine
+import EtcdClient
+import LaunchModel
+import Operations
+import Refusals
+
+/// Turns a deployment's order into a revision, by the same calls as `megam launch` and `megam update`.
+struct RevisionWriter {
+    enum Outcome {
+        /// The record has its revision.
+        case written
+        /// A build is under way, or the assembly has changed. The next attempt goes on.
+        case pending
+        case failed(Deployment.Reason)
+    }
+
+    /// The order as it was read after one revision.
+    private struct Reading {
+        var loaded: LoadedAssembly
+        /// The launch and the revision that it builds on; empty for a launch.
+        var basis: [Int64]
+        var hasSentFiles = false
+    }
+
+    /// A conflict that comes back this often is no race.
+    private static let mostConflicts = 20
+
+    private let journal: DeploymentJournal
+    private var reading: Reading?
+    private var conflicts = 0
+    /// The builds of the last attempt that has reached a node.
+    private var builds: BuildWatch?
+
+    init(_ journal: DeploymentJournal) { self.journal = journal }
+
+    /// Makes one attempt, which waits some seconds for a build.
+    ///
+    /// - Parameter current: the organisation's assembly; nil for a launch.
+    /// - Throws: an outage of the store, or ``DeploymentJournal/Outdated``.
+    mutating func attempt(_ deployment: Deployment, on current: Assembly?, _ transcript: inout DeploymentTranscript)
+        async throws -> Outcome
+    {
+        var store = LaunchStore(
+            client: journal.leading.client, caller: deployment.by, isVerified: deployment.verified == true)
+        store.expectation = Expectation(deployment.assembly, launch: current?.launch)
+        do {
+            try await read(on: current, in: store, &transcript)
+            try await write(deployment, on: current, in: store, &transcript)
+            return .written
+        } catch {
+            try Task.checkCancellation()
+            return try outcome(of: error, &transcript)
+        }
+    }
+
+    /// Makes the next attempt read the order again.
+    mutating func forgetReading() { reading = nil }
+
+    /// Stops the builds that are under way, and returns the nodes on which one may go on.
+    func stopBuilds() async -> [String] { await builds?.stopBuilds(as: journal.leading.client) ?? [] }
+
+    /// Reads the order, unless the last reading still holds. It logs and records what the reading would change.
+    private mutating func read(on current: Assembly?, in store: LaunchStore, _ transcript: inout DeploymentTranscript)
+        async throws
+    {
+        let basis: [Int64] = current.map { [$0.launch, Int64($0.specification.revisionNumber)] } ?? []
+        if reading?.basis == basis { return }
+        let (name, organisation) = (journal.id.assembly, journal.id.organisation)
+        guard let order = try await journal.readOrder() else {
+            throw OperationError(
+                .refused, "the order of this deployment cannot be read; deploy again",
+                cause: RefusalCause(.unreadable, .deployment))
+        }
+        transcript.hide(values: order.secrets(of: [current?.specification]))
+        try order.rights?.requireVerb(launching: current == nil, name)
+        let loaded = try await order.revision.load(name: name, organisation: organisation, after: current, in: store)
+        transcript.hide(values: order.secrets(of: [loaded.specification]))
+        try order.rights?.requireProviders(of: loaded.specification, in: organisation, after: current?.specification)
+
+        var changes: [FieldChange] = []
+        if let current {
+            let plan = try await store.plan(loaded.specification, source: loaded.source)
+            changes = transcript.hidden(changes: plan.changes)
+            transcript.add("updating \(name) from revision \(current.specification.revisionNumber)")
+        } else {
+            transcript.add("launching \(name)")
+        }
+        for change in changes {
+            transcript.add("\(change.field): \(change.old ?? "(none)") → \(change.new ?? "(none)")")
+        }
+        let notes = transcript.hidden(notes: loaded.settingNotes)
+        for note in notes { transcript.add(note.text) }
+        try await journal.update { record in
+            record.changes = changes.isEmpty ? nil : changes
+            record.notes = notes.isEmpty ? nil : notes
+        }
+        reading = Reading(loaded: loaded, basis: basis)
+        try await transcript.flush()
+    }
+
+    private mutating func write(
+        _ deployment: Deployment, on current: Assembly?, in reader: LaunchStore,
+        _ transcript: inout DeploymentTranscript
+    ) async throws {
+        guard let read = reading else { return }
+        let (journal, loaded) = (self.journal, read.loaded)
+        let isBuilding = deployment.currentStep == .build
+        let watch = BuildWatch(seenLines: transcript.log.buildOffsets) {
+            if !isBuilding { try await journal.update { $0.begin(.build, at: .now) } }
+        }
+        var store = reader
+        store.buildWatch = watch
+        store.rider = { request, id in try await journal.rider(for: request, id: id) }
+        var warnings = loaded.warnings
+        var hasSentFiles = read.hasSentFiles
+        var revised: Revised?
+        var failure: (any Error)?
+        do {
+            if let current {
+                let result = try await store.update(
+                    loaded.specification, source: loaded.source, inputsFrom: current.specification
+                ) {
+                    if !hasSentFiles { warnings += try await Self.deliverFiles(of: loaded, as: reader.client) }
+                    hasSentFiles = true
+                }
+                warnings += result.warnings
+                revised = result
+            } else {
+                try await requireNoNewForeignData()
+                let result = try await store.launch(
+                    loaded.specification, source: loaded.source, organisation: deployment.organisation
+                ) {
+                    if !hasSentFiles { warnings += try await Self.deliverFiles(of: loaded, as: reader.client) }
+                    hasSentFiles = true
+                }
+                warnings += result.warnings
+            }
+        } catch {
+            failure = error
+        }
+        reading?.hasSentFiles = hasSentFiles
+        if watch.hasReplies { builds = watch }
+        transcript.add(buildsOf: watch)
+        if let failure { throw failure }
+        try await record(revised, warnings: warnings, &transcript)
+    }
+
+    /// Completes the record. The revision's transaction has written its number, unless nothing has changed.
+    ///
+    /// - Parameter revised: nil after a launch.
+    private func record(_ revised: Revised?, warnings: [String], _ transcript: inout DeploymentTranscript) async throws
+    {
+        var seen: Set<String> = []
+        var shown: [String] = []
+        for warning in warnings where seen.insert(warning).inserted { shown.append(transcript.hidden(warning)) }
+        let changes = transcript.hidden(changes: revised?.changes ?? [])
+        let number = revised?.revision ?? 1
+        try await journal.update { record in
+            record.warnings = shown.isEmpty ? nil : shown
+            record.changes = changes.isEmpty ? nil : changes
+            guard let revised, !revised.changed else { return }
+            record.revision = revised.revision
+            record.changed = false
+            record.request = revised.request?.id
+            record.begin(.rollout, at: .now)
+        }
+        transcript.step = .rollout
+        for warning in shown { transcript.add("warning: \(warning)") }
+        let isSame = revised?.changed == false
+        transcript.add(isSame ? "revision \(number) has this content already" : "stored revision \(number)")
+    }
+
+    /// Makes sure that the agents have the files, and returns warnings.
+    private static func deliverFiles(of loaded: LoadedAssembly, as client: EtcdClient) async throws -> [String] {
+        if let bundle = try await BundleRelay.firstMissing(of: Array(loaded.sentAhead), in: client) {
+            throw OperationError(
+                .refused, "no live node has the files \(bundle.digest); deploy again",
+                cause: RefusalCause(.notFound, .files, bundle.digest))
+        }
+        return try await BundleUpload(client).send(loaded.bundles)
+    }
+
+    /// A launch takes over the volumes and queues that its name has left. The gateway has checked those of the time when
+    /// the deployment was stored, but another organisation may have launched and destroyed the name since.
+    private func requireNoNewForeignData() async throws {
+        let (name, client) = (journal.id.assembly, journal.leading.client)
+        var younger = GetOptions()
+        younger.minCreateRevision = journal.created
+        let requests = try await client.get(.prefix(Keys.requests), options: younger).kvs
+        var launchers: Set<String> = []
+        for key in requests {
+            guard let request = try? Request(json: key.value), request.subject == name, request.action == .launch
+            else { continue }
+            launchers.insert(request.organisation ?? Ownership.standard)
+        }
+        guard launchers.isSubset(of: [journal.id.organisation]) else { throw OperationError.takenElsewhere(name) }
+        guard launchers.isEmpty else { return }
+        // The engine drops old requests. Without one, a younger volume may be anybody's.
+        younger.keysOnly = true
+        for key in try await client.get(.prefix(Keys.volumes), options: younger).kvs {
+            guard case .volume(_, let volume)? = StoreKey(key: key.key), volume.instance.assembly == name else {
+                continue
+            }
+            throw OperationError.takenElsewhere(name)
+        }
+    }
+
+    /// Decides whether an error ends the deployment. It throws those that a later round may not meet.
+    private mutating func outcome(of error: any Error, _ transcript: inout DeploymentTranscript) throws -> Outcome {
+        if error is DeploymentJournal.Outdated || error is CancellationError { throw error }
+        if let failure = error as? EtcdError {
+            if failure.isOutage || failure.mayHaveBeenExecuted || failure.reason == .compacted { throw failure }
+            return try outcome(of: OperationError(failure), &transcript)
+        }
+        if let faults = error as? SourceError {
+            if faults.errors.count > 1 { for fault in faults.errors.prefix(100) { transcript.add(fault.message) } }
+            let more = faults.errors.count > 1 ? " (and \(faults.errors.count - 1) more, see the log)" : ""
+            return .failed(Deployment.Reason(.invalidSource, (faults.errors.first?.message ?? "") + more))
+        }
+        if error is Expectation.Unmet, mayReadAgain() { return .pending }
+        guard let refusal = error as? OperationError else { return .failed(Deployment.Reason(.refused, "\(error)")) }
+        if refusal.kind == .unreachable || refusal.cause.mayHaveBeenDone == true { throw refusal }
+        if refusal.cause.isBuildUnderWay { return .pending }
+        if refusal.cause.isFailedBuild {
+            let lines = refusal.description.split(whereSeparator: \.isNewline).map { String($0) }
+            // An agent of release 0.3 sends only this end of its log.
+            if builds?.logs.isEmpty != false { for line in lines.dropFirst() { transcript.add(line) } }
+            return .failed(Deployment.Reason(.buildFailed, lines.first ?? "", refusal: refusal.cause))
+        }
+        // The next round reads the assembly and the record again. It sees a destroy or a cancellation as such.
+        let code = refusal.cause.code
+        let isRace = code == .changed || code == .conflict || code == .notFound || code == .beingDestroyed
+        if isRace, refusal.cause.subject == .assembly, mayReadAgain() { return .pending }
+        return .failed(Deployment.Reason(.refused, refusal.description, refusal: refusal.cause))
+    }
+
+    /// Drops the reading after a conflict. Returns false if there were too many.
+    private mutating func mayReadAgain() -> Bool {
+        reading = nil
+        conflicts += 1
+        return conflicts <= Self.mostConflicts
+    }
+}
