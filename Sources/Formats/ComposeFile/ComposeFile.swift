@@ -8,7 +8,7 @@ import TextForms
 /// ```
 ///   bytes ──YAMLReader──▶ Element ──Translator──▶ OwnForm ──▶ text ──AssemblyFile──▶ AssemblySpecification
 ///                                       ▲                      └──▶ megam convert
-///                      Variables: inputs, the shell, .env
+///                      Variables: inputs and settings, the shell, .env, kept values
 /// ```
 ///
 /// A launch reads the same text that `megam convert` prints, so the two cannot differ. Each line of that text remembers
@@ -31,6 +31,14 @@ public struct ComposeFile {
         public var isFolder: (_ path: String) -> Bool? = { _ in nil }
         /// Returns a variable of the shell.
         public var variable: (_ name: String) -> String? = { _ in nil }
+
+        /// The settings of the whole assembly. They count as given inputs, but the file need not use them.
+        public var settings: [String: String] = [:]
+        /// The components that have settings of their own.
+        public var componentsWithSettings: Set<String> = []
+        public var kept = KeptValues()
+        /// A later reading has the cluster's values, so this one tolerates a missing `env_file` or secret's file.
+        public var lacksValues = false
 
         /// The files to merge over it, in order.
         public var overlays: [String] = []
@@ -55,6 +63,10 @@ public struct ComposeFile {
     public let warnings: [AssemblyFileError]
     /// The relative paths of its files of variables and of secrets, which should not travel with other files.
     public let privateFiles: Set<String>
+    public let outside: OutsideValues
+    package let use: VariableUse
+    /// Whether the file uses a variable that has neither a value nor a default.
+    public let hasUnsetVariables: Bool
     private let file: String
     private let name: String?
     private let inputs: [String: Variables.Input]
@@ -93,6 +105,9 @@ public struct ComposeFile {
         missing = translator.variables.missing
         dependsOnMissing = translator.skippedValues
         privateFiles = translator.privateFiles
+        outside = translator.outside
+        use = translator.use
+        hasUnsetVariables = !translator.variables.missing.isEmpty || !translator.variables.unset.isEmpty
         errors = Self.ordered(translator.errors)
         // `.env` is read before the file says what is generated. Its lines get those values at the launch.
         let unset = translator.variables.unset.filter { !translator.variables.generated.contains($0.key) }
@@ -121,7 +136,7 @@ public struct ComposeFile {
             throw Place(file: file, path: "name").error(
                 "is missing; write `name: shop` at the top, or give --name NAME")
         }
-        let lines = lines(declaring: inputs.mapValues { Variables.Input(isSecret: $0.isSecret) })
+        let lines = head(declaring: inputs.mapValues { Variables.Input(isSecret: $0.isSecret) }) + body.lines()
         let bytes = Array(lines.map(\.text).joined(separator: "\n").utf8)
         func located(_ error: AssemblyFileError) -> AssemblyFileError {
             let index = (error.line ?? 0) - 1
@@ -140,12 +155,32 @@ public struct ComposeFile {
         } catch { throw located(error) }
     }
 
+    /// Packs the files of all components, also if the translation cannot be read as a whole for lack of a value.
+    public func packFiles(_ pack: @escaping AssemblyFile.FilePacker) {
+        guard case .map(let components)? = body["components"] else { return }
+        for component in components.entries {
+            guard case .map(let fields) = component.value else { continue }
+            for field in fields.entries where ["build", "files", "volumes"].contains(field.key) {
+                var form = OwnForm()
+                form.set(["components", component.key, field.key], field.value, from: field.origin)
+                if field.key != "build" {
+                    form.set(["components", component.key, "image"], .text("any"), from: field.origin)
+                }
+                var values: [String: String] = [:]
+                for name in form.namedInputs { values[name] = inputs[name].map { $0.value ?? "" } }
+                let lines = head(declaring: values.mapValues { _ in Variables.Input() }) + form.lines()
+                let bytes = Array(lines.map(\.text).joined(separator: "\n").utf8)
+                // The field alone is no sound assembly. The cluster's reading reports its real errors.
+                _ = try? AssemblyFile.read(bytes, file: file, inputs: values, packFiles: pack)
+            }
+        }
+    }
+
     /// Returns our own form of the file, and the inputs that have no default there.
     ///
     /// A secret from outside the compose file is left out, because the result is meant to be committed.
     public func converted() -> (text: String, required: [String]) {
-        let references = body.lines().flatMap { $0.text.split(separator: "${").dropFirst() }
-        let used = Set(references.map { String($0.prefix { $0 != "}" }) })
+        let used = body.namedInputs
         var declared = inputs.filter { used.contains($0.key) || $0.value.isGenerated }
         for (name, input) in declared where input.isFromOutside {
             if SecretInputs.holdsSecret(name, value: input.value, declared: input.isSecret) {
@@ -153,11 +188,11 @@ public struct ComposeFile {
             }
         }
         for name in derivedInputs { declared[name]?.value = nil }
-        let text = lines(declaring: declared).map { $0.text + "\n" }.joined()
+        let text = (head(declaring: declared) + body.lines()).map { $0.text + "\n" }.joined()
         return (text, declared.filter { $0.value.value == nil && !$0.value.isGenerated }.keys.sorted())
     }
 
-    private func lines(declaring declared: [String: Variables.Input]) -> [(text: String, origin: Place)] {
+    private func head(declaring declared: [String: Variables.Input]) -> [(text: String, origin: Place)] {
         var head = OwnForm()
         if let name { head.set("name", .text(name), from: Place(file: file, path: "name")) }
         for (name, input) in declared.sorted(by: { $0.key < $1.key }) {
@@ -169,7 +204,7 @@ public struct ComposeFile {
             let short = input.isSecret == true ? nil : input.value.map(OwnForm.Value.text)
             head.set(["inputs", name], short ?? .map(details), from: origin)
         }
-        return head.lines() + body.lines()
+        return head.lines()
     }
 
     private static func ordered(_ remarks: [AssemblyFileError]) -> [AssemblyFileError] {

@@ -58,12 +58,14 @@ final class Translator {
     var builds: [String: Element] = [:]
     /// The folders that images are built from.
     var contexts: Set<String> = []
+    var outside = OutsideValues()
+    var use = VariableUse()
 
     init(file: String, given: [String: String], around: ComposeFile.Surroundings) {
         self.file = file
         self.given = given
         self.around = around
-        variables = Variables(given: given, shell: around.variable)
+        variables = Variables(given: given, around: around)
     }
 
     /// Returns the fields of our own form after `name` and `inputs`.
@@ -110,6 +112,7 @@ final class Translator {
             }
         }
         declareInputs(of: root)
+        finishOutsideValues(forms: components)
         return body
     }
 

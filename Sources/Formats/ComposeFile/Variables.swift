@@ -3,7 +3,7 @@ import LaunchModel
 
 /// Puts variables into texts, and turns each into an input.
 ///
-/// A given input wins over the shell's variable, and that over `.env`.
+/// A given input or a setting wins over the shell's variable, that over `.env`, and that over a kept value.
 final class Variables {
     struct Input {
         /// nil for a required variable that is not set.
@@ -16,7 +16,12 @@ final class Variables {
     }
 
     private let given: [String: String]
+    private let settings: [String: String]
     private let shell: (String) -> String?
+    /// The kept values of the names that `.env` lacks.
+    private var kept: [String: String]
+    /// Those of them that were read.
+    private(set) var keptInUse: [String: String] = [:]
     /// The values of `.env`, each with the variables that it names.
     private var dotenv: [String: (value: String, names: [String])] = [:]
     /// The names in `dotenv` that come from included projects.
@@ -32,17 +37,60 @@ final class Variables {
     /// A warning for each other variable that is not set and has no default.
     private(set) var unset: [String: AssemblyFileError] = [:]
 
-    init(given: [String: String], shell: @escaping (String) -> String?) {
+    init(given: [String: String], around: ComposeFile.Surroundings) {
         self.given = given
-        self.shell = shell
+        settings = around.settings
+        shell = around.variable
+        kept = around.kept.variables
     }
 
     func value(of name: String) -> String? {
-        let value = given[name] ?? shell(name) ?? dotenv[name]?.value
+        var value: String? = chosen(name) ?? shell(name)
+        if value == nil { value = dotenv[name]?.value }
+        if value == nil, let earlier = kept[name] {
+            value = earlier
+            keptInUse[name] = earlier
+        }
         return generated.contains(name) && value ?? "" == "" ? GeneratedInputs.placeholder(for: name) : value
     }
 
+    /// Returns the value that a person has chosen, as an input or as a setting.
+    func chosen(_ name: String) -> String? { given[name] ?? settings[name] }
+
+    /// Returns the value that a variable has without inputs and settings.
+    func outsideValue(of name: String) -> OutsideValue? {
+        // The kept file records each look at the shell, and must not hold a value that a given input has replaced.
+        if given[name] == nil, let value = shell(name) { return OutsideValue(value: value, source: .shell) }
+        if let line = dotenv[name] {
+            return OutsideValue(value: line.value, source: .file, path: defaults.contains(name) ? nil : ".env")
+        }
+        return kept[name].map { OutsideValue(value: $0, source: .kept) }
+    }
+
+    /// Whether a variable's line in `.env` uses another variable.
+    func usesOthers(_ name: String) -> Bool { dotenv[name]?.names.isEmpty == false }
+
+    /// Returns these variables, and those that their lines in `.env` use.
+    func including(namedBy names: [String]) -> Set<String> {
+        var waiting = names
+        var seen: Set<String> = []
+        while let name = waiting.popLast() {
+            guard seen.insert(name).inserted, chosen(name) == nil else { continue }
+            waiting += dotenv[name]?.names ?? []
+        }
+        return seen
+    }
+
+    /// A line such as `FLAGS=${FLAGS} -v` must not see its own kept value, or it would grow with each deployment.
+    private func dropKeptValues(of entries: [EnvFile.Entry]) {
+        for entry in entries where entry.value != nil {
+            kept[entry.name] = nil
+            keptInUse[entry.name] = nil
+        }
+    }
+
     func readDotenv(_ entries: [EnvFile.Entry]) throws {
+        dropKeptValues(of: entries)
         for entry in entries {
             guard let template = entry.value else { continue }
             let text = try expand(template, at: entry.place, isInEnvFile: true)
@@ -57,6 +105,7 @@ final class Variables {
     func readDefaults(_ entries: [EnvFile.Entry]) throws {
         let known = inputs
         defer { inputs = known }
+        dropKeptValues(of: entries)
         var own: Set<String> = []
         for entry in entries where defaults.contains(entry.name) || value(of: entry.name) == nil {
             let earlier = own.insert(entry.name).inserted ? value(of: entry.name) : nil
@@ -87,7 +136,7 @@ final class Variables {
 
     /// Whether a variable's line in `.env` uses a generated input, perhaps through other lines.
     func isMadeFromGenerated(_ name: String) -> Bool {
-        guard given[name] == nil, shell(name) == nil else { return false }
+        guard chosen(name) == nil, shell(name) == nil else { return false }
         var waiting = dotenv[name]?.names ?? []
         var seen: Set<String> = []
         while let next = waiting.popLast() {
@@ -120,8 +169,12 @@ final class Variables {
 
     /// Makes an input for a value from a file beside the compose file.
     func secret(_ name: String, value: String) -> Text {
-        let name = String(name.unicodeScalars.map { Template.isInName($0) ? Character($0) : "-" })
-        return use(name, value: given[name] ?? value, isFromOutside: true)
+        let name = Self.inputName(name)
+        return use(name, value: chosen(name) ?? value, isFromOutside: true)
+    }
+
+    static func inputName(_ name: String) -> String {
+        String(name.unicodeScalars.map { Template.isInName($0) ? Character($0) : "-" })
     }
 
     /// Bounds the text that variables, aliases and files make of a small compose file.

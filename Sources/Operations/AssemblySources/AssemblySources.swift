@@ -1,4 +1,5 @@
 import Bundles
+import ComposeFile
 import LaunchModel
 import Operations
 
@@ -35,6 +36,12 @@ public struct LoadedAssembly: Sendable {
     var generated = RevisionSource.Generated()
     /// nil without generated inputs.
     var reading: FirstReading?
+    /// The specification before the settings were merged into it; nil without settings.
+    var withoutSettings: AssemblySpecification?
+    var use = VariableUse()
+    /// Empty for any other form than a compose file.
+    var outside = OutsideValues()
+    var waitingSettings: RevisionSource.Waiting?
 
     public init(specification: AssemblySpecification) { self.specification = specification }
 
@@ -43,6 +50,7 @@ public struct LoadedAssembly: Sendable {
         var source = RevisionSource(json: file?.json, basis: basis, keepsChanges: keepsChanges)
         source.keepsBuilds = keepsBuilds
         source.generated = generated
+        source.waitingSettings = waitingSettings
         if let reading {
             source.generated.read = { [specification] values in
                 let read = try await ReadingThreads.run { try reading.repeated(with: values) }

@@ -81,7 +81,7 @@ public struct EarlierRevision: Sendable {
     }
 
     /// Returns the specification with every input marked as given whose value a file's default would not bring back.
-    fileprivate func carrying(into outline: AssemblyOutline, from source: SourceFile) throws -> AssemblySpecification {
+    func carrying(into outline: AssemblyOutline, from source: SourceFile) throws -> AssemblySpecification {
         var earlier = specification
         if source.isUpload {
             // A file that a gateway wrote leaves secrets without a value, even those that came from defaults.
@@ -104,64 +104,23 @@ public struct EarlierRevision: Sendable {
     }
 
     /// Reads the kept file as the revision did, to learn what commands have changed since.
-    fileprivate func asWritten() throws -> AssemblySpecification {
+    func asWritten() throws -> AssemblySpecification {
         specification.isFromFile || file == nil ? specification : try loadAgain().specification
     }
 
     /// Reads the kept file with the inputs that the revision was given.
     func loadAgain() throws -> LoadedAssembly {
-        let source = try open(text: requireFile().text)
-        let outline = try source.outline()
-        let earlier = try carrying(into: outline, from: source)
-        let inputs = try CarriedInputs(given: [:], reset: [], outline: outline, earlier: earlier).values
+        let (source, inputs) = try openAgain()
         return try source.load(name: specification.name, inputs: inputs)
     }
-}
 
-extension SourceFile {
-    /// Reads the file as the next revision of its assembly, with the inputs that were given earlier.
-    ///
-    /// - Parameters:
-    ///   - reset: inputs that return to the file's default.
-    ///   - earlier: nil if the assembly is not launched.
-    ///   - isEdit: counts and policies that commands have set stay, unless this file differs there from the kept one.
-    /// - Throws: ``SourceError`` or `OperationError`.
-    public func load(
-        name: String?, inputs: [String: String], resetting reset: [String], after earlier: EarlierRevision?,
-        isEdit: Bool = false
-    ) throws -> LoadedAssembly {
-        let outline = try outline()
-        let added = (earlier?.addedInputs ?? [:]).filter { outline.inputs[$0.key] == .some(nil) }
-        let carried = try CarriedInputs(
-            given: inputs.merging(added) { given, _ in given }, reset: reset, outline: outline,
-            earlier: earlier?.carrying(into: outline, from: self))
-        var loaded = try load(name: name, inputs: carried.values)
-        loaded.generated.reset = Set(reset)
-        guard isKept, let earlier, let kept = earlier.file else {
-            loaded.warnings += carried.warnings
-            return loaded
-        }
-        loaded.basis = earlier.specification.revisionNumber
-        if loaded.file?.text == kept.text {
-            loaded.file = kept
-            let generated = loaded.specification.inputsToGenerate
-            // A line of `.env` may be made from a generated input, so it is compared as that input's value makes it.
-            let known = earlier.specification.inputs.filter { generated.contains($0.key) }
-            let inputs = (try? loaded.reading?.repeated(with: known))?.inputs ?? loaded.specification.inputs
-            loaded.keepsBuilds =
-                inputs.filter { !generated.contains($0.key) }
-                != earlier.specification.inputs.filter { !generated.contains($0.key) }
-        } else {
-            loaded.warnings += carried.warnings
-        }
-        if isEdit {
-            let merged = try loaded.specification.keepingChanges(from: earlier.asWritten(), to: earlier.specification)
-            loaded.keepsChanges = merged != loaded.specification
-            loaded.specification = merged
-        } else if let others = loaded.file?.otherFiles, !others.isEmpty {
-            let names = others.prefix(5).joined(separator: ", ") + (others.count > 5 ? " …" : "")
-            loaded.warnings.append("these files stay as they are: \(names); send an archive to change them")
-        }
-        return loaded
+    /// Returns the kept file with the revision's settings, and the other inputs that it was given.
+    func openAgain() throws -> (source: SourceFile, inputs: [String: String]) {
+        var source = try open(text: requireFile().text)
+        let outline = try source.outline()
+        var earlier = try carrying(into: outline, from: source)
+        source.settings = SettingValues(of: specification)
+        for name in source.settings.values.keys { earlier.inputs[name] = nil }
+        return (source, try CarriedInputs(given: [:], reset: [], outline: outline, earlier: earlier).values)
     }
 }

@@ -26,7 +26,7 @@ public struct Excerpt: Codable, Hashable, Sendable {
         public var warnings: [String]
     }
 
-    var fileName: String
+    package var fileName: String
     /// Empty for a CSAR.
     var content: Data
     /// nil for our own form.
@@ -88,7 +88,22 @@ extension SourceFile {
         let loaded = lacksInputs ? nil : try source.load(name: name, inputs: inputs)
         let errors = lacksInputs ? source.check(name: name, inputs: inputs).errors : []
         guard errors.isEmpty else { throw SourceError(errors) }
+        return try reading(recordedBy: recorder, name: name, loaded: loaded)
+    }
 
+    /// Reads the file for a deployment. A missing value is no error here, because the cluster may have it.
+    public func excerptToDeploy(name: String?, inputs: [String: String]) throws -> Excerpt.Reading {
+        guard isCompose else { return try excerpt(name: name, inputs: inputs, lacksInputs: true) }
+        let recorder = ExcerptRecorder()
+        var source = self
+        source.recorder = recorder
+        try source.packCompose(name: name, inputs: inputs)
+        return try reading(recordedBy: recorder, name: name, loaded: nil)
+    }
+
+    private func reading(recordedBy recorder: ExcerptRecorder, name: String?, loaded: LoadedAssembly?) throws
+        -> Excerpt.Reading
+    {
         let excerpt = excerpt(recordedBy: recorder)
         guard (excerpt.template?.files ?? [:]).values.reduce(0, { $0 + $1.count }) <= Self.maximumBytes else {
             throw SourceError(
@@ -139,6 +154,7 @@ extension SourceFile {
             bundle = known
         } else {
             let shown = FileRequest(key: path).paths.joined(separator: ", ")
+            if received?.compose?.absent != nil { throw BundleError(Self.adviceOnUnsent(shown)) }
             throw BundleError(
                 isKept
                     ? "\(shown) is not among the assembly's files; run megam update FILE from its folder, or send an archive"

@@ -9,13 +9,16 @@ struct FirstReading: Sendable {
     let excerpt: Excerpt
     /// The given inputs.
     let inputs: [String: String]
+    let settings: SettingValues
     let specification: AssemblySpecification
 
     /// Reads the file with further inputs. They do not count as given, and no error quotes them.
     func repeated(with values: [String: String]) throws -> AssemblySpecification {
         do {
             let all = inputs.merging(values) { _, value in value }
-            var read = try SourceFile(excerpt).load(name: specification.name, inputs: all).specification
+            var source = try SourceFile(excerpt)
+            source.settings = settings
+            var read = try source.load(name: specification.name, inputs: all).specification
             read.givenInputs = specification.givenInputs
             return read
         } catch let error as SourceError {

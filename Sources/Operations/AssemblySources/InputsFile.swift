@@ -1,4 +1,5 @@
 import AssemblyFile
+import ComposeFile
 import LaunchModel
 import TextForms
 import YAMLInput
@@ -8,6 +9,8 @@ public struct InputsFile: Sendable {
     private let shownName: String
     /// By the names as they are written.
     private let values: [String: String]
+    /// Names the lines to which Docker Compose would give another value.
+    public private(set) var warnings: [String] = []
 
     /// `-` is standard input.
     public init(path: String) throws {
@@ -33,8 +36,18 @@ public struct InputsFile: Sendable {
             values = [:]
             return
         }
-        var reader = DotenvReader(text, file: file)
-        values = DotenvReader.isAssignment(first) ? try reader.values() : try Self.values(ofYAML: bytes, file: file)
+        guard EnvFile.isAssignment(first) else {
+            values = try Self.values(ofYAML: bytes, file: file)
+            return
+        }
+        values = try Self.values(ofLines: bytes, file: file)
+        let differing = EnvFile.namesReadDifferently(in: bytes)
+        guard !differing.isEmpty else { return }
+        let names = differing.prefix(10).joined(separator: ", ") + (differing.count > 10 ? " …" : "")
+        warnings = [
+            "\(file): --inputs expands no variables, so Compose would read another value for \(names); "
+                + "put such values in single quotes, or use megam env import"
+        ]
     }
 
     /// Returns the values under the names of these inputs, so that `DB_PASSWORD` gives `db-password`.
@@ -52,6 +65,12 @@ public struct InputsFile: Sendable {
             }
         }
         return matched
+    }
+
+    private static func values(ofLines bytes: [UInt8], file: String) throws -> [String: String] {
+        do { return try EnvFile.values(of: bytes, file: file, mode: .literal) } catch let error as AssemblyFileError {
+            throw SourceError(file: file, "\(file):\(error.line ?? 1): \(error.text)")
+        }
     }
 
     private static func values(ofYAML bytes: [UInt8], file: String) throws -> [String: String] {

@@ -32,23 +32,34 @@ public struct RevisionOrder: Record {
     {
         var upload = Upload(inputs: inputs, name: name, organisation: organisation)
         upload.excerpt = excerpt
+        let reset = resetInputs ?? []
+        var order = SettingOrder()
+        if current == nil { order = try await store.waitingSettings(of: name, organisation: organisation) }
+        if let settings { order.changes = try settings.resolved() }
         guard let current else {
-            var loaded = try await upload.load(resetting: resetInputs ?? [], after: nil, isEdit: false)
+            var loaded = try await upload.load(resetting: reset, after: nil, isEdit: false, settings: order)
             if ownMachines == true { loaded.specification.reserveMachines() }
             return loaded
         }
+        let revision = current.specification
         var earlier = try await EarlierRevision(current, in: store)
-        if excerpt == nil { await earlier.fetchPackedFiles(BundleDownload(store.client).fetch) }
-        var loaded = try await upload.load(resetting: resetInputs ?? [], after: earlier, isEdit: excerpt == nil)
+        if excerpt == nil || !revision.isFromFile { await earlier.fetchPackedFiles(BundleDownload(store.client).fetch) }
+        if excerpt != nil {
+            var lastFromFile = revision
+            if !revision.isFromFile { lastFromFile = try await store.history(of: current).lastFromFile }
+            order.deployment = SettingOrder.Deploying(lastFromFile: lastFromFile)
+        }
+        let changesOnlySettings = excerpt == nil && settings != nil && inputs?.isEmpty != false && reset.isEmpty
+        var loaded: LoadedAssembly
+        if changesOnlySettings, earlier.file == nil {
+            loaded = try earlier.changingSettingsWithoutFile(order)
+        } else {
+            loaded = try await upload.load(resetting: reset, after: earlier, isEdit: excerpt == nil, settings: order)
+        }
+        // A new password must not ship a tag that has moved.
+        if changesOnlySettings { loaded.keepsBuilds = true }
         // A command that comes in between must not be undone by a reading that has not seen it.
-        loaded.basis = current.specification.revisionNumber
+        loaded.basis = revision.revisionNumber
         return loaded
-    }
-}
-
-extension SourceFile {
-    /// Reads the file for a deployment. A missing value is no error here, because the cluster may have it.
-    public func excerptToDeploy(name: String?, inputs: [String: String]) throws -> Excerpt.Reading {
-        try excerpt(name: name, inputs: inputs, lacksInputs: true)
     }
 }

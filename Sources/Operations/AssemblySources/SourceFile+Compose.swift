@@ -17,6 +17,10 @@ struct ComposeExcerpt: Record {
     var overlays: [String]?
     /// See `ComposeFile.Surroundings.reading`; nil for 1.
     var reading: Int?
+    /// The values of earlier deployments that stand in for missing ones; nil for none.
+    var kept: KeptValues?
+    /// The paths that the sender of a deployment has looked for in vain. nil in any other excerpt, and in a kept file.
+    var absent: [String]?
 }
 
 /// Reads a file of Docker Compose.
@@ -46,16 +50,60 @@ extension SourceFile {
     }
 
     func loadCompose(name: String?, inputs: [String: String]) throws -> LoadedAssembly {
-        let compose = try composeFile(name: name, inputs: inputs)
+        var absent: Set<String> = []
+        let compose = try composeFile(name: name, inputs: inputs) { absent.insert($0) }
         try refuse(compose.errors + compose.missing.sorted { $0.key < $1.key }.map(\.value))
+        if let known = received?.compose?.absent, let path = absent.subtracting(known).min() {
+            throw SourceError(file: shownName, "\(shownName): \(Self.adviceOnUnsent(path))")
+        }
+        let kept = compose.outside.inUse
+        recorder?.noteCompose { $0.kept = kept == KeptValues() ? nil : kept }
         let files = componentFiles()
         let (specification, warnings) = try read(compose, among: files)
         var loaded = LoadedAssembly(specification: specification)
         loaded.generated.names = compose.generatedInputs
+        loaded.use = compose.use
+        loaded.outside = compose.outside
         loaded.bundles = files.bundles
         loaded.warnings = warnings.map(\.description)
         if received != nil { loaded.sentAhead = specification.packedFiles }
         return loaded
+    }
+
+    /// Packs the files of a deployment, whose missing values the cluster may have. It refuses only what no value can mend.
+    func packCompose(name: String?, inputs: [String: String]) throws {
+        var source = self
+        source.lacksValues = true
+        var absent: Set<String> = []
+        let compose = try source.composeFile(name: name, inputs: inputs) { absent.insert($0) }
+        let files = componentFiles()
+        if compose.hasUnsetVariables, compose.outline.name != nil {
+            files.privateFiles = compose.privateFiles
+            var failure: (any Error)?
+            compose.packFiles { path in
+                do { return try bundle(at: path, among: files) } catch {
+                    if failure == nil { failure = error }
+                    throw error
+                }
+            }
+            if let failure { throw SourceError(file: shownName, "\(shownName): \(failure)") }
+        } else {
+            try refuse(compose.errors)
+            _ = try read(compose, among: files)
+        }
+        if compose.dependsOnMissing {
+            // The translation has skipped the keys that need a required variable, and they may name files too.
+            let all = inputs.merging(compose.missing.mapValues { _ in "1" }) { given, _ in given }
+            let whole = try? source.composeFile(name: name, inputs: all) { absent.insert($0) }
+            whole?.packFiles { try bundle(at: $0, among: files) }
+        }
+        recorder?.noteCompose { $0.absent = absent.sorted() }
+    }
+
+    /// Explains why the sender has not looked at a path.
+    static func adviceOnUnsent(_ path: String) -> String {
+        "\(path) was not sent, because its use depends on a value that only the cluster has; "
+            + "give that value here too, in .env or by --input"
     }
 
     func checkCompose(name: String?, given: [String: String], into result: inout CheckResult) {
@@ -80,8 +128,23 @@ extension SourceFile {
         } catch { result.errors = SourceError(error, file: shownName).errors }
     }
 
-    func composeFile(name: String?, inputs: [String: String]) throws -> ComposeFile {
-        do { return try ComposeFile(bytes, file: shownName, name: name, inputs: inputs, in: surroundings) } catch {
+    /// - Parameter onAbsent: gets each path at which the reading finds nothing.
+    func composeFile(name: String?, inputs: [String: String], onAbsent: @escaping (String) -> Void = { _ in }) throws
+        -> ComposeFile
+    {
+        let plain = surroundings
+        var around = plain
+        around.read = { path in
+            let bytes = try plain.read(path)
+            if bytes == nil { onAbsent(path) }
+            return bytes
+        }
+        around.isFolder = { path in
+            let answer = plain.isFolder(path)
+            if answer == nil { onAbsent(path) }
+            return answer
+        }
+        do { return try ComposeFile(bytes, file: shownName, name: name, inputs: inputs, in: around) } catch {
             throw SourceError(error, file: shownName)
         }
     }
@@ -158,10 +221,14 @@ extension SourceFile {
         }
         var found = ComposeFile.Surroundings()
         found.overlays = overlays
+        found.settings = settings.valuesOfAssembly
+        found.componentsWithSettings = Set(settings.variables.compactMap(\.component))
+        found.lacksValues = lacksValues
         if let received {
             let known = received.compose ?? ComposeExcerpt()
             found.overlays = known.overlays ?? []
             found.reading = known.reading ?? 1
+            found.kept = known.kept ?? KeptValues()
             found.read = { known.files[$0].map { Array($0) } }
             found.isFolder = { known.folders[$0] }
             found.variable = { known.variables[$0] }

@@ -38,6 +38,12 @@ public struct SourceFile: Sendable {
     var isKept = false
     /// The files of the excerpt that could not be fetched, each with the reason.
     var unreadable: [String: String] = [:]
+    /// The settings that ``load(name:inputs:)`` merges into the file.
+    var settings = SettingValues()
+    /// What a reading as the next revision does with the earlier settings.
+    public var settingOrder = SettingOrder()
+    /// See `ComposeFile.Surroundings.lacksValues`.
+    var lacksValues = false
 
     /// The bytes of a FILE argument, which is read only once because it may be a pipe. A folder has none.
     public static func contents(of path: String, limit: Int = 4 << 20) throws -> [UInt8] {
@@ -72,14 +78,16 @@ public struct SourceFile: Sendable {
         var source = self
         let recorder = recorder ?? ExcerptRecorder()
         source.recorder = recorder
-        var loaded =
-            try source.template?.load(name: name, inputs: inputs) ?? source.loadAssembly(name: name, inputs: inputs)
+        let all = try addingDeclaredSettings(to: inputs)
+        var loaded = try source.template?.load(name: name, inputs: all) ?? source.loadAssembly(name: name, inputs: all)
         loaded.specification.givenInputs = inputs.keys.sorted()
+        applySettings(to: &loaded)
         loaded.warnings += ImpliedCompose.warnings(about: bytes)
         let touched = excerpt(recordedBy: recorder)
         do { loaded.file = try KeptFile(touched, readAs: loaded) } catch { throw SourceError(error, file: shownName) }
         if !loaded.generated.names.isEmpty {
-            loaded.reading = FirstReading(excerpt: touched, inputs: inputs, specification: loaded.specification)
+            loaded.reading = FirstReading(
+                excerpt: touched, inputs: inputs, settings: settings, specification: loaded.specification)
         }
         return loaded
     }

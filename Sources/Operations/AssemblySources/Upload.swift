@@ -99,9 +99,9 @@ public struct Upload: Codable, Sendable {
     /// Reads the file as a new assembly.
     ///
     /// - Throws: ``SourceError``.
-    public func load() async throws -> LoadedAssembly {
+    public func load(waiting: SettingOrder = SettingOrder()) async throws -> LoadedAssembly {
         try await read { source -> LoadedAssembly in
-            try load(source) { try $0.load(name: name, inputs: inputs ?? [:]) }
+            try load(source) { try $0.load(name: name, inputs: inputs ?? [:], waiting: waiting) }
         }
     }
 
@@ -116,7 +116,8 @@ public struct Upload: Codable, Sendable {
     ///
     /// The parameters are those of ``SourceFile/load(name:inputs:resetting:after:isEdit:)``.
     public func load(
-        resetting reset: [String], after earlier: EarlierRevision?, isEdit: Bool, settings: SettingOrder = SettingOrder()
+        resetting reset: [String], after earlier: EarlierRevision?, isEdit: Bool,
+        settings: SettingOrder = SettingOrder()
     ) async throws -> LoadedAssembly {
         let stored = earlier.map { Array($0.specification.referencedBundles.values) } ?? []
         let name = name ?? earlier?.specification.name

@@ -35,6 +35,7 @@ extension FileWriter.File {
         read.declaredSecrets = original.declaredSecrets
         read.revision = original.revision
         read.givenInputs = original.givenInputs
+        read.settings = original.settings
         read.hasOwnMachines = original.hasOwnMachines
         var expected = original.withoutPins
         for (index, old) in zip(read.components.indices, original.components) {

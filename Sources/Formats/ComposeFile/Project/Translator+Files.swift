@@ -89,7 +89,7 @@ extension Translator {
         let named = try paths("env_file")
         for path in named.isEmpty ? [folder(of: included.place) + ".env"] : named {
             guard let entries = try envFile(path, at: item.place) else {
-                if named.isEmpty { continue }
+                if named.isEmpty || toleratesMissing(path, of: nil) { continue }
                 throw item.error("there is no file \(path); create it")
             }
             try variables.readDefaults(entries)

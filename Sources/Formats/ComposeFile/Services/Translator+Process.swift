@@ -1,4 +1,5 @@
 import AssemblyFile
+import LaunchModel
 import SecretHiding
 
 /// Translates what a service runs: its image, command, variables and health check.
@@ -58,17 +59,30 @@ extension Translator {
         let own = attempt { try service.keys["environment"].map(assignments) ?? [] } ?? []
         var written: [String: Text] = [:]
         for (name, value, _) in own { written[name] = value }
+        var files: [(path: String, origin: Element)] = []
         for item in attempt({ try service.keys["env_file"]?.oneOrMore() ?? [] }) ?? [] {
             attempt {
                 try variables.spend(8 * values.count, at: item.place)
                 let earlier = values.mapValues(\.value)
-                let read = try self.values(ofEnvFile: item, after: earlier, under: written)
+                let (path, entries) = try self.open(envFile: item, of: service)
+                files.append((path, item))
+                let read = try self.values(of: entries, at: path, for: service, after: earlier, under: written)
                 for (name, value) in read { values[name] = (value, item) }
             }
         }
-        for (name, _, _) in own { values[name] = nil }
-        for (name, entry) in values where entry.value.inputs.isEmpty && holdsSecret(name, entry.value) {
-            values[name]?.value = variables.secret("\(service.component)-\(name)", value: entry.value.string)
+        let kept = keptLines(of: files, of: service, besides: Set(values.keys))
+        values.merge(kept) { present, _ in present }
+        for (name, _, _) in own {
+            values[name] = nil
+            outside.lines[service.component]?[name] = nil
+        }
+        for (name, entry) in values where entry.value.inputs.isEmpty {
+            let isSecretByName = holdsSecret(name, entry.value)
+            guard isSecretByName || (kept[name] != nil && around.kept.secretNames.contains(name)) else { continue }
+            let input = Variables.inputName("\(service.component)-\(name)")
+            values[name]?.value = variables.secret(input, value: entry.value.string)
+            outside.madeInputs.insert(input)
+            if !isSecretByName { variables.inputs[input]?.isSecret = true }
         }
         for (name, value, origin) in own { values[name] = value.map { ($0, origin) } }
         for (name, entry) in values.sorted(by: { $0.key < $1.key }) {
@@ -76,6 +90,7 @@ extension Translator {
                 return
             }
             markSecret(in: entry.value, of: name)
+            if entry.value.inputs.contains(name) { use.builders[name, default: []].insert(service.component) }
             noteAddresses(in: entry.value)
             if name.hasSuffix("HOST"), let port = values[name.dropLast(4) + "PORT"] {
                 noteAddress(host: entry.value.string, port: port.value.string)
@@ -96,32 +111,62 @@ extension Translator {
         SecretInputs.holdsSecret(name, value: text.isKnown ? text.string : nil, declared: nil)
     }
 
-    /// Returns the variables of a file, together with those of the service's earlier files.
-    ///
-    /// - Parameter written: the service's `environment`. A line that uses a variable prefers it to the lines above.
-    private func values(ofEnvFile item: Element, after earlier: [String: Text], under written: [String: Text]) throws
-        -> [String: Text]
-    {
+    /// Reads one item of `env_file`. A file that is missing and may be so has no entries.
+    private func open(envFile item: Element, of service: Service) throws -> (String, [EnvFile.Entry]) {
         let refused = ["format": "remove it, and put the values in single quotes"]
         let keys = item.isMap ? try keys(of: item, known: ["path", "required"], refused: refused) : ["path": item]
         guard let path = try keys["path"].map({ self.path(try string($0), at: item.place) }) else {
             throw item.error("needs a `path`")
         }
-        guard let entries = try envFile(path, at: item.place) else {
-            if try truth(keys["required"]) == false { return [:] }
-            throw item.error("there is no file \(path); create it, or write `{path: …, required: false}`")
+        let cleaned = FileRequest.cleaned(path) ?? path
+        use.withFile.insert(service.component)
+        if cleaned == ".env" { use.withDotenv.insert(service.component) }
+        let entries = try envFile(path, at: item.place)
+        if entries != nil || around.kept.lines[cleaned] != nil {
+            if outside.toKeep.lines[cleaned] == nil { outside.toKeep.lines[cleaned] = [:] }
+            if entries == nil, outside.inUse.lines[cleaned] == nil { outside.inUse.lines[cleaned] = [:] }
+            return (cleaned, entries ?? [])
         }
+        guard try truth(keys["required"]) == false || toleratesMissing(cleaned, of: service) else {
+            throw item.error(
+                "there is no file \(path); create it, or write `{path: …, required: false}`, "
+                    + "or store its values on the cluster by megam env import")
+        }
+        if cleaned != ".env" { use.lackingFile.insert(service.component) }
+        return (cleaned, [])
+    }
+
+    /// Returns the variables of a file.
+    ///
+    /// - Parameters:
+    ///   - earlier: the variables of the service's earlier files.
+    ///   - written: the service's `environment`. A line that uses a variable prefers it to the lines above.
+    private func values(
+        of entries: [EnvFile.Entry], at path: String, for service: Service, after earlier: [String: Text],
+        under written: [String: Text]
+    ) throws -> [String: Text] {
         var values = earlier
         for entry in entries {
             guard let template = entry.value else {
-                if let passed = variables.passing(entry.name) { values[entry.name] = passed }
+                if let passed = variables.passing(entry.name) {
+                    values[entry.name] = passed
+                    noteLine(entry.name, passed, at: path, of: service, usesOthers: true)
+                }
                 continue
             }
             namedVariables += variables.names(inEnvFile: template).filter { written[$0] == nil && values[$0] == nil }
             let value = try variables.expand(template, at: entry.place, isInEnvFile: true) { written[$0] ?? values[$0] }
             values[entry.name] = value
+            noteLine(entry.name, value, at: path, of: service, usesOthers: !template.references.isEmpty)
         }
         return values
+    }
+
+    private func noteLine(_ name: String, _ value: Text, at path: String, of service: Service, usesOthers: Bool) {
+        outside.lines[service.component, default: [:]][name] = OutsideValue(
+            value: value.string, source: .file, path: path)
+        outside.toKeep.lines[path, default: [:]][name] = value.string
+        if usesOthers { outside.toKeep.secretNames.append(name) }
     }
 
     func readHealth(of service: Service) throws {

@@ -61,12 +61,21 @@ extension Translator {
         if let variable = keys["environment"] { return try variables.require(string(variable), at: variable.place) }
         guard let file = keys["file"] else { throw declared.error("needs a `file`, or a variable as `environment`") }
         let path = path(try string(file), at: file.place)
+        let input = Variables.inputName("secret-\(name)")
+        outside.madeInputs.insert(input)
         guard let bytes = try read(path, at: file.place) else {
-            throw file.error("there is no file \(path); create it")
+            let kept = around.kept.secretFiles[path]
+            guard kept != nil || variables.chosen(input) != nil || around.lacksValues else {
+                throw file.error("there is no file \(path); create it")
+            }
+            outside.inUse.secretFiles[path] = kept
+            outside.toKeep.secretFiles[path] = kept
+            return variables.secret(input, value: kept ?? "")
         }
         guard bytes.count <= 64 << 10, !bytes.contains(0), let text = String(validating: bytes, as: UTF8.self) else {
             throw file.error("a secret is UTF-8 text of at most 64 KiB; encode it as base64")
         }
-        return variables.secret("secret-\(name)", value: text)
+        outside.toKeep.secretFiles[path] = text
+        return variables.secret(input, value: text)
     }
 }

@@ -29,6 +29,8 @@ public struct VariableSetting: Record {
     public var storedSecret: String?
     /// The component that got it as the assembly's only one. It keeps the variable when the file gains others.
     public var addedTo: String?
+    /// The components that got it in place of a missing `env_file`, sorted. They keep it when that file appears.
+    public var replacesFileOf: [String]?
 
     public init(name: String, component: String? = nil) {
         self.name = name
@@ -37,6 +39,9 @@ public struct VariableSetting: Record {
 
     /// A compose file names the input for a secret line of a service's `env_file` in the same way.
     public var inputName: String { component.map { "\($0)-\(name)" } ?? name }
+
+    /// Names it in a sentence.
+    public var label: String { component.map { "\(name) of \($0)" } ?? name }
 }
 
 /// A person's choice of backups for the volumes of one component.

@@ -80,7 +80,7 @@ extension AssemblySpecification {
     }
 
     /// A minute between 1:00 and 4:00 UTC that follows from the names, so that not all backups begin at once.
-    private func nightlySchedule(of component: ComponentSpecification) -> String {
+    func nightlySchedule(of component: ComponentSpecification) -> String {
         let minute = "\(name).\(component.name)".utf8.reduce(0) { ($0 * 31 + Int($1)) % 9_973 } % 180
         return "\(minute % 60) \(1 + minute / 60) * * *"
     }
@@ -106,7 +106,7 @@ extension ComponentSpecification {
     }
 
     /// Returns the rest of such a sentence; nil without any volume to save.
-    fileprivate mutating func addBackup(of chosen: [VolumeSpecification], at schedule: String) -> String? {
+    mutating func addBackup(of chosen: [VolumeSpecification], at schedule: String) -> String? {
         guard !chosen.isEmpty else { return nil }
         var added = BackupSpecification(schedule: schedule, to: BackupSpecification.offsite, password: "")
         added.isAutomatic = true

@@ -65,6 +65,7 @@ extension LaunchStore {
             }
         }
         if let field = specification.fieldWithZeroCount { needs.append((field, .schedulesInEngine)) }
+        if specification.settings != nil { needs.append(("megam env", .deployments)) }
         return try await capabilityComplaint(about: needs)
     }
 

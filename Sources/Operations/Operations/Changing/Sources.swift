@@ -15,6 +15,18 @@ public struct RevisionSource: Sendable {
         package init() {}
     }
 
+    /// The record of the settings that wait for a launch, as the reading has seen it.
+    package struct Waiting: Sendable {
+        let key: String
+        /// 0 if there was none.
+        package let modRevision: Int64
+
+        package init(key: String, modRevision: Int64) {
+            self.key = key
+            self.modRevision = modRevision
+        }
+    }
+
     /// The largest file that is kept, with its imports.
     public static let maximumBytes = 1 << 20
     /// An assembly keeps this many files, and those of the current revision and of the last one that ran.
@@ -33,6 +45,8 @@ public struct RevisionSource: Sendable {
     /// Only inputs change, so images keep their builds. A new password must not ship a tag that has moved.
     public var keepsBuilds = false
     package var generated = Generated()
+    /// nil if the reading has not looked for any.
+    package var waitingSettings: Waiting?
 
     public init(json: [UInt8]? = nil, basis: Int? = nil, keepsChanges: Bool = false) {
         self.json = json
@@ -41,8 +55,27 @@ public struct RevisionSource: Sendable {
     }
 }
 
+extension RevisionSource {
+    /// Adds to a launch's transaction that it deletes the waiting settings, and fails if they have changed.
+    func takingWaitingSettings(_ launch: Transaction) -> Transaction {
+        guard let waiting = waitingSettings else { return launch }
+        let guarded = launch.and([.modRevision(.key(waiting.key), .equal, waiting.modRevision)])
+        return waiting.modRevision == 0 ? guarded : guarded.then(.delete(.key(waiting.key)))
+    }
+}
+
 /// Stores and finds the files of revisions (docs/decisions/043-kept-files.md).
 extension LaunchStore {
+    /// Throws if the settings that wait for a launch have changed since its file was read.
+    func requireSameWaitingSettings(as source: RevisionSource, of name: String) async throws {
+        guard let waiting = source.waitingSettings else { return }
+        let stored = try await client.get(.key(waiting.key)).first
+        if (stored?.modRevision ?? 0) == waiting.modRevision { return }
+        throw OperationError(
+            .refused, "the variables of \(name) were changed meanwhile; launch it again",
+            cause: .init(.changed, .assembly, name))
+    }
+
     /// Returns the stored file of the current revision; nil if an earlier release wrote it, or it was not kept.
     public func source(of assembly: Assembly) async throws -> [UInt8]? {
         let (name, current) = (assembly.name, assembly.specification.revisionNumber)

@@ -94,7 +94,9 @@ extension LaunchStore {
                     .refused, "no update of \(name) is under way; megam rollback \(name) takes a finished one back",
                     cause: .init(.conflict, .assembly, name))
             }
-            return try await history(of: assembly).restoring(settled)
+            var draft = try await history(of: assembly).restoring(settled)
+            draft.warnings += draft.specification.settingsTakenBack(from: assembly.specification)
+            return draft
         }
     }
 
@@ -113,6 +115,7 @@ extension LaunchStore {
             var draft = try history.restoring(target)
             if history.status(of: target) == .failed { draft.warnings.append("revision \(target) has failed before") }
             draft.warnings += draft.specification.rollbackWarnings(replacing: assembly.specification)
+            draft.warnings += draft.specification.settingsTakenBack(from: assembly.specification)
             return draft
         }
     }

@@ -17,9 +17,13 @@ public struct FieldChange: Codable, Hashable, Sendable {
         let policies = between(
             old.policies ?? [], new.policies ?? [], in: "policies", name: \.name, fields: { flatten($0) },
             summary: { "for \($0.components.joined(separator: ", "))" })
-        return between(old.ownFields, new.ownFields, in: "") + between(old.inputs, new.inputs, in: "inputs")
-            + between(old.secretFields, new.secretFields, in: "inputs") + components + policies
-            + between(old.outputTerms, new.outputTerms, in: "outputs")
+        var changes = between(old.ownFields, new.ownFields, in: "")
+        changes += between(old.inputs, new.inputs, in: "inputs")
+        changes += between(old.secretFields, new.secretFields, in: "inputs")
+        changes += components + policies
+        changes += between(old.outputTerms, new.outputTerms, in: "outputs")
+        // A setting with the file's own value makes a revision too, and nothing else would show why.
+        return changes.isEmpty ? between(old.settingFields, new.settingFields, in: "settings") : changes
     }
 
     /// Returns the names of the fields for which a run must be replaced.
@@ -66,6 +70,15 @@ public struct FieldChange: Codable, Hashable, Sendable {
 
 extension AssemblySpecification {
     fileprivate var ownFields: [String: String] { keepRevisions.map { ["keep-revisions": "\($0)"] } ?? [:] }
+
+    fileprivate var settingFields: [String: String] {
+        var fields: [String: String] = [:]
+        for setting in settings?.variables ?? [] { fields[setting.inputName] = "set" }
+        for setting in settings?.backups ?? [] {
+            fields["backups.\(setting.component)"] = setting.isEnabled ? "on" : "off"
+        }
+        return fields
+    }
 
     fileprivate var secretFields: [String: String] {
         Dictionary(uniqueKeysWithValues: (declaredSecrets ?? [:]).map { ("\($0.key).secret", "\($0.value)") })

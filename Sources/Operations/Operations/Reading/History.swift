@@ -72,7 +72,7 @@ public struct History: Sendable {
     }
 
     /// The counts and policies as the file has them. Commands made all differences from the current revision.
-    var lastFromFile: AssemblySpecification {
+    package var lastFromFile: AssemblySpecification {
         let line = ancestry.map(\.specification)
         guard !line.isEmpty else { return current }
         let start = line.firstIndex(where: \.isFromFile) ?? line.count - 1

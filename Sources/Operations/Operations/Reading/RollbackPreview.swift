@@ -25,6 +25,6 @@ extension History {
         let failure = status(of: target) == .failed ? ["revision \(target) has failed before"] : []
         return RollbackPreview(
             revision: current.revisionNumber, restores: target, changes: FieldChange.between(current, earlier),
-            warnings: failure + earlier.rollbackWarnings(replacing: current))
+            warnings: failure + earlier.rollbackWarnings(replacing: current) + earlier.settingsTakenBack(from: current))
     }
 }

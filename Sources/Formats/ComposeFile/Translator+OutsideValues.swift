@@ -1,0 +1,83 @@
+import LaunchModel
+
+/// Follows the values that come from outside the compose file, and the services that get them.
+extension Translator {
+    /// Whether a required file of variables may be missing, because the cluster has values in its place.
+    ///
+    /// - Parameter service: nil for the file of an included project.
+    func toleratesMissing(_ path: String, of service: Service?) -> Bool {
+        let hasSettings = !around.settings.isEmpty || around.componentsWithSettings.contains(service?.component ?? "")
+        let isKept = service == nil && !around.kept.variables.isEmpty
+        guard around.lacksValues || hasSettings || isKept || around.kept.missingFiles.contains(path) else {
+            return false
+        }
+        if !outside.inUse.missingFiles.contains(path) { outside.inUse.missingFiles.append(path) }
+        return true
+    }
+
+    /// Returns the kept lines of a service's files, for the names to which no file gives a value now.
+    func keptLines(of files: [(path: String, origin: Element)], of service: Service, besides present: Set<String>)
+        -> [String: (value: Text, origin: Element)]
+    {
+        var found: [String: (value: Text, origin: Element)] = [:]
+        for (path, origin) in files.reversed() {
+            for (name, value) in around.kept.lines[path] ?? [:] where !present.contains(name) && found[name] == nil {
+                found[name] = (Text(value), origin)
+                outside.inUse.lines[path, default: [:]][name] = value
+                outside.toKeep.lines[path, default: [:]][name] = value
+                outside.lines[service.component, default: [:]][name] = OutsideValue(
+                    value: value, source: .kept, path: path)
+            }
+        }
+        return found
+    }
+
+    /// Completes ``outside`` and ``use``, when all inputs are known.
+    ///
+    /// - Parameter forms: the components in our own form.
+    func finishOutsideValues(forms: OwnForm) {
+        for name in variables.inputs.keys where !outside.madeInputs.contains(name) {
+            guard let found = variables.outsideValue(of: name) else { continue }
+            outside.variables[name] = found
+            outside.toKeep.variables[name] = found.value
+            if variables.usesOthers(name) { outside.toKeep.secretNames.append(name) }
+            guard found.source == .kept, around.kept.secretNames.contains(name) else { continue }
+            variables.inputs[name]?.isSecret = true
+        }
+        let keptInputs = outside.variables.filter { $0.value.source == .kept }.mapValues(\.value)
+        outside.inUse.variables = variables.keptInUse.merging(keptInputs) { used, _ in used }
+        outside.toKeep.variables.merge(variables.keptInUse) { own, _ in own }
+        let secretNames = around.kept.secretNames.filter(outside.inUse.has)
+        outside.inUse.secretNames = secretNames
+        outside.inUse.missingFiles.sort()
+        outside.toKeep.secretNames = Set(outside.toKeep.secretNames + secretNames).sorted()
+        outside.toKeep.missingFiles = outside.inUse.missingFiles
+        for service in services.values {
+            for name in variables.including(namedBy: names(in: service, form: forms[service.component])) {
+                use.users[name, default: []].insert(service.component)
+            }
+        }
+    }
+
+    /// A value that decides the translation is plain text in our own form, so the service's own keys are searched too.
+    private func names(in service: Service, form: OwnForm.Value?) -> [String] {
+        var names: [String] = []
+        if case .map(let fields)? = form { names += fields.namedInputs }
+        for element in service.keys.values {
+            element.forEachScalar { text in
+                guard text.utf8.contains(UInt8(ascii: "$")), let template = try? Template(text, at: service.place)
+                else { return }
+                names += template.references.map(\.name)
+            }
+        }
+        return names
+    }
+}
+
+extension OwnForm {
+    /// The names in its references, such as `${NAME}`.
+    var namedInputs: Set<String> {
+        let references = lines().flatMap { $0.text.split(separator: "${").dropFirst() }
+        return Set(references.map { String($0.prefix { $0 != "}" }) })
+    }
+}

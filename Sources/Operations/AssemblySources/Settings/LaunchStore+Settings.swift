@@ -1,0 +1,112 @@
+import AgentCalls
+import ComposeFile
+import EtcdClient
+import LaunchModel
+import Operations
+
+/// Lists settings, and keeps those that wait for a launch.
+extension LaunchStore {
+    /// Lists the variables of an organisation's assembly, or those that wait for its launch. It has no secret's value.
+    public func settingList(of name: String, organisation: String) async throws -> SettingList {
+        try Self.check(name, organisation)
+        let assembly = Assembly(name, in: try await inventory(Assembly.ranges(name)))
+        if let assembly, (assembly.organisation ?? Ownership.standard) == organisation {
+            var earlier = try await EarlierRevision(assembly, in: self)
+            await earlier.fetchPackedFiles(BundleDownload(client).fetch)
+            return try await ReadingThreads.run { [earlier] in SettingList(earlier) }
+        }
+        let waiting = try await waitingSettings(of: name, organisation: organisation).waiting
+        guard !waiting.isEmpty else {
+            throw OperationError(
+                .notFound, "there is no assembly \(name), and no variables wait for its launch",
+                cause: .init(.notFound, .assembly, name))
+        }
+        return SettingList(name: name, waiting: SettingValues(waiting: waiting))
+    }
+
+    /// Returns the order with which a launch takes the settings that wait for it.
+    public func waitingSettings(of name: String, organisation: String) async throws -> SettingOrder {
+        var order = SettingOrder()
+        // The launch refuses such a name with a better message.
+        guard Names.complaint(about: name) == nil, Names.complaint(about: organisation) == nil else { return order }
+        let key = Keys.waitingSettings(of: name, in: organisation)
+        let stored = try await client.get(.key(key)).first
+        order.waitingRecord = RevisionSource.Waiting(key: key, modRevision: stored?.modRevision ?? 0)
+        guard let stored else { return order }
+        guard let record = try? WaitingSettings(json: stored.value) else {
+            throw OperationError(
+                .refused, "the variables that wait for \(name) cannot be read; delete them by gulpctl del \(key)",
+                cause: .init(.unreadable, .setting, name))
+        }
+        order.waiting = record.variables
+        return order
+    }
+
+    /// Changes the variables that wait for a launch. It throws the cause `changed` if the name is launched.
+    public func storeWaiting(_ changes: SettingChanges, of name: String, organisation: String) async throws
+        -> [SettingNote]
+    {
+        let key = Keys.waitingSettings(of: name, in: organisation)
+        while true {
+            let change = try await changeWaiting(changes, of: name, organisation: organisation)
+            let record = WaitingSettings(variables: change.variables, time: .now, by: caller)
+            let write: Transaction.Operation = record.variables.isEmpty ? .delete(.key(key)) : .put(key, record.json)
+            if try await client.change(Transaction.if(change.compares).then(write)).succeeded { return change.notes }
+        }
+    }
+
+    /// Returns the notes of ``storeWaiting(_:of:organisation:)``, and writes nothing.
+    public func previewWaiting(_ changes: SettingChanges, of name: String, organisation: String) async throws
+        -> [SettingNote]
+    {
+        try await changeWaiting(changes, of: name, organisation: organisation).notes
+    }
+
+    private func changeWaiting(_ changes: SettingChanges, of name: String, organisation: String) async throws -> (
+        variables: [SettingChanges.Value], notes: [SettingNote], compares: [Transaction.Compare]
+    ) {
+        try Self.check(name, organisation)
+        guard changes.backups?.isEmpty != false, changes.unsetBackups?.isEmpty != false else {
+            throw OperationError.field("backups", "\(name) is not launched; deploy it first")
+        }
+        var options = GetOptions()
+        options.keysOnly = true
+        let prefix = Keys.waitingSettings(in: organisation)
+        let others = try await client.get(.prefix(prefix), options: options)
+        guard try await client.get(.key(Keys.specification(name)), options: options).first == nil else {
+            throw OperationError(
+                .refused, "\(name) was launched meanwhile; try again", cause: .init(.changed, .assembly, name))
+        }
+        var order = try await waitingSettings(of: name, organisation: organisation)
+        order.changes = try changes.resolved()
+        let step = try SettingStep(order, inputs: [:], reset: [], after: nil, kept: KeptValues())
+        if let unknown = step.unknown.first { throw step.notSet(unknown) }
+        let most = WaitingSettings.maximumPerOrganisation
+        if order.waiting.isEmpty, !step.settings.isEmpty, others.kvs.count >= most {
+            let names = others.kvs.map { String($0.keyText.dropFirst(prefix.count)) }.joined(separator: ", ")
+            throw OperationError(
+                .refused,
+                "variables wait for \(most) assemblies already: \(names); deploy one, or unset its variables",
+                cause: .init(.limitReached, .setting))
+        }
+        var notes = step.unset.map { SettingNote(.removed, name: $0.name, text: "\($0.name) is removed") }
+        for value in order.changes.set ?? [] {
+            let text = "\(value.name) waits for the first deployment of \(name)"
+            notes.append(SettingNote(.waiting, name: value.name, text: text))
+        }
+        let compares: [Transaction.Compare] = [
+            .isAbsent(Keys.specification(name)),
+            .modRevision(
+                .key(Keys.waitingSettings(of: name, in: organisation)), .equal, order.waitingRecord?.modRevision ?? 0),
+            .createRevision(.prefix(prefix), .less, others.header.revision + 1),
+        ]
+        return (step.settings.waiting, notes, compares)
+    }
+
+    private static func check(_ name: String, _ organisation: String) throws {
+        if let complaint = Names.complaint(about: name) { throw OperationError.field("name", complaint) }
+        if let complaint = Names.complaint(about: organisation) {
+            throw OperationError.field("organisation", complaint)
+        }
+    }
+}

@@ -1,0 +1,117 @@
+import ComposeFile
+import Foundation
+import LaunchModel
+import Operations
+import SecretHiding
+
+extension SettingChanges {
+    private static let nameRule =
+        "a variable's name has 1 to 128 letters, digits, underscores and hyphens, and begins with no digit or hyphen"
+
+    static var excess: OperationError {
+        OperationError(
+            .tooLarge,
+            "an assembly has at most \(AssemblySettings.maximumVariables) settings, with "
+                + "\(AssemblySettings.maximumBytes >> 10) KiB together; put large data into files",
+            cause: .init(.tooLarge, .setting))
+    }
+
+    /// Returns the changes with the lines of ``envFile`` among ``set``, and checks all names. Callers do this first.
+    ///
+    /// - Parameter file: names ``envFile`` in errors.
+    /// - Throws: ``SourceError`` or `OperationError`. Neither quotes a value.
+    public func resolved(file: String = ".env") throws -> SettingChanges {
+        var changes = self
+        changes.envFile = nil
+        let all = try importedValues(file: file) + (self.set ?? [])
+        changes.set = all.isEmpty ? nil : all
+        let counts: [Int?] = [all.count, unset?.count, backups?.count, unsetBackups?.count]
+        let bytes = all.reduce(0) { $0 + ($1.value?.utf8.count ?? 0) }
+        guard counts.allSatisfy({ ($0 ?? 0) <= AssemblySettings.maximumVariables }),
+            bytes <= AssemblySettings.maximumBytes
+        else { throw Self.excess }
+        for value in all { try Self.check(value) }
+        for name in unset ?? [] {
+            // A kept line of an `env_file` may have a name that no setting can have.
+            guard Self.isName(name.name.replacing(".", with: "_")) else { throw Self.refusal("unset", Self.nameRule) }
+            try Self.check(component: name.component, in: "unset")
+        }
+        for component in (backups ?? []).map(\.component) + (unsetBackups ?? []) {
+            try Self.check(component: component, in: "backups")
+        }
+        return changes
+    }
+
+    /// The names of the variables, and the components whose backups change; sorted. Call it on ``resolved()`` changes.
+    public var names: [String] {
+        var all: [String] = (unset ?? []).map(\.name)
+        all += (self.set ?? []).map(\.name)
+        let components: [String] = (backups ?? []).map(\.component) + (unsetBackups ?? [])
+        all += components.map { "backups of \($0)" }
+        return Set(all).sorted()
+    }
+
+    /// The values to hide in an answer or an error.
+    public var secrets: Set<String> {
+        let imported = (try? importedValues(file: "")) ?? []
+        var found: Set<String> = []
+        // Changes beyond the limits are refused unread, so nothing can quote them.
+        for value in (imported + (self.set ?? [])).prefix(AssemblySettings.maximumVariables) {
+            guard let text = value.value, text.utf8.count <= AssemblySettings.maximumBytes else { continue }
+            let declared = value.isSecret.map { [value.name: $0] }
+            found.formUnion(SecretInputs.values(among: [value.name: text], declared: declared))
+        }
+        return found
+    }
+
+    private func importedValues(file: String) throws -> [Value] {
+        guard let envFile else { return [] }
+        // Comments and UTF-16 make a file larger than its values.
+        guard envFile.content.count <= 4 * AssemblySettings.maximumBytes else { throw Self.excess }
+        let values: [String: String]
+        do { values = try EnvFile.values(of: Array(envFile.content), file: file, mode: .compose) } catch {
+            throw SourceError(error, file: file)
+        }
+        return values.sorted { $0.key < $1.key }.map {
+            Value(name: $0.key, component: envFile.component, value: $0.value, isSecret: envFile.isSecret)
+        }
+    }
+
+    private static func check(_ value: Value) throws {
+        let name = value.name
+        guard isName(name) else {
+            // Any other wrong name may be a misplaced value.
+            let isDotted = isName(name.replacing(".", with: "_"))
+            throw refusal("set", isDotted ? "\(name): \(nameRule); write this one in the assembly's file" : nameRule)
+        }
+        guard !name.hasPrefix("MEGAM_"), name != "GULP_RUN" else {
+            throw refusal("set", "\(name) is set by the agent; choose a name that does not begin with MEGAM_")
+        }
+        try check(component: value.component, in: "set")
+        guard (value.value == nil) != (value.storedSecret == nil) else {
+            throw refusal("set", "\(name) needs either `value` or `storedSecret`")
+        }
+        guard value.value?.utf8.contains(0) != true else {
+            throw refusal("set", "the value of \(name) has the character NUL; encode binary data by base64")
+        }
+        guard let secret = value.storedSecret else { return }
+        guard value.component != nil else { throw refusal("set", "\(name): a stored secret needs a `component`") }
+        guard SecretID(assembly: "any", name: secret) != nil else {
+            throw refusal("set", "\(name): \(SecretID.nameRule)")
+        }
+    }
+
+    private static func check(component: String?, in field: String) throws {
+        guard let component, let complaint = Names.complaint(about: component) else { return }
+        throw refusal(field, "component: \(complaint)")
+    }
+
+    private static func isName(_ name: String) -> Bool {
+        guard name.utf8.count <= 128, let first = name.first, !first.isNumber, first != "-" else { return false }
+        return name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-") }
+    }
+
+    private static func refusal(_ field: String, _ text: String) -> SourceError {
+        SourceError(file: "settings", field: field, text)
+    }
+}
