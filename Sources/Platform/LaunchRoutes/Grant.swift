@@ -13,6 +13,8 @@ struct Grant: Sendable {
 
     /// true for a name that is not launched, whose stored secrets may be another organisation's.
     var isForFreeName = false
+    /// The settings that a plan for such a name applies.
+    var waitingSettings = SettingOrder()
 
     /// - Parameter secrets: the secrets of a file that is not stored yet.
     func redaction(in snapshot: ClusterSnapshot, and secrets: Set<String>) -> Redaction {

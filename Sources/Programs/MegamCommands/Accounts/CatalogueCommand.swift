@@ -81,7 +81,7 @@ struct CatalogueCommand: ParsableCommand {
 
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
             let found: CatalogueEntry = try await gateway.get(path(of: entry))
-            let inputs = try given.values(for: found.inputs.map(\.name))
+            let inputs = try given.values(for: found.inputs.map(\.name), on: session.console)
             var upload = found.file ?? Upload()
             (upload.name, upload.organisation, upload.inputs) = (name ?? found.name, found.organisation, inputs)
             let show: @Sendable (String) -> Void = { session.progress(printable($0)) }
@@ -120,7 +120,7 @@ struct CatalogueCommand: ParsableCommand {
             let found: CatalogueEntry = try await gateway.get(path(of: entry))
             let (name, known) = (name ?? found.name, found.inputs.map(\.name))
             var upload = found.file ?? Upload()
-            var inputs = try given.values(for: known)
+            var inputs = try given.values(for: known, on: session.console)
             if known.contains(Self.dateInput), inputs[Self.dateInput] == nil {
                 inputs[Self.dateInput] = String(Timestamp.now.description.prefix(10))
             }

@@ -19,9 +19,9 @@ struct AssemblySource: ParsableArguments {
         try inputs.validate(besides: file)
     }
 
-    func open() throws -> GivenFile {
+    func open(on console: any Console) throws -> GivenFile {
         let source = try imports.open(file)
-        return try GivenFile(source, name: name, inputs: inputs.values(for: source), reset: [])
+        return try GivenFile(source, name: name, inputs: inputs.values(for: source, on: console), reset: [])
     }
 
     var shownName: String { Words.file(file) }
@@ -78,15 +78,20 @@ struct InputOptions: ParsableArguments {
         }
     }
 
-    func values(for source: SourceFile) throws -> [String: String] {
+    func values(for source: SourceFile, on console: any Console) throws -> [String: String] {
         // A file without an outline has errors, which its reading will report.
-        try values(for: files.isEmpty ? [] : (try? source.outline()).map { Array($0.inputs.keys) } ?? [])
+        let names: [String] = files.isEmpty ? [] : (try? source.outline()).map { Array($0.inputs.keys) } ?? []
+        return try values(for: names, on: console)
     }
 
     /// - Parameter names: the declared inputs, to which the files' names are matched.
-    func values(for names: [String]) throws -> [String: String] {
+    func values(for names: [String], on console: any Console) throws -> [String: String] {
         var values: [String: String] = [:]
-        for path in files { values.merge(try InputsFile(path: path).values(for: names)) { _, later in later } }
+        for path in files {
+            let file = try InputsFile(path: path)
+            for warning in file.warnings { console.complain("warning: \(printable(warning))") }
+            values.merge(try file.values(for: names)) { _, later in later }
+        }
         return values.merging(try pairValues()) { _, pair in pair }
     }
 

@@ -31,7 +31,7 @@ struct LaunchCommand: StoreCommand {
     }
 
     func run(in session: Session) async throws {
-        var file = try source.open()
+        var file = try source.open(on: session.console)
         file.hasOwnMachines = ownMachines
         file.progress = { session.progress(printable($0)) }
         let launched = try await session.cluster.launch(file, organisation: organisation) {

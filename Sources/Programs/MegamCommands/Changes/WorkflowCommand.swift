@@ -58,7 +58,8 @@ struct WorkflowCommand: StoreCommand {
             return try session.print(run) { "cancelled \(run.title); scripts that have begun run to their end\n" }
         }
         let names = list.workflows.first { $0.name == workflow }?.parameters.map(\.name) ?? []
-        let run = try await session.cluster.runWorkflow(workflow, of: name, inputs: inputs.values(for: names))
+        let run = try await session.cluster.runWorkflow(
+            workflow, of: name, inputs: inputs.values(for: names, on: session.console))
         session.progress("started \(run.title)")
         if detach { session.conclude(run) } else { try await follow(run, in: session) }
     }

@@ -22,7 +22,7 @@ struct CheckCommand: ParsableCommand {
         let result: CheckResult
         do {
             let file = try source.imports.open(source.file)
-            result = try file.check(name: source.name, inputs: source.inputs.values(for: file))
+            result = try file.check(name: source.name, inputs: source.inputs.values(for: file, on: console))
         } catch let error as SourceError {
             result = CheckResult(file: source.shownName, errors: error.errors)
         }

@@ -15,7 +15,7 @@ struct ConvertCommand: ParsableCommand {
 
     func run(on console: any Console) throws {
         let file = try source.imports.open(source.file)
-        let conversion = try file.convert(name: source.name, inputs: source.inputs.values(for: file))
+        let conversion = try file.convert(name: source.name, inputs: source.inputs.values(for: file, on: console))
         if global.output == .table {
             for warning in conversion.warnings { console.complain("warning: \(warning.message)") }
             let needed = conversion.requiredInputs.map { "--input \($0)=VALUE" }

@@ -19,7 +19,8 @@ extension LaunchStore: Cluster {
     }
 
     public func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
-        var loaded = try file.source.load(name: file.name, inputs: file.inputs)
+        let waiting = try await waitingSettings(of: file, organisation: organisation)
+        var loaded = try file.source.load(name: file.name, inputs: file.inputs, waiting: waiting)
         if file.hasOwnMachines { loaded.specification.reserveMachines() }
         loaded.warnings.forEach(warn)
         var unsent = loaded.bundles
@@ -31,7 +32,7 @@ extension LaunchStore: Cluster {
     }
 
     public func plan(_ file: GivenFile, organisation: String?) async throws -> Plan {
-        var (loaded, earlier) = try await loadNext(file)
+        var (loaded, earlier) = try await loadNext(file, organisation: organisation)
         if file.hasOwnMachines, earlier == nil { loaded.specification.reserveMachines() }
         return try await plan(loaded, organisation: organisation)
     }
@@ -61,12 +62,16 @@ extension LaunchStore: Cluster {
     }
 
     /// Reads the file with the inputs that were given earlier. `earlier` is nil if the assembly is not launched.
-    private func loadNext(_ file: GivenFile) async throws -> (loaded: LoadedAssembly, earlier: AssemblySpecification?) {
+    private func loadNext(_ file: GivenFile, organisation: String? = nil) async throws -> (
+        loaded: LoadedAssembly, earlier: AssemblySpecification?
+    ) {
         var earlier: AssemblySpecification?
         if let name = try file.name ?? file.source.outline().name {
             earlier = try await inventory([.key(Keys.specification(name))]).specifications[name]?.value
         }
-        let loaded = try file.source.load(
+        var source = file.source
+        if earlier == nil { source.settingOrder = try await waitingSettings(of: file, organisation: organisation) }
+        let loaded = try source.load(
             name: file.name, inputs: file.inputs, resetting: file.reset, after: earlier.map { EarlierRevision($0) })
         return (loaded, earlier)
     }

@@ -1,5 +1,10 @@
 import AssemblySources
 import Deployments
+import Foundation
+import GatewayClient
+import LaunchModel
+import LaunchRequests
+import Operations
 
 /// Lists and changes an assembly's settings, with or without a gateway.
 ///
@@ -10,4 +15,58 @@ public protocol SettingAccess: Sendable {
     /// Stores a deployment that applies the changes. Before the launch, it stores them to wait for that.
     func changeSettings(_ changes: SettingChanges, of name: String, organisation: String?) async throws
         -> SettingsChanged
+}
+
+extension LaunchStore {
+    public func settings(of name: String, organisation: String?) async throws -> SettingList {
+        try await settingList(of: name, organisation: organisationToDeploy(name, given: organisation))
+    }
+
+    public func changeSettings(_ changes: SettingChanges, of name: String, organisation: String?) async throws
+        -> SettingsChanged
+    {
+        let owner = try await organisationToDeploy(name, given: organisation)
+        return try await submitSettings(changes, of: name, in: owner, rights: nil, token: nil)
+    }
+
+    /// Returns the settings that wait for the launch of a file.
+    func waitingSettings(of file: GivenFile, organisation: String?) async throws -> SettingOrder {
+        // A file without an outline has errors, which its reading will report.
+        guard let name = file.name ?? (try? file.source.outline())?.name else { return SettingOrder() }
+        return try await waitingSettings(of: name, organisation: organisation ?? Ownership.standard)
+    }
+}
+
+extension RemoteCluster {
+    func settings(of name: String, organisation: String?) async throws -> SettingList {
+        try await requiringDeployments { () async throws -> SettingList in
+            try await gateway.get(["settings", name], query: ["organisation": organisation])
+        }
+    }
+
+    func changeSettings(_ changes: SettingChanges, of name: String, organisation: String?) async throws
+        -> SettingsChanged
+    {
+        let body = SettingsRequest(changes, organisation: organisation, token: UUID().uuidString)
+        return try await requiringDeployments { () async throws -> SettingsChanged in
+            try await gateway.send(.post, ["settings", name], body: body, mayRepeat: true)
+        }
+    }
+
+    /// Reads a file for `launch`, `plan` or `update`. If that fails, and the assembly has settings, the gateway judges it.
+    func excerpt(of file: GivenFile, inputs: [String: String], lacksInputs: Bool, organisation: String?) async throws
+        -> Excerpt.Reading
+    {
+        let failure: SourceError
+        do {
+            return try file.source.excerpt(name: file.name, inputs: inputs, lacksInputs: lacksInputs)
+        } catch let error as SourceError {
+            failure = error
+        }
+        guard let reading = try? file.source.excerptToDeploy(name: file.name, inputs: inputs),
+            let list = try? await settings(of: reading.name, organisation: organisation),
+            list.variables.contains(where: { $0.origin == .setting })
+        else { throw failure }
+        return reading
+    }
 }

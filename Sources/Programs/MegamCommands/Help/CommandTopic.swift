@@ -53,7 +53,9 @@ struct CommandTopic: Sendable {
             Row("Switch WireGuard and network isolation", NetworkCommand.self)),
         CommandTopic(
             "Data",
-            Row("Set secrets, and logins for private images", SecretsCommand.self, RegistriesCommand.self),
+            Row(
+                "Set variables, secrets and registry logins", EnvCommand.self, SecretsCommand.self,
+                RegistriesCommand.self),
             Row("List, back up and restore volumes", VolumesCommand.self, BackupsCommand.self),
             Row("Back up the whole cluster to a bucket", OffsiteCommand.self)),
         CommandTopic(

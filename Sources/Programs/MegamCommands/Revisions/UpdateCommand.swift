@@ -40,7 +40,8 @@ struct UpdateSource: ParsableArguments {
     func open(in session: Session) async throws -> Next {
         if let subject, name != nil || Names.complaint(about: subject) != nil || SourceFile.exists(at: subject) {
             let source = try imports.open(subject)
-            var file = try GivenFile(source, name: name, inputs: inputs.values(for: source), reset: resetInput)
+            var file = try GivenFile(
+                source, name: name, inputs: inputs.values(for: source, on: session.console), reset: resetInput)
             file.progress = { session.progress(printable($0)) }
             return .file(file)
         }
@@ -67,7 +68,8 @@ struct UpdateSource: ParsableArguments {
                 "using the file that the assembly \(name) keeps, not the folder \(name); write ./\(name) for the folder, or --name \(name) for the kept file"
             ])
         }
-        var given = GivenInputs(name: name, inputs: try inputs.values(for: known), reset: resetInput)
+        var given = GivenInputs(
+            name: name, inputs: try inputs.values(for: known, on: session.console), reset: resetInput)
         given.progress = { session.progress(printable($0)) }
         return .inputs(given)
     }
