@@ -31,6 +31,7 @@ REFUSED = {
         POST="/v2/check /v2/convert /v2/keys /v2/ssh-keys", PUT="/v2/session/password /v2/uploads/{id}", DELETE="/v2/session",
     ),
     **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/backups"),
+    **_rows(STRANGERS | {OUTSIDER}, GET="/v2/settings/{name}"),
     **_rows(
         STRANGERS | {VIEWER, OUTSIDER},
         GET="/v2/volumes/{volume}/exports/{transfer}", PUT="/v2/volumes/{volume}/imports/{transfer}",

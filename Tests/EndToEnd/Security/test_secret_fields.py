@@ -137,6 +137,9 @@ DERIVED = """files.digest container.digest container.imageId container.imageBuil
     container.imageBuild.archive.digest volumes.content.digest volumes.holder binds.replicasOf templatedVariables top.givenInputs top.revision"""
 #: These have tests of their own: the inputs below, builds in test_compose.py and test_buildkit.py, and templates in test_sealing.py.
 ELSEWHERE = "top.inputs container.imageBuild.args container.imageBuild.inline container.imageBuild.secretTexts scriptInputs top.outputs top.workflows"
+#: A setting's value is among the inputs. These fields only name things, and no file can put an input into them.
+ELSEWHERE += "".join(f" top.settings.variables.{name}" for name in ("name", "component", "storedSecret", "addedTo", "replacesFileOf"))
+ELSEWHERE += "".join(f" top.settings.backups.{name}" for name in ("component", "schedule", "volumes"))
 
 
 def text_fields(schema: dict[str, Any], known: dict[str, Any], path: str = "") -> Iterator[str]:
