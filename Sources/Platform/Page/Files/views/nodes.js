@@ -1,18 +1,20 @@
-// The nodes with their room, and one node with its instances.
+// The nodes with their use and their reservations, and one node with its instances.
 
 import { assemblyLink } from "../base/address.js";
 import { change, get, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { nodes, watched } from "../base/live.js";
 import { isAdmin } from "../base/session.js";
-import { assemblyOf, bytes, count, figure, plain, shortName, when } from "../base/words.js";
+import { assemblyOf, plain, shortName, when } from "../base/words.js";
 import { lossSection } from "../incidents/status.js";
 import { instanceState } from "../assembly/instances.js";
 import { ask, confirmLoss, report, tell } from "../parts/dialog.js";
-import { bind, checkbox, field, rowButton } from "../parts/forms.js";
+import { bind, button, checkbox, field, rowButton } from "../parts/forms.js";
 import { aside, head, link, loaded, nodeLink, section, state, table, warning } from "../parts/layout.js";
 import { withOverview } from "../parts/outages.js";
 import { rolloutParts } from "./rollout.js";
+import { askRetirement, askServer } from "./servers.js";
+import { nodeUsage, reservedCores } from "./usage.js";
 
 const noNodes = "No node has joined yet. Start gulpd with --agent on a machine.";
 
@@ -24,24 +26,13 @@ const nodeState = ({ up, drain, record }) => !up ? state("warn", "lost") : drain
 const traits = ({ record: { address, zone, labels } }) =>
   [address, zone, ...Object.entries(labels).map(pair => pair.join("="))].filter(Boolean).join(" · ");
 
-/** @param {number} share @param {string} text */
-const gauge = (share, text) => [h("meter", { value: Math.min(1, share || 0), "aria-hidden": true }), aside(text)];
-
-/** @param {Machine} node */
-const cores = ({ used, record: { capacity } }) =>
-  gauge(used.millicores / capacity.millicores, `${figure(used.millicores / 1000)} of ${count(capacity.millicores / 1000, "core")}`);
-
-/** @param {Machine} node */
-const memory = ({ used, record: { capacity } }) =>
-  gauge(used.memoryBytes / capacity.memoryBytes, `${bytes(used.memoryBytes)} of ${bytes(capacity.memoryBytes)}`);
-
 /**
  * Lists a few nodes, the lost ones first.
  * @param {number} most
  */
 export function nodesInBrief(most) {
   return table([...nodes()].sort((a, b) => Number(a.up) - Number(b.up)).slice(0, most), node => node.record.name, {
-    Node: node => nodeLink(node.record.name), "State.name": nodeState, Reserved: cores,
+    Node: node => nodeLink(node.record.name), "State.name": nodeState, Reserved: node => reservedCores(node, ""),
   }, noNodes);
 }
 
@@ -83,11 +74,13 @@ function drawRefusal([name, { reason }]) {
 export function nodesView({ signal }) {
   const filter = { text: "" };
   const rollout = rolloutParts(signal);
+  const usage = nodeUsage(signal);
   /** @type {Loaded<{brake?: {reason: string}, refusals: Record<string, {reason: string}>}>} */
   const cluster = watched(signal, "*", () => get("nodes", { limit: 1 }));
   const matches = (/** @type {Machine} */ node) => `${node.record.name} ${traits(node)}`.toLowerCase().includes(filter.text.toLowerCase());
   return () => [
-    head("Nodes", nodes().length > 0 && `${nodes().filter(node => node.up).length} of ${nodes().length} up`, rollout.buttons()),
+    head("Nodes", nodes().length > 0 && `${nodes().filter(node => node.up).length} of ${nodes().length} up`, rollout.buttons(),
+      isAdmin() && button("Add a server…", askServer)),
     rollout.news(),
     cluster.value?.brake && warning(`Nothing is moved: ${cluster.value.brake.reason}`),
     Object.entries(cluster.value?.refusals ?? {}).map(drawRefusal),
@@ -96,8 +89,9 @@ export function nodesView({ signal }) {
       table(nodes().filter(matches), node => node.record.name, {
         Node: node => [nodeLink(node.record.name), h("div.wide", {}, aside(traits(node)))],
         "State.name": nodeState,
-        "Cores reserved": cores,
-        "Memory reserved.wide": memory,
+        Cores: usage.cores,
+        "Memory.wide": usage.memory,
+        "Disk.wide": usage.disk,
         "Instances.number.wide": node => node.instances,
         "Build.wide": nodes().some(node => node.record.system)
           && (({ record: { system } }) => [system?.build, system?.needsReboot && aside("waits for a reboot")]),
@@ -111,17 +105,18 @@ export function nodeView({ signal, name }) {
   /** @type {Loaded<{node: Machine, instances: Instance[]}>} */
   const detail = watched(signal, "*", () => get(path`nodes/${name}`));
   const drawLoss = lossSection(signal, name);
+  const usage = nodeUsage(signal);
+  const card = (/** @type {string} */ title, /** @type {Content} */ gauges) => section(title, h("div.sheet.padded", {}, gauges));
   return () => {
     const known = detail.value?.node;
     return [
-      head(name, known && [nodeState(known), ` · ${traits(known)} · version ${known.record.version}`], known && nodeButtons(known)),
+      head(name, known && [nodeState(known), ` · ${traits(known)} · version ${known.record.version}`], known && nodeButtons(known),
+        known && isAdmin() && rowButton("Retire…", name, () => askRetirement(name))),
       loaded(detail, "this node", ({ node, instances }) => [
         node.up && node.record.fullDisk && warning(`The disk at ${node.record.fullDisk.path} is nearly out of `
           + `${node.record.fullDisk.lacksInodes ? "inodes" : "space"}, so it takes no new instances.`),
         node.drain && warning(`${node.drain.by ?? "Somebody"} drained it ${when(node.drain.since)}, so it takes no new instances.`),
-        h("div.halves", {},
-          section("Cores reserved", h("div.sheet.padded", {}, cores(node))),
-          section("Memory reserved", h("div.sheet.padded", {}, memory(node)))),
+        h("div.cards", {}, card("Cores", usage.cores(node)), card("Memory", usage.memory(node)), card("Disk", usage.disk(node))),
         section("Instances", table(instances, each => each.instance, {
           "Instance.roomy": ({ instance }) => link(assemblyLink(assemblyOf(instance)), `${assemblyOf(instance)} · ${shortName(instance)}`),
           "State.name": instanceState,
