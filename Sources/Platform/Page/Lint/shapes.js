@@ -17,17 +17,19 @@
 /**
  * The answers of the gateway, as far as the page reads them. /v2/openapi.json has them in full.
  * @typedef {{component: string, node: string, attempt: string, offset: number, lines: string[]}} BuildLog
- * @typedef {{code: string, subject?: string, builds?: BuildLog[]}} Refusal
+ * @typedef {{code: string, subject?: string, organisation?: string, name?: string, builds?: BuildLog[]}} Refusal
  * @typedef {{field: string, message: string, file?: string, line?: number}} Mistake
  * @typedef {{text?: string, base64?: string, fileName?: string, entry?: string}} Upload
  * @typedef {{name: string, type?: string, description?: string, missing: boolean, secret?: boolean, default?: string}} Input
  * @typedef {{file: string, line?: number, element: string, text: string}} Remark
- * @typedef {{file: string, form?: string, name?: string, valid: boolean, inputs: Input[], errors: Remark[]}} Check
+ * @typedef {{file: string, form?: string, name?: string, valid: boolean, inputs: Input[], errors: Remark[], leftOut?: string,
+ *   lacksOnlyValues?: boolean}} Check
  * @typedef {{field: string, old?: string, new?: string}} Change
  * @typedef {{instance: string, action: string, from?: string, to?: string, reason?: string}} Step
  * @typedef {{name: string, revision?: number, changed: boolean, changes: Change[], instances: Step[], warnings: string[],
  *   unknownImages?: string[], machines?: {pool: string, size: string, zone?: string, name?: string}[]}} Plan
- * @typedef {{revision: number, etag: string, text?: string, fileName?: string, plan?: string, reason?: string, notes: string[]}} CurrentFile
+ * @typedef {{revision: number, etag: string, text?: string, fileName?: string, plan?: string, reason?: string, notes: string[],
+ *   original: boolean}} CurrentFile
  *
  * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean, cause?: {kind: string}}} Progress
  * @typedef {{cause: string, time: string, by?: string, verified?: boolean, restores?: number, reason?: string,
@@ -44,7 +46,7 @@
  *   heal?: {afterMilliseconds: number, restarts: number, replacements: number, brakePercent: number}}} Policy
  * @typedef {{name: string, count: number, environment: Values, secrets?: {variable: string, source: string, location: string}[],
  *   container?: {exposedPorts?: object[], portsForRoutes?: object[]},
- *   volumes?: object[], ports?: object[], health?: {kind: string, path?: string}, isJob?: boolean, schedule?: object,
+ *   volumes?: {name: string}[], ports?: object[], health?: {kind: string, path?: string}, isJob?: boolean, schedule?: object,
  *   runsLifecycle?: boolean}} Component
  * @typedef {{components: Component[], policies?: Policy[], revision?: Note, inputs: Values,
  *   givenInputs?: string[]}} Specification
@@ -57,7 +59,7 @@
  *   changes?: Change[], lastLines?: string[], instance?: string, node?: string, revision?: number,
  *   cause?: {kind: string}}} TimelineEntry
  * @typedef {{severity?: string, topic: string, assembly?: string, instance?: string, node?: string, text: string, next: string,
- *   nodes?: Values, lastLines?: string[], more?: number, steps?: {action: string}[]}} ClusterProblem
+ *   nodes?: Values, lastLines?: string[], more?: number, steps?: NextStep[]}} ClusterProblem
  * @typedef {{millicores: number, memoryBytes: number}} Room
  * @typedef {{record: {name: string, address: string, zone?: string, labels: Values, capacity: Room, version: string,
  *   fullDisk?: {path: string, lacksInodes: boolean}, system?: {build: string, needsReboot?: boolean}}, up: boolean,

@@ -5,9 +5,11 @@ import { h } from "../base/draw.js";
 import { nodes, watched } from "../base/live.js";
 import { ago, clock, count, day, plain, shortName, when } from "../base/words.js";
 import { ask, report, tell } from "../parts/dialog.js";
-import { choice, field, rowButton } from "../parts/forms.js";
-import { aside, help, loaded, section, state, table } from "../parts/layout.js";
+import { button, choice, field, rowButton } from "../parts/forms.js";
+import { aside, help, loaded, row, section, state, table } from "../parts/layout.js";
+import { askDump } from "../views/imports.js";
 import { mayChange } from "./actions.js";
+import { askBackups } from "./backup-settings.js";
 
 /**
  * @typedef {{instance: string, node?: string, schedule: string, to: string, next?: string, backups: string[], isRunning: boolean,
@@ -89,6 +91,9 @@ export function backupSection({ signal, name }) {
         each.backups.length > 0 && rowButton("Restore…", shortName(each.instance), () => askRestore(each)),
         each.own && rowButton("Restore…", shortName(each.instance), () => askReplay(each)),
       ]),
-    }, ["No backups, so these volumes are lost with their nodes. Add ", h("code", {}, "backup"), " to their components."])),
-    help("volumes", "", "About backups"));
+    }, "No backups, so these volumes are lost with their nodes.")),
+    row(help("volumes", "", "About backups"), mayChange(assembly) && [
+      button("Set backups…", () => askBackups(assembly), { class: "slim" }),
+      button("Import a dump…", () => askDump(assembly), { class: "slim" }),
+    ]));
 }

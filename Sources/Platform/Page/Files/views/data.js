@@ -9,6 +9,8 @@ import { assemblyOf, bytes, count, when } from "../base/words.js";
 import { confirmLoss, report } from "../parts/dialog.js";
 import { rowButton } from "../parts/forms.js";
 import { aside, head, loaded, nodeLink, row, section, state, table } from "../parts/layout.js";
+import { askImport } from "./imports.js";
+import { offsiteSection } from "./offsite.js";
 import { registrySection } from "./registries.js";
 import { secretSection } from "./secrets.js";
 
@@ -34,6 +36,7 @@ function volumeTable(items) {
     ".actions": each => each.state !== "deleting" && mayDelete(assemblyOf(each.instance)) && [
       each.kind === "volume" && !["missing", "foreign"].includes(each.state)
         && rowButton("Export", each.directory, () => report(exportVolume(each), "The download has begun.")),
+      each.kind === "volume" && each.state === "in-use" && rowButton("Import…", each.directory, () => askImport(each)),
       each.state !== "in-use" && rowButton("Delete…", each.directory, () => remove(each)),
     ],
   }, "No volumes.");
@@ -93,5 +96,8 @@ export function dataTables(visit) {
 export function dataView(visit) {
   const drawTables = dataTables(visit);
   const drawRegistries = registrySection(visit);
-  return () => [head("Data", "Volumes, queues and secrets stay until a person deletes them."), drawTables(), drawRegistries()];
+  const drawOffsite = offsiteSection(visit);
+  return () => [
+    head("Data", "Volumes, queues and secrets stay until a person deletes them."), drawOffsite(), drawTables(), drawRegistries(),
+  ];
 }
