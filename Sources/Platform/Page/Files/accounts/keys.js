@@ -1,12 +1,22 @@
 // A person's keys for programs, and their SSH keys.
 
-import { change, getList, path } from "../base/api.js";
+import { Problem, change, getList, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { Resource } from "../base/resource.js";
 import { ago, day } from "../base/words.js";
 import { ask, confirmLoss, reveal } from "../parts/dialog.js";
-import { button, checkbox, choice, field, labelled, rowButton } from "../parts/forms.js";
+import { bind, button, checkbox, choice, field, labelled, rowButton } from "../parts/forms.js";
 import { aside, loaded, section, table } from "../parts/layout.js";
+
+const allVerbs = "read logs launch update scale restart rollback start stop destroy exec secrets backup metrics".split(" ");
+
+/**
+ * The verbs of the usual purposes. The others have no list: one has no limit, and in the last a person chooses.
+ * @type {Record<string, string[] | undefined>}
+ */
+const purposeVerbs = { deploy: ["read", "logs", "launch", "update"], watch: ["read", "logs"] };
+const purposes = [["all", "All that you may"], ["deploy", "Deploy, and read state and logs"], ["watch", "Read state and logs"],
+  ["chosen", "Only what I choose"]];
 
 /** @param {Key} key */
 function limitsOf({ assemblies, organisations, verbs }) {
@@ -15,23 +25,28 @@ function limitsOf({ assemblies, organisations, verbs }) {
 }
 
 function askKey() {
+  const chosen = { purpose: "all" };
   ask({
     title: "A key for a program",
     body: () => [
       field("Name", "title", { required: true }),
-      field("Assemblies", "assemblies", { placeholder: "shop, acme/wiki" },
-        "Without any, the key may do all that you may. megam keys add also limits its verbs."),
+      field("Assemblies", "assemblies", { placeholder: "shop, acme/wiki" }, "Without any, it is for all your assemblies."),
       field("Organisation", "organisation", {}, "That of the assemblies. By default it is each name's owner, or else your usual one."),
+      choice("It may", "purpose", purposes, bind(chosen, "purpose")),
+      chosen.purpose === "chosen"
+        && h("fieldset.row", {}, h("legend", {}, "Verbs"), allVerbs.map(verb => checkbox(verb, `verb:${verb}`))),
       choice("Expires", "days", [["90", "In 90 days"], ["365", "In a year"], ["", "Never"]]),
       checkbox("It also signs requests (X-Megam-HMAC)", "signs"),
     ],
     verb: "Make key",
-    async submit({ title, assemblies, organisation, days, signs }) {
+    async submit({ title, assemblies, organisation, days, signs, purpose, ...others }) {
+      const verbs = purpose === "chosen" ? allVerbs.filter(verb => others[`verb:${verb}`]) : purposeVerbs[purpose];
+      if (verbs?.length === 0) throw new Problem({ detail: "Choose at least one verb." });
       const key = await change("POST", "keys", {
         name: title, signs: Boolean(signs), expiresInDays: Number(days) || undefined, organisation: organisation.trim() || undefined,
-        assemblies: assemblies.trim() ? assemblies.split(/[\s,]+/).filter(Boolean) : undefined,
+        assemblies: assemblies.trim() ? assemblies.split(/[\s,]+/).filter(Boolean) : undefined, verbs,
       });
-      const limits = key.assemblies ? ` It has ${limitsOf(key)}.` : "";
+      const limits = key.assemblies || key.verbs ? ` It has ${limitsOf(key)}.` : "";
       reveal(`The key ${title}`, key.secret, `A program sends it as Authorization: Bearer KEY.${limits}`);
     },
   });
