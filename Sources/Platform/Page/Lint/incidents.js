@@ -3,7 +3,7 @@
 /**
  * @typedef {{id: number, kind: string, name?: string, organisation?: string, title: string, text: string, next: string,
  *   lastLines: string[], affected: {assembly: string, text: string, next: string}[], openedAt: string, recoveredAt?: string, closedAt?: string,
- *   relapses: number, silencedUntil?: string, silencedBy?: string}} Incident
+ *   relapses: number, silencedUntil?: string, silencedBy?: string, steps: NextStep[]}} Incident
  * @typedef {{name: string, organisation?: string, kind: string, host: string, to?: string[], everySeconds?: number, clusterOnly: boolean,
  *   waiting: number, status: {deliveredAt?: string, failure?: string, dropped: number}}} Channel
  * @typedef {{nodes: number, nodesUp: number, addresses: string[], domain?: string, incidents: Incident[], channels: number,

@@ -20,6 +20,8 @@ export class Problem extends Error {
       : status ? `The server answered with status ${status}.` : "The gateway does not answer."));
     this.code = cause?.code;
     this.subject = cause?.subject;
+    this.subjectName = cause?.name;
+    this.organisation = cause?.organisation;
     this.builds = cause?.builds;
     this.status = status;
     this.part = part;

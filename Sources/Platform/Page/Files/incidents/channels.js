@@ -20,7 +20,7 @@ const urlHints = {
 };
 
 /** @param {string[]} organisations */
-function askChannel(organisations) {
+export function askChannel(organisations) {
   const chosen = { kind: "mail" };
   const secret = { type: "password", autocomplete: "new-password" };
   const owners = [...isAdmin() ? [["", "Everything (the admins' channel)"]] : [], ...organisations];

@@ -7,6 +7,7 @@ import { rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { isAdmin, may } from "../base/session.js";
 import { ago, count, plain, span, when } from "../base/words.js";
+import { adviceFor } from "../parts/advice.js";
 import { ask, report, tell } from "../parts/dialog.js";
 import { button, choice } from "../parts/forms.js";
 import { aside, empty, head, help, link, loaded, row, section, table } from "../parts/layout.js";
@@ -43,18 +44,21 @@ function subjectButton({ kind, name = "", organisation }) {
 function card(incident) {
   const { id, title, text, next, lastLines, affected, openedAt, recoveredAt,
     closedAt, relapses, silencedUntil, silencedBy, organisation } = incident;
+  // A certificate's incident is named after its host, and the cluster's own ones after a node or a pool.
+  const about = { assembly: organisation && incident.kind !== "certificate" ? incident.name : undefined };
+  const { buttons, isSufficient } = adviceFor(closedAt || recoveredAt ? [] : incident.steps, about, subjectButton(incident));
   const maySilence = !closedAt && (organisation ? may("operator", organisation) : isAdmin());
   return h("div.need", { key: id, class: closedAt || recoveredAt || silencedUntil ? "busy" : "bad" },
     h("div", {},
       link(path`#/incidents/${id}`, title), h("div", {}, plain(text)),
       lastLines.length > 0 && h("pre", {}, lastLines.join("\n")),
-      next && aside(`Next: ${next}`),
+      next && !isSufficient && aside(`Next: ${next}`),
       affected.map(each =>
         h("div", { key: each.assembly }, link(assemblyLink(each.assembly), each.assembly), ` · ${each.text}`, aside(`Next: ${each.next}`))),
       aside(`Incident ${id}, opened ${when(openedAt)}`, relapses > 0 && `, came back ${count(relapses, "time")}`, 
         recoveredAt && `, recovered ${when(recoveredAt)}`, closedAt && `, closed ${when(closedAt)}`,
         silencedUntil && `, silenced until ${when(silencedUntil)} by ${silencedBy ?? "somebody"}`)),
-    row(subjectButton(incident), maySilence && (silencedUntil
+    row(buttons, maySilence && (silencedUntil
       ? button("End silence", () => report(silence(id, 0), "The silence has ended."))
       : button("Silence…", () => askSilence(incident)))));
 }

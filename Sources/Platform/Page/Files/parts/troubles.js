@@ -1,14 +1,11 @@
 // The problems that need a person, each with its reason and the next step.
 
-import { assemblyLink, instanceLink } from "../base/address.js";
+import { assemblyLink } from "../base/address.js";
 import { path } from "../base/api.js";
 import { h } from "../base/draw.js";
-import { rowOf } from "../base/live.js";
-import { may } from "../base/session.js";
-import { assemblyOf, count, plain } from "../base/words.js";
-import { askMove } from "../assembly/actions.js";
-import { button } from "./forms.js";
-import { aside, link } from "./layout.js";
+import { count, plain } from "../base/words.js";
+import { adviceFor } from "./advice.js";
+import { aside, link, row } from "./layout.js";
 
 const shownAtFirst = 4;
 
@@ -23,16 +20,11 @@ const advice = {
   rollout: "The timeline has each step.",
 };
 
-/** @param {ClusterProblem} trouble @param {string} [assembly] */
-function nextStep({ topic, instance, node, steps = [] }, assembly) {
-  const offers = (/** @type {string} */ action) => steps.some(step => step.action === action);
-  if (assembly && (offers("restore-backup") || offers("back-up"))) {
-    return h("a.button", { href: assemblyLink(assembly, "data") }, "Show backups");
-  }
-  if (instance && (offers("move-with-data") || offers("move-without-data")) && may("operator", rowOf(assemblyOf(instance))?.organisation)) {
-    return button(offers("move-with-data") ? "Move with data…" : "Move without data…", () => askMove({ instance, node }, true));
-  }
-  if (instance && offers("read-logs")) return h("a.button", { href: instanceLink(instance, "log") }, "Show log");
+/**
+ * The view that shows more of a topic, also for a problem without steps.
+ * @param {ClusterProblem} trouble @param {string} [assembly]
+ */
+function placeOf({ topic, node }, assembly) {
   if (assembly && topic === "policy") return h("a.button", { href: assemblyLink(assembly, "policies") }, "Show policies");
   if (node && topic === "not-reachable") return h("a.button", { href: path`#/nodes/${node}` }, "Show node");
   return ["not-placed", "brake", "node"].includes(topic) && h("a.button", { href: "#/nodes" }, "Show nodes");
@@ -42,14 +34,17 @@ function nextStep({ topic, instance, node, steps = [] }, assembly) {
 export function drawTroubles(troubles, within) {
   const cards = troubles.map(trouble => {
     const { assembly, topic, instance, node, text, lastLines = [], more } = trouble;
+    const about = { assembly: assembly ?? within, instance, node };
+    const { buttons, isSufficient } = adviceFor(trouble.steps ?? [], about, placeOf(trouble, about.assembly));
+    const sentence = advice[topic] ?? (!isSufficient && trouble.next);
     const obstacles = Object.entries(trouble.nodes ?? {});
     return h("div.need", { key: assembly ?? [topic, instance, node].join(), class: trouble.severity },
       h("div", {},
         assembly && [link(assemblyLink(assembly), h("b", {}, assembly)), " · "], plain(text, assembly ?? within),
         lastLines.length > 0 && h("pre", {}, lastLines.slice(-2).join("\n")),
-        aside(advice[topic] ?? trouble.next, more ? ` · ${count(more, "more finding")}` : ""),
+        aside([sentence, more && count(more, "more finding")].filter(Boolean).join(" · ")),
         obstacles.length > 0 && h("details", {}, h("summary", {}, "Each node's obstacle"), obstacles.map(pair => aside(pair.join(": "))))),
-      nextStep(trouble, assembly ?? within));
+      row(buttons));
   });
   const rest = cards.splice(shownAtFirst);
   return cards.length > 0 && h("section.needs", { "aria-label": "What needs you" }, cards,

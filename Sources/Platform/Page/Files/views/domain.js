@@ -20,7 +20,7 @@ export const dnsRecords = records => records?.map(record => aside("In DNS: ", h(
 export const listed = text => text.split(/[\s,]+/).filter(Boolean);
 
 /** @param {Domain} present */
-function askDomain(present) {
+export function askDomain(present) {
   ask({
     title: "Change the domain",
     body: () => [

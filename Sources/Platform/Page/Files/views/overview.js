@@ -7,6 +7,7 @@ import { assemblies, live, nodes } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { may } from "../base/session.js";
 import { ago, condition, count, plain } from "../base/words.js";
+import { deploymentNews } from "../deployments/list.js";
 import { statusStrip } from "../incidents/status.js";
 import { bind, choice, debounced, field } from "../parts/forms.js";
 import { sparkline } from "../parts/graph.js";
@@ -14,6 +15,7 @@ import { aside, head, help, link, section, state, table, webLink } from "../part
 import { withOverview } from "../parts/outages.js";
 import { drawTroubles } from "../parts/troubles.js";
 import { nodesInBrief } from "./nodes.js";
+import { setupSection } from "./setup.js";
 
 // A longer list gets a filter. It has no graphs, because each one is a question to the agents.
 const shortList = 8;
@@ -36,6 +38,8 @@ export function overviewView({ signal, query }) {
   /** @type {Loaded<Map<string, Content>> | undefined} */
   let sparklines;
   const drawStatus = statusStrip(signal);
+  const drawDeployments = deploymentNews(signal);
+  const drawSetup = setupSection(signal);
   const filtered = debounced(signal, () => {
     rememberQuery(filter);
     sparklines?.refresh();
@@ -61,7 +65,9 @@ export function overviewView({ signal, query }) {
   return () => [
     head("Assemblies", null, may("operator") && h("a.button.main", { href: "#/launch" }, "Launch…")),
     drawStatus(),
+    drawDeployments(),
     drawTroubles(live.overview?.problems ?? []),
+    drawSetup(),
     withOverview("the assemblies", ({ assemblies: all }) => {
       if (!sparklines) sparklines = new Resource(signal, () => loadSparklines(matching()), 60);
       const rows = matching();
