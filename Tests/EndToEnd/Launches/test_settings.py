@@ -70,6 +70,15 @@ def test_a_setting_outlasts_the_file_until_it_is_unset(platform: Platform, megam
     assert "settings" not in stored(site, name)
 
 
+@pytest.mark.long("launches")
+def test_a_setting_that_breaks_the_assembly_is_no_success(platform: Platform, processes: Processes) -> None:
+    megam, name = laptop("gateway", platform, processes), platform.site.name("broken")
+    web = "{command: [sh, -c, 'test -z \"$BREAK\" && exec sleep 600'], ready-after: 500ms, update: {healthy-within: 10s}}"
+    megam.write({"megam.yaml": f"name: {name}\ncomponents:\n  web: {web}\n"})
+    megam("deploy")
+    assert "deployed" not in megam("env set BREAK=1", expect=3).out
+
+
 def test_a_deployment_without_dotenv_keeps_its_values(platform: Platform, megam: Laptop) -> None:
     site, name = platform.site, platform.site.name("kept")
     megam.write({"compose.yaml": f"name: {name}\n{IDLE}", ".env": "DB_PASSWORD=hunter2000\nLOG=info\n"})

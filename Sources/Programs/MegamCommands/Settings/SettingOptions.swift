@@ -63,6 +63,10 @@ struct SettingChangeOptions: ParsableArguments {
         }
         let ended = try await session.awaitEnd(of: deployment, limit: nil, hasShownPlan: true)
         changed.deployment = ended
+        if let failure = ended.failure {
+            session.conclude(changed)
+            throw failure
+        }
         session.report(changed, ended.outcome)
     }
 }
