@@ -410,6 +410,7 @@ addWing(
             imports: """
                 AssemblyFile AssemblySources Bundles Caretaker EtcdClient Feedback HostModel HostPort
                 IncidentOperations Incidents LaunchModel Notifier Operations Planning SecretHiding SeededRandom
+                Deployments
                 """),
     ])
 

@@ -39,6 +39,9 @@ REFUSED = {
             /v2/volumes/{volume}/imports/{transfer}""",
     ),
     **_rows(STRANGERS | {VIEWER}, POST="/v2/bundles"),
+    **_rows(STRANGERS, GET="/v2/deployments"),
+    **_rows(STRANGERS | {OUTSIDER}, GET="/v2/deployments/{name}/{number}"),
+    **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST="/v2/deployments /v2/deployments/plan /v2/deployments/{name}/{number}/cancel /v2/settings/{name}"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/commands {SHOP}/commands/input"),
     **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/routes/log {SHOP}/ways {SHOP}/schedules {SHOP}/workflows"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/restart {SHOP}/routes", DELETE=f"{SHOP}/routes"),
@@ -100,6 +103,7 @@ REFUSED = {
 #: Without an organisation in the body, these would act in the caller's own.
 NAMING_THEIR_ORGANISATION = {"POST /v2/assemblies", "POST /v2/catalogue", "POST /v2/plan", "PUT /v2/secrets/{name}/{secret}"}
 NAMING_THEIR_ORGANISATION |= {"POST /v2/certificates", "POST /v2/registries", "POST /v2/channels"}
+NAMING_THEIR_ORGANISATION |= {"POST /v2/deployments", "POST /v2/deployments/plan", "POST /v2/settings/{name}"}
 
 
 class Probes:

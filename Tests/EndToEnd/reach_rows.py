@@ -71,6 +71,7 @@ NO_PLACE = {
     "ContainerOptions": "capAdd capDrop cpuShares devices dnsOpt dnsSearch groupAdd hostname nodeNamespaces pidsLimit securityOpt sysctls tmpfs",
     "ContainerOptionsLimit": "hard name soft",
     "ContainerSpecification": "digest imageId networkOwner",
+    "DeployRequest": "base64 entry fileName inputs leftOut name organisation resetInputs text token",
     "Excerpt": "content fileName",
     "ExcerptTemplate": "entry existing files folders root",
     "FileBundle": "bytes digest",
@@ -124,6 +125,7 @@ NO_PLACE = {
     "SettingChangesImport": "component content",
     "SettingChangesName": "component name",
     "SettingChangesValue": "component name storedSecret value",
+    "SettingsRequest": "organisation token",
     "Terminal": "columns rows type",
     "UpdateRule": "maxUnavailable",
     "Upload": "base64 entry fileName inputs name organisation text",
@@ -131,7 +133,7 @@ NO_PLACE = {
     "VariableSetting": "addedTo component name replacesFileOf storedSecret",
     "VolumeSpecification": "holder name path",
     "WorkflowInputs": "inputs",
-    "query": """action after all assembly by component cursor email evenIfUsed follow from group id instance launch level limit lines
+    "query": """action after all assembly by component cursor email evenIfUsed follow from group id instance launch level limit line lines
         lose metric name namespace order organisation outcome points queue shipped since strict subject tail text to until upload
         volumes wait""",
 }

@@ -10,4 +10,7 @@
 // one assembly run in the order of their numbers. The record and the log have no secrets. The order has some, and is
 // deleted as soon as it has become a revision.
 //
+// `Storing` has the callers' part. `Deciding` chooses steps, cuts logs and picks old records without I/O, for the driver in
+// `Caretaker`.
+//
 // docs/decisions/131-deployments.md has the reasons.

@@ -241,6 +241,18 @@ def tour_commands(tour: Tour, site: Site) -> None:
         tour.call(f"POST {commands}/input", {"id": events.next().data["id"], "data": "aGk="})
 
 
+def tour_deployments(tour: Tour, site: Site) -> None:
+    name, one = site.name("deployed"), "/v2/deployments/{name}/{number}"
+    body = {"text": "name: slow\ncomponents: {web: {command: sleep 600, ready-after: 10m}}", "name": name}
+    tour.call("POST /v2/settings/{name}", name=name)
+    tour.call("POST /v2/deployments/plan", body)
+    tour.call("POST /v2/deployments", body)
+    wait_until(lambda: "revision" in tour.call(f"GET {one}", name=name)["deployment"], "the deployment's launch")
+    tour.call(f"POST {one}/cancel", name=name)
+    wait_until(lambda: tour.call(f"GET {one}", name=name)["isComplete"], "the deployment's end")
+    site.megam("destroy", name, "--wait")
+
+
 def tour_workflows(tour: Tour, site: Site) -> None:
     name, released = site.name("flow"), site.processes.directory / "released"
     package = zipped({"flow.yaml": FLOW, "hold.sh": f'until [ -z "$KEEP" ] || [ -e {released} ]; do sleep 0.1; done'})
@@ -294,6 +306,7 @@ def tour(platform: Platform) -> Tour:
     tour_upkeep(tour)
     tour_incidents(tour, platform.site)
     tour_volumes(tour, platform.site)
+    tour_deployments(tour, platform.site)
     launch = change("POST /v2/assemblies", {"text": text})["launch"]
     wait_until(lambda: sum(len(each["givenUp"].get("default", [])) for each in call("GET /v2/queues")["items"]) >= 2, "two given up")
     wait_until(lambda: call("GET /v2/search/logs")["items"], "the analytics to have lines")
@@ -396,7 +409,8 @@ def aim(document: dict, cloud_settings: dict[str, str]) -> None:
         # These would contact a random ACME service, web server, bucket or receiver.
         if stream_of(operation) or line in ("DELETE /v2/session", "PUT /v2/acme", "POST /v2/upgrade", "PUT /v2/offsite", "POST /v2/channels"):
             del document["paths"][path][method.lower()]
-        operation["parameters"] = [each for each in operation["parameters"] if each["name"] not in ("wait", "upload")]
+        left_out = ("wait", "upload", "after") if path.startswith("/v2/deployments") else ("wait", "upload")
+        operation["parameters"] = [each for each in operation["parameters"] if each["name"] not in left_out]
         for parameter in operation["parameters"]:
             if method == "DELETE":
                 parameter.pop("example", None)

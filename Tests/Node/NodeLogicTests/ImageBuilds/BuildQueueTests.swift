@@ -75,6 +75,40 @@ extension BuildQueue {
         #expect(await queue.answer(order("shop")).imageId == "image")
     }
 
+    @Test func aCallerThatCountsItsLinesGetsAllOthersWithTheResult() async throws {
+        let queue = BuildQueue { _, log in
+            for number in 0..<1_500 { log.add("\(number)\n") }
+            return ("image", [])
+        }
+        var counting = order("shop")
+        counting.seenLines = [:]
+        let whole = try #require(await queue.result(of: counting).output)
+        #expect(whole.offset == 0 && whole.lines.count == 1_500)
+        counting.seenLines = [whole.attempt: 1_499]
+        let rest = await queue.answer(counting)
+        #expect(rest.imageId == "image" && rest.output?.lines == ["1499"])
+    }
+
+    @Test func aCancelledBuildStopsAndTheNextOrderBuildsAgain() async {
+        let (never, keeper) = AsyncStream.makeStream(of: Void.self)
+        let (stopped, signal) = AsyncStream.makeStream(of: Void.self)
+        let queue = BuildQueue { _, log in
+            guard self.countBuild() == 1 else { return ("second", []) }
+            log.add("one\n")
+            for await _ in never {}
+            signal.finish()
+            return ("first", [])
+        }
+        var call = order("shop")
+        call.seenLines = [:]
+        while await queue.answer(call).log.isEmpty {}
+        call.isCancelled = true
+        _ = await queue.answer(call)
+        for await _ in stopped {}
+        #expect(await queue.result(of: order("shop")).imageId == "second")
+        keeper.finish()
+    }
+
     @Test func linesKeepTheirNumbersWhenOlderOnesAreDropped() {
         let log = BuildLog()
         for number in 0..<1_500 { log.add("\(number)\n") }
