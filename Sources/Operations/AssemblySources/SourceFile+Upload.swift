@@ -26,8 +26,8 @@ extension SourceFile {
             let found = names.isEmpty ? "none" : names.sorted().prefix(10).joined(separator: ", ")
             throw SourceError(
                 file: shown, field: "entry",
-                "\(shown) needs TOSCA-Metadata/TOSCA.meta or exactly one YAML file at its root, but has \(found); "
-                    + "name the file to launch as `entry`")
+                "\(shown) needs compose.yaml, a Dockerfile, TOSCA-Metadata/TOSCA.meta or exactly one YAML file "
+                    + "at its root, but has \(found); name the file to launch as `entry`")
         }
         if let entry {
             let candidates = [entry, wrapper + entry].map { TemplateFiles.path($0, from: "") }
