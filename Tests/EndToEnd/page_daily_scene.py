@@ -63,7 +63,8 @@ def daily_tour(page: Browser) -> Iterator[str]:
         ("runs", "assemblies/notes/log", "are hidden", "Hide health probes"),
         ("variables", "assemblies/notes/variables", "hello"),
         ("add-secret", "assemblies/notes/variables", "nor shown again", "Add a secret…"),
-        ("variable-plan", "assemblies/notes/variables", "What will happen", "Remove… WORD of web", "Show plan"),
+        ("change-variable", "assemblies/notes/variables", "It overrides the file", "Change… WORD of web"),
+        ("import-env", "assemblies/notes/variables", "Each line becomes a setting", "Import .env…"),
         ("own-routes", "assemblies/notes/routes", "1 instance"),
         ("axes", "assemblies/notes/graphs", "Memory"),
         ("scaling", "assemblies/notes/policies", "Time zone", "Add scaling…", "Add a schedule"),
@@ -84,6 +85,20 @@ def daily_tour(page: Browser) -> Iterator[str]:
         yield name
         if page.count("dialog"):
             page.confirm("Cancel")
+    page.go("#/assemblies/idle/variables")
+    page.press("Add a variable…")
+    page.fill("Name", "MODE")
+    page.fill("Value", "quiet")
+    page.press("Show plan")
+    page.see("What will happen")
+    yield "variable-plan"
+    page.confirm("Apply")
+    page.go("#/deployments")
+    page.see("settings: MODE", "td")
+    yield "deployments"
+    page.press("idle 1")
+    page.see("revision 2", ".head")
+    yield "deployment"
     page.go("#/assemblies/notes/console?instance=web.0")
     page.press("Start")
     page.see("Connected")

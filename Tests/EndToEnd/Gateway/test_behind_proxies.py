@@ -88,7 +88,7 @@ def test_the_page_launches_a_large_archive(platform: Platform, front: str, proce
         page.go("#/launch")
         page.drop(file)
         page.see("A valid assembly file")
-        page.press("Show plan", "Launch")
+        page.press("Show plan", "Launch", "Show assembly")
         page.see("running · 1 of 1")
         page.press("Log")
         page.see(DIGEST, ".log")

@@ -112,7 +112,7 @@ def test_from_the_printed_link_to_destroy(stranger: Browser, platform: Platform)
     page.press("Show plan")
     page.see("starts on n")
     assert platform.admin.items("/v2/assemblies") == []
-    page.press("Launch")
+    page.press("Launch", "Show assembly")
     page.see("running · 1 of 1 instance · revision 1 by admin@localhost")
     page.see("INFO listening", ".log")
 
@@ -145,7 +145,7 @@ def test_from_the_printed_link_to_destroy(stranger: Browser, platform: Platform)
     page.fill("File", page.value("File").replace("says", "sings"))
     page.press("Show plan")
     page.see("sings", "ins")
-    page.press("Update")
+    page.press("Update", "Show assembly")
     page.see("sings Ahoy", ".log")
     page.confirm("Roll back to 2…", "Roll back")
     page.see("running · 2 of 2 instances · revision 4")
@@ -214,6 +214,7 @@ def test_a_keyboard_is_enough(page: Browser) -> None:
     page.tab_to("Show plan", Keys.ENTER)
     assert page.has_focus("Launch")
     page.keys(Keys.ENTER)
+    page.tab_to("Show assembly", Keys.ENTER)
     page.tab_to("Scale…", Keys.ENTER)
     page.tab_to("web", Keys.ESCAPE)
     assert page.has_focus("Scale…")
@@ -242,7 +243,7 @@ def test_a_dropped_csar_goes_through_the_catalogue(page: Browser, tmp_path: Path
         page.drop(tmp_path / name)
         page.see(words)
     page.confirm("Keep in catalogue…", "Keep")
-    page.press("Catalogue", "Launch… packed", "Show plan", "Launch")
+    page.press("Catalogue", "Launch… packed", "Show plan", "Launch", "Show assembly")
     page.see("out of the archive", ".log")
     page.see("javascript:", "td")
     assert not page.count("[href^=javascript]")
@@ -433,7 +434,7 @@ def test_an_update_that_finds_no_node_is_foreseen_and_cancelled(page: Browser, p
     page.see("finds no node")
     page.press("Update")
     page.see("moon", ".need")
-    page.press("Cancel update")
+    page.press("Show assembly", "Cancel update")
     page.see("running · 1 of 1 instance · revision 3")
 
 
@@ -488,7 +489,7 @@ def test_the_kept_past_has_pages_times_and_graphs(page: Browser, platform: Platf
 def test_a_pasted_tosca_template_is_there_for_its_update(page: Browser) -> None:
     page.press("Launch…")
     page.fill("File", template := re.sub(r".*interfaces.*\n", "", TEMPLATE))
-    page.press("Show plan", "Launch")
+    page.press("Show plan", "Launch", "Show assembly")
     page.see("running · 1 of 1")
     page.press("Update…")
     assert page.value("File") == template
@@ -503,12 +504,14 @@ def test_update_shows_the_launched_file_with_working_inputs(page: Browser, platf
     page.see("Said at each start")
     assert page.value("File") == text and page.count("[type=password][placeholder='stays as it is']") == 1
     page.fill("File", text := text.replace("Ann", "Bob"))
-    page.press("Show plan", "Save file", "Update…")
+    page.press("Show plan", "Save file")
+    page.see("succeeded", ".head")
+    page.press("Show assembly", "Update…")
     page.fill("word", "Ahoy")
     assert page.value("File") == text
     page.press("Show plan")
     page.see("Ahoy (secret)", ".changes")
-    page.press("Update")
+    page.press("Update", "Show assembly")
     page.see("says Ahoy (secret)", ".log")
     page.see("2 of 2 instances")
 
@@ -531,7 +534,7 @@ def test_the_page_stands_on_another_origin(page: Browser, platform: Platform, pr
     index = shutil.copytree(FILES, processes.directory / "cloud") / "index.html"
     index.write_text(index.read_text().replace('content=""', f'content="{gateway.url}"'))
     page.log_in(gateway.login_link().replace(gateway.url, f"{origin}/cloud"))
-    page.press("Launch…", "Try an example", "Show plan", "Launch", "Log")
+    page.press("Launch…", "Try an example", "Show plan", "Launch", "Show assembly", "Log")
     page.see("Hello", ".log")
     page.driver.refresh()
     assert "Hello" in page.download("Download")

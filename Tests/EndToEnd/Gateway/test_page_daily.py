@@ -1,7 +1,6 @@
 """The page's views for a developer's daily work, in Chromium, on a site with a door."""
 
 import contextlib
-import json
 import random
 import shutil
 import socket
@@ -10,8 +9,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
-from anchored_files import EXAMPLES, meaning, random_edit
 from browser import Browser
 from certificates import Authority
 from container_harness import ContainerEngine, require_containers
@@ -68,7 +65,7 @@ def apply(page: Browser, revision: int) -> None:
     page.see(f"running · 1 of 1 instance · revision {revision}")
 
 
-def test_a_variable_is_changed_in_the_file_and_rolled_back(page: Browser, platform: Platform, door: Door) -> None:
+def test_a_variable_is_set_beside_the_file_and_rolled_back(page: Browser, platform: Platform, door: Door) -> None:
     launch(platform, NOTES)
     address = f"https://notes.test:{door.https}"
     page.see(address, "td a")
@@ -78,7 +75,8 @@ def test_a_variable_is_changed_in_the_file_and_rolled_back(page: Browser, platfo
     page.press("Variables", "Change… WORD of web")
     page.fill("Value", 'a: "b" # c')
     apply(page, 2)
-    assert platform.admin.ok("GET", "/v2/assemblies/notes/file")["text"] == NOTES.replace("hello", r'"a: \"b\" # c"')
+    assert platform.admin.ok("GET", "/v2/assemblies/notes/file")["text"] == NOTES
+    page.see("from a setting; overrides the file", "td")
 
     page.press("Log")
     page.see("GET /?alive", ".log")
@@ -88,7 +86,7 @@ def test_a_variable_is_changed_in_the_file_and_rolled_back(page: Browser, platfo
 
     page.press("Roll back to 1…")
     page.see("env.WORD", ".changes")
-    assert (page.text("del"), page.text("ins")) == ('a: "b" # c', "hello")
+    assert 'a: "b" # c' in page.text("del") and "hello" in page.text("ins")
     preview = "/v2/assemblies/notes/rollback-preview"
     assert platform.admin.get(f"{preview}?to=9").json()["cause"]["code"] == "not-found"
     assert platform.admin.ok("GET", preview)["changes"] == platform.admin.ok("POST", "/v2/assemblies/notes/rollback")["changes"]
@@ -108,9 +106,7 @@ def test_secrets_inputs_and_restarts(page: Browser, platform: Platform) -> None:
     page.press("Change… LEVEL of web")
     page.fill("Value", "debug")
     apply(page, 3)
-    assert platform.admin.ok("GET", "/v2/assemblies/notes/file")["text"] == NOTES + (
-        '    volumes: [data]\n    secrets: {API_TOKEN: {secret: "api-token-2"}}\n'
-    )
+    assert platform.admin.ok("GET", "/v2/assemblies/notes/file")["text"] == NOTES + "    volumes: [data]\n"
 
     page.press("Add a variable…")
     page.fill("Name", "MEGAM_NODE")
@@ -131,69 +127,9 @@ def test_secrets_inputs_and_restarts(page: Browser, platform: Platform) -> None:
     page.see("running · 1 of 1 instance · revision 5")
     page.press("Variables", "Remove… API_TOKEN of web")
     apply(page, 6)
-    assert "secrets" not in platform.admin.ok("GET", "/v2/assemblies/notes/file")["text"]
+    page.see_no("API_TOKEN", "td")
     page.press("Revisions")
     page.see("Restarted web by admin@localhost")
-
-
-EDITS = """
-return given.map(([text, component, variable, value, inputs = {}]) => {
-  try {
-    const edit = value === null ? module.removeVariable : value.secret ? module.bindSecret : module.setVariable;
-    return edit(text, {component, variable}, value?.secret ?? value, inputs).text;
-  } catch (error) {
-    return error.constructor.name;
-  }
-});
-"""
-AWKWARD = ["", "a b", "x: y", "# no", "it's", '"q"', "{a, [b}", "two\nlines\n  # three\n", "é😀", "- a", "null", "a\\", "w " * 60]
-
-
-def test_an_edit_of_yaml_changes_one_value_in_any_layout(page: Browser) -> None:
-    """PyYAML writes the files and reads the results. A damaged file must neither hang nor crash the page."""
-    rng = random.Random(1)
-    cases, wanted = [], []
-    for _ in range(400):
-        names = rng.sample(["A", "B", "C"], rng.randint(0, 3))
-        web = {"command": [rng.choice(AWKWARD)], "user": rng.choice(AWKWARD)}
-        web |= {"env": {name: rng.choice(AWKWARD) for name in names}} if names else {}
-        file = {"components": {"db": {"env": {"A": "1"}}, "web": dict(rng.sample(sorted(web.items()), len(web)))}, "name": "x"}
-        style = {"default_flow_style": rng.choice([True, False, None]), "default_style": rng.choice([None, None, '"', "'"])}
-        text = yaml.dump(file, sort_keys=False, indent=rng.choice([2, 4]), explicit_start=rng.random() < 0.3, **style)
-        as_json = json.dumps(file, indent=2, ensure_ascii=False)
-        text = rng.choice([text, text, f"# Top: it's\n{text}# End\n", text.replace("\n", "\r\n"), as_json])
-        variable = rng.choice("ABC")
-        value = None if variable in names and rng.random() < 0.5 else rng.choice(AWKWARD)
-        cases.append([text, "web", variable, value])
-        web = file["components"]["web"]
-        web["env"] = {name: own for name, own in (web.get("env", {}) | {variable: value}).items() if own is not None}
-        file["components"]["web"] = {key: own for key, own in web.items() if own != {}}
-        wanted.append(file)
-    for case, result, file in zip(cases, in_module(page, "variables/edits.js", EDITS, cases), wanted, strict=True):
-        assert yaml.safe_load(result) == file, case
-    damaged = [[text[: (cut := rng.randrange(len(text)))] + rng.choice("[]{}\"':,#\n") + text[cut + 9 :], *rest] for text, *rest in cases]
-    assert not [result for result in in_module(page, "variables/edits.js", EDITS, damaged) if result.endswith("Error")]
-
-    service = "services:\n  My_Web:\n    environment:"
-    examples = [
-        (f"{service}\n    - A=1 # one\n    - B\n", "A", "$2", f'{service}\n    - "A=$$2" # one\n    - B\n'),
-        (f"{service} [A=1, 'B=2']\n", "A", None, f"{service} ['B=2']\n"),
-        (f"{service} &all\n      A: |\n        # x\n", "B", "2", f'{service} &all\n      A: |\n        # x\n      B: "2"\n'),
-        (f"{service} *all\n", "B", "2", "Problem"),
-        ("topology_template: {}", "B", "2", "Problem"),
-    ]
-    results = in_module(page, "variables/edits.js", EDITS, [[text, "my-web", variable, value] for text, variable, value, _ in examples])
-    assert results == [example[-1] for example in examples]
-
-
-def test_an_edit_of_yaml_reaches_no_other_service_through_an_anchor(page: Browser) -> None:
-    """PyYAML writes the files and reads the results."""
-    rng = random.Random(1)
-    edits = [random_edit(rng, AWKWARD) for _ in range(600)]
-    results = in_module(page, "variables/edits.js", EDITS, [case for case, _ in edits])
-    for (case, wanted), result in zip(edits, results, strict=True):
-        assert result != "Problem" and meaning(result) == wanted, case
-    assert in_module(page, "variables/edits.js", EDITS, [case for case, _ in EXAMPLES]) == [result for _, result in EXAMPLES]
 
 
 SCREENS = """
@@ -432,15 +368,20 @@ def test_a_dropped_compose_folder_is_built_and_launched(server: Server, programs
         drop("echo step $((3 * 4)); /busybox sleep 12; echo no module $((6 * 7)); exit 3")
         page.press("Show plan", "Launch")
         page.see("web | step 12", ".log")
-        page.see("Stay here until it ends")
-        page.see("no module 42", "[role=alert] pre")
+        # The build goes on while the person looks elsewhere.
+        page.press("History", "Deployments", "app 1")
+        page.see("failed", ".head")
+        page.see("no module 42", ".log")
+        page.press("Deploy again…")
+        assert page.value("Name") == "app"
+        page.press("Remove")
         drop("true")
-        page.see_no("no module")
-        page.press("Show plan", "Launch")
+        page.press("Show plan", "Launch", "Show assembly")
         page.see("says hello", ".log")
         page.press("Variables", "Change… WORD of web")
         page.fill("Value", "$5")
         page.confirm("Show plan", "Apply")
+        page.see("$5", "td")
         page.press("Add a secret…")
         page.fill("Name", "TOKEN")
         page.fill("Value", "sesame")

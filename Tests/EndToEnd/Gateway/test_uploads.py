@@ -2,16 +2,18 @@
 
 import base64
 import gzip
+import io
 import json
 import random
 import subprocess
+import tarfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import pytest
-from archives import mutated, tar, zipped
+from archives import Files, mutated, tar, zipped
 from harness import Processes, Server
 from launch_harness import Programs, running_site
 from live_folder import stats_in
@@ -83,6 +85,74 @@ def test_an_archive_gives_the_same_bundles_as_its_folder(platform: Platform, tmp
     components = platform.admin.ok("GET", "/v2/assemblies/shop")["specification"]["components"]
     assert plan(assembly(*(f"bundle:{each['files']['digest']}" for each in components)))["changed"] is False
     assert plan(assembly("bundle:" + "0" * 64))["errors"][0]["line"] == 3
+
+
+BUILT = "services: {web: {build: ., restart: always}}"
+
+
+def too_many(folder: str, count: int = 10_500) -> Files:
+    """Returns more files than an upload may have."""
+    return {f"{folder}/p{n // 100}/f{n}": "" for n in range(count)}
+
+
+def errors_of(platform: Platform, files: Files, **fields: Any) -> str:
+    result = check(platform, tar(files, "gz"), name="app", **fields)
+    assert result["valid"] == (not result["errors"])
+    return "\n".join(error["text"] for error in result["errors"])
+
+
+def test_ignored_files_do_not_count_for_the_limits(platform: Platform) -> None:
+    project: Files = {"app/compose.yaml": BUILT, "app/Dockerfile": "FROM scratch"}
+    clutter = too_many("app/node_modules") | {"app/node_modules/p0/.dockerignore": "nothing", "app/.venv/bin/python": Path("/usr/bin/python3")}
+    assert "10000 entries" in errors_of(platform, project | clutter)
+    assert errors_of(platform, project | clutter | {"app/.dockerignore": "*\n!*.md\n"}) == ""
+    assert "may lead outside" in errors_of(platform, project | clutter | {"app/.dockerignore": "node_modules"})
+    assert "10000 entries" in errors_of(platform, project | clutter | {"app/.dockerignore": ".venv\nnode_modules\n!node_modules/p*"})
+
+
+def test_an_ignored_path_is_unpacked_if_the_file_needs_it(platform: Platform) -> None:
+    """The link is refused wherever it is unpacked, so it shows which folders were."""
+    services = "services: {web: {build: ., env_file: conf/web.env}, api: {build: api, volumes: ['./conf/api.ini:/api.ini:ro']}}"
+    outside = Path("/etc/hostname")
+    files: Files = {
+        "compose.yaml": services, "Dockerfile": "FROM scratch", ".dockerignore": "api\nconf\n.env\n", ".env/bin/python": outside,
+        "conf/web.env": "A=1", "conf/api.ini": "", "conf/other": outside,
+        "api/Dockerfile": "FROM scratch", "api/.dockerignore": "**/cache", "api/src/main": "", "api/src/cache/link": outside,
+    }  # fmt: skip
+    assert errors_of(platform, files) == ""
+    assert "api/src/link" in errors_of(platform, files | {"api/src/link": outside})
+
+
+def test_a_path_that_the_sender_has_left_out_is_asked_for(platform: Platform) -> None:
+    files: Files = {"app/megam.yaml": assembly("dist"), "app/src/a": "a"}
+    assert errors_of(platform, files | {"app/dist/a": "a"}, leftOut=["app/node_modules/", "app/src/large.bin"]) == ""
+    assert check(platform, tar(files), leftOut=["app/dist/"])["leftOut"] == "app/dist"
+    refusal = platform.admin.post("/v2/deployments/plan", json=upload(tar(files | {"app/dist/a": "a"}), leftOut=["app/dist/large.bin"]))
+    assert (refusal.status_code, refusal.json()["cause"]) == (422, {"code": "not-found", "subject": "files", "name": "app/dist/large.bin"})
+    assert "within the archive" in errors_of(platform, files, leftOut=["../up/"])
+
+
+def forge_tar(wrapper: str, files: dict[str, str]) -> bytes:
+    """Packs as `git archive` does: the commit in a global header, and one folder around everything."""
+    with tarfile.open(fileobj=(output := io.BytesIO()), mode="w:gz", pax_headers={"comment": "5f0c" * 10}) as archive:
+        (top := tarfile.TarInfo(wrapper)).type = tarfile.DIRTYPE
+        archive.addfile(top)
+        for name, text in files.items():
+            (entry := tarfile.TarInfo(f"{wrapper}/{name}")).size = len(text)
+            archive.addfile(entry, io.BytesIO(text.encode()))
+    return output.getvalue()
+
+
+def test_the_folder_of_a_forges_archive_only_suggests_a_name(platform: Platform) -> None:
+    composed = {"compose.yaml": "services: {web: {build: ., env_file: .env}}", "Dockerfile": "FROM scratch"}
+    result = check(platform, forge_tar("site-main", composed), fileName="site-main.tar.gz")
+    assert result["name"] == "site-main" and (result["valid"] or result["lacksOnlyValues"])
+
+    files = {"megam.yaml": assembly("app").replace("shop", "forged"), "app/a": "a"}
+    platform.admin.ok("POST", "/v2/assemblies", json=upload(forge_tar("forged-1.0", files)))
+    for again in (forge_tar("forged-1.1", files), zipped({f"forged-main/{name}": text for name, text in files.items()})):
+        plan = platform.admin.ok("POST", "/v2/deployments/plan", json=upload(again, name="forged"))["plan"]
+        assert (plan["name"], plan["changed"]) == ("forged", False)
 
 
 def test_an_upload_does_not_see_the_servers_files(platform: Platform, tmp_path: Path) -> None:

@@ -4,6 +4,8 @@ import { organisationView } from "./accounts/organisations.js";
 import { peopleView, personView } from "./accounts/people.js";
 import { assemblyFrame } from "./assembly/assembly.js";
 import { address } from "./base/address.js";
+import { deploymentView } from "./deployments/deployment.js";
+import { deploymentsView } from "./deployments/list.js";
 import { incidentView, incidentsView } from "./incidents/incidents.js";
 import { cloudsView } from "./machines/clouds.js";
 import { clustersView } from "./machines/clusters.js";
@@ -28,6 +30,8 @@ const routes = [
   ["assemblies", "#/", overviewView],
   ["assemblies/*/update", "#/", updateView],
   ["launch", "#/", launchView],
+  ["deployments", "#/history", deploymentsView],
+  ["deployments/*/*", "#/history", deploymentView],
   ["incidents", "#/incidents", incidentsView],
   ["incidents/*", "#/incidents", incidentView],
   ["routes", "#/routes", routesView],
@@ -72,7 +76,8 @@ export function closeView() {
  */
 export function openView() {
   const { section, name, part, query } = address();
-  const route = routes.find(([pattern]) => pattern === [section, name && "*", part].filter(Boolean).join("/"));
+  const fitting = [part, part && "*"].map(last => [section, name && "*", last].filter(Boolean).join("/"));
+  const route = routes.find(([pattern]) => fitting.includes(pattern));
   const isTab = !route && section === "assemblies" && name !== "";
   if (isTab && frame?.name === name) visiting.abort();
   else closeView();

@@ -6,6 +6,7 @@ import { h } from "../base/draw.js";
 import { rowOf, watched } from "../base/live.js";
 import { condition, count, plain, when, who } from "../base/words.js";
 import { consoleTab } from "../console/console.js";
+import { deploymentsTab } from "../deployments/list.js";
 import { empty, head, link, loaded, state, tabs, webLink } from "../parts/layout.js";
 import { drawTroubles } from "../parts/troubles.js";
 import { variablesTab } from "../variables/variables.js";
@@ -34,7 +35,7 @@ const parts = [
   ["", "Status", statusTab], ["log", "Log", logTab], ["console", "Console", consoleTab], ["variables", "Variables", variablesTab],
   ["routes", "Routes", routesTab], ["graphs", "Graphs", graphsTab], ["policies", "Policies", policiesTab],
   ["schedules", "Schedules", schedulesTab], ["data", "Data", dataTab], ["timeline", "Timeline", timelineTab],
-  ["revisions", "Revisions", revisionsTab], ["workflows", "Workflows", workflowsTab],
+  ["deployments", "Deployments", deploymentsTab], ["revisions", "Revisions", revisionsTab], ["workflows", "Workflows", workflowsTab],
 ];
 
 /** @param {Assembly} assembly */

@@ -27,10 +27,16 @@ function fate({ action, from = "no node", to = from }) {
   return state(tone, text);
 }
 
-/** @param {Plan} plan */
-export function drawPlan(plan) {
+/** @param {SettingNote[]} notes */
+export function drawNotes(notes) {
+  return notes.length > 0 && h("ul.notes.sheet.padded", { "aria-label": "Settings" }, notes.map(note => h("li", {}, note.text)));
+}
+
+/** @param {Plan} plan @param {SettingNote[]} notes */
+export function drawPlan(plan, notes = []) {
   return section("What will happen", [
     plan.warnings.map(warning),
+    drawNotes(notes),
     plan.changes.length > 0 && h("div.sheet.padded", {}, differences(plan.changes)),
     table(plan.instances, step => step.instance, {
       "Instance.name": step => shortName(step.instance),

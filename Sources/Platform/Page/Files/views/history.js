@@ -13,13 +13,15 @@ import { timeline, withoutRepeats } from "../parts/timeline.js";
 const tones = { done: "good", failed: "bad", refused: "warn", working: "busy" };
 
 /** @param {string} current */
-const top = current => [
-  head("History"), tabs("History", [["#/history", "What happened"], ["#/audit", "Who did what"], ["#/requests", "Requests"]], current),
+export const historyHead = current => [
+  head("History"),
+  tabs("History",
+    [["#/history", "What happened"], ["#/deployments", "Deployments"], ["#/audit", "Who did what"], ["#/requests", "Requests"]], current),
 ];
 
 /** @returns {Draw} */
 export const historyView = () => () =>
-  [top("#/history"), withOverview("the history", ({ recent }) => timeline(withoutRepeats(recent), true))];
+  [historyHead("#/history"), withOverview("the history", ({ recent }) => timeline(withoutRepeats(recent), true))];
 
 /** @param {Visit} visit @returns {Draw} */
 export function auditView({ signal }) {
@@ -32,7 +34,7 @@ export function auditView({ signal }) {
     wanted += 200;
     deeds.refresh();
   };
-  return () => [top("#/audit"), h("section", {},
+  return () => [historyHead("#/audit"), h("section", {},
     h("div.filters", {},
       field("Who", "by", { type: "search", placeholder: "a whole email address", ...bind(filter, "by", search) }),
       field("Subject", "subject", { type: "search", placeholder: "a whole name", ...bind(filter, "subject", search) }),
@@ -53,7 +55,7 @@ export function auditView({ signal }) {
 export function requestsView({ signal }) {
   /** @type {Loaded<List<Order>>} */
   const requests = new Resource(signal, () => getList("requests"), 5);
-  return () => [top("#/requests"), loaded(requests, "the requests", ({ items }) => table([...items].reverse(), each => each.id, {
+  return () => [historyHead("#/requests"), loaded(requests, "the requests", ({ items }) => table([...items].reverse(), each => each.id, {
     Request: each => [`${each.action} ${each.subject}`, aside(`${who(each)}, ${when(each.time)}`), aside(plain(each.reason ?? ""))],
     "State.name": each => state(tones[each.state], each.state),
   }, "Nothing was asked of the engine yet."))];

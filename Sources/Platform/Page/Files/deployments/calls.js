@@ -1,0 +1,31 @@
+// The calls that start a deployment, and the address of its view.
+
+import { Problem, path, withQuery } from "../base/api.js";
+
+const triesOnOldGateways = 4;
+
+/** @param {{organisation: string, assembly: string, number: number}} deployment */
+export const deploymentLink = ({ organisation, assembly, number }) =>
+  withQuery(path`#/deployments/${assembly}/${number}`, { organisation });
+
+/** With a token, an order that arrives twice makes one deployment. */
+export const newToken = () => crypto.getRandomValues(new Uint32Array(4)).join("-");
+
+/** @param {Failure} problem */
+export const isUnknownRoute = ({ status, subject }) => status === 404 && subject === "path";
+
+/**
+ * Makes a call that a gateway of release 0.4 lacks. During an upgrade, old and new gateways take turns.
+ * @template T @param {() => Promise<T>} send @returns {Promise<T>}
+ */
+export async function onNewGateway(send) {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await send();
+    } catch (error) {
+      if (!isUnknownRoute(Problem.from(error))) throw error;
+      const detail = "A gateway of this cluster is too old for deployments and settings. Finish the cluster's upgrade.";
+      if (tries === triesOnOldGateways) throw new Problem({ status: 404, detail, cause: { code: "not-found", subject: "path" } });
+    }
+  }
+}

@@ -1,0 +1,92 @@
+// One deployment, with its steps and its log. The cluster drives it, so the reader may leave.
+
+import { assemblyLink } from "../base/address.js";
+import { change, get, path, save, withQuery } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { rowOf } from "../base/live.js";
+import { Resource } from "../base/resource.js";
+import { may } from "../base/session.js";
+import { plain, when, who } from "../base/words.js";
+import { confirmLoss } from "../parts/dialog.js";
+import { button } from "../parts/forms.js";
+import { aside, head, link, loaded, section, warning, webLink } from "../parts/layout.js";
+import { differences, drawNotes } from "../parts/plan.js";
+import { deploymentLink, onNewGateway } from "./calls.js";
+import { Following } from "./progress.js";
+import { restoreDraft } from "./proposal.js";
+import { drawState, drawStep, sourceOf, timeTaken } from "./words.js";
+
+/** @param {Deployment} deployment */
+function askCancel({ organisation, assembly, number }) {
+  const effect = "A build stops, and an update that has begun is taken back. A launch that has begun stays until you destroy it.";
+  confirmLoss("Cancel deployment", `${number} of ${assembly}`, effect,
+    () => onNewGateway(() => change("POST", withQuery(path`deployments/${assembly}/${number}/cancel`, { organisation }))));
+}
+
+/** @param {Deployment} deployment */
+function buttons(deployment) {
+  const { organisation, assembly, state, endedAt, cancellation, source } = deployment;
+  const isLaunched = rowOf(assembly)?.organisation === organisation;
+  const form = isLaunched ? assemblyLink(assembly, source.kind === "settings" ? "variables" : "update") : "#/launch";
+  return [
+    isLaunched && h("a.button.main", { href: assemblyLink(assembly) }, "Show assembly"),
+    may("operator", organisation) && [
+      !endedAt && !cancellation && button("Cancel deployment…", () => askCancel(deployment)),
+      state === "failed" && h("a.button", { href: form, onclick: () => restoreDraft(deployment) }, "Deploy again…"),
+    ],
+  ];
+}
+
+/** @param {Deployment} deployment */
+function subtitle(deployment) {
+  const { organisation, revision, time, endedAt } = deployment;
+  return [
+    drawState(deployment), revision !== undefined && ` · revision ${revision}`,
+    ` · ${sourceOf(deployment)} · by ${who(deployment)}, ${when(time)}`, endedAt && ` · took ${timeTaken(deployment)}`,
+    organisation !== "default" && ` · ${organisation}`,
+  ];
+}
+
+/** @param {DeploymentProgress} progress @param {string} [engineWarning] */
+function drawOutcome({ deployment, waitsFor }, engineWarning) {
+  const { assembly, state, reason, endedAt, changed, addresses = [], warnings = [] } = deployment;
+  const [sentence, ...lines] = plain(reason?.text ?? "", assembly).split("\n");
+  const hasFailed = state === "failed";
+  return [
+    reason && h("div.need", { class: hasFailed && "bad", role: hasFailed ? "alert" : "status" },
+      h("div", {}, sentence, lines.length > 0 && h("pre", {}, lines.join("\n")))),
+    !endedAt && engineWarning && warning(engineWarning),
+    waitsFor && warning(["It waits for ", link(deploymentLink({ ...deployment, number: waitsFor }), `deployment ${waitsFor}`), "."]),
+    warnings.map(warning),
+    state === "stored" && aside(`${assembly} is stopped, so nothing has run yet.`),
+    changed === false && aside(`${assembly} had this content already.`),
+    state === "succeeded" && addresses.length > 0 && h("div.row.addresses", {}, addresses.map(each => h("span", {}, webLink(each)))),
+    !endedAt && aside("You can leave this page. The cluster goes on."),
+  ];
+}
+
+/** @param {Visit} visit @returns {Draw} */
+export function deploymentView({ signal, name, part, query }) {
+  const following = new Following(signal, path`deployments/${name}/${part}`, query.get("organisation") ?? undefined);
+  /** @type {Loaded<{warning?: string}>} */
+  const engine = new Resource(signal, async () => following.value?.isComplete ? {} : get("engine"), 10);
+  const download = () => save(new Blob([following.log]), `${name}-deployment-${part}.log`);
+  return () => {
+    const shown = following.value?.deployment;
+    return [
+      head(`Deployment ${part} of ${name}`, shown && subtitle(shown), shown && buttons(shown)),
+      loaded(following, "this deployment", progress => {
+        const { steps, notes = [], changes = [] } = progress.deployment;
+        return [
+          h("div.stack", {}, drawOutcome(progress, engine.value?.warning),
+            steps.length > 0 && h("ol.steps", { "aria-label": "Steps" }, steps.map(step => h("li", {}, drawStep(step))))),
+          section("Log",
+            h("div.log.latest.deployed", { role: "region", "aria-label": "Deployment log", tabindex: 0 }, h("pre", {}, following.log)),
+            following.log && button("Download", download, { class: "slim" })),
+          notes.length + changes.length > 0
+            && section("Changes", [drawNotes(notes), changes.length > 0 && h("div.sheet.padded", {}, differences(changes))]),
+        ];
+      }),
+    ];
+  };
+}

@@ -1,0 +1,66 @@
+// Follows one deployment and its log. Each call waits at the gateway until there is news.
+
+import { Problem, noAnswer, request, withQuery } from "../base/api.js";
+import { redraw } from "../base/draw.js";
+import { onNewGateway } from "./calls.js";
+
+// The gateway answers within 20 seconds.
+const patienceMilliseconds = 40000;
+const pauseMilliseconds = 2000;
+
+export class Following {
+  /** @param {AbortSignal} signal @param {string} address @param {string} [organisation] */
+  constructor(signal, address, organisation) {
+    /** @type {DeploymentProgress | undefined} */
+    this.value = undefined;
+    /** @type {Failure | undefined} */
+    this.problem = undefined;
+    /** The log so far. */
+    this.log = "";
+    this.lineCount = 0;
+    this.signal = signal;
+    this.address = address;
+    this.organisation = organisation;
+    this.follow();
+  }
+
+  async follow() {
+    while (!this.signal.aborted && !this.value?.isComplete) {
+      try {
+        // A hidden tab leaves the browser's few connections to the others.
+        if (!document.hidden) this.add(await onNewGateway(() => this.next()));
+      } catch (error) {
+        this.problem = Problem.from(error);
+      }
+      redraw();
+      if (this.problem && !this.problem.isPassing) return;
+      if (this.problem || document.hidden) await new Promise(done => setTimeout(done, pauseMilliseconds));
+    }
+  }
+
+  /** @returns {Promise<DeploymentProgress>} */
+  async next() {
+    const limit = new AbortController();
+    const end = () => limit.abort();
+    const timer = setTimeout(end, patienceMilliseconds);
+    this.signal.addEventListener("abort", end, { signal: limit.signal });
+    try {
+      const query = { organisation: this.organisation, line: this.lineCount, after: this.value?.position };
+      const response = await request(withQuery(this.address, query), { signal: limit.signal, cache: "no-store" });
+      return await response.json().catch(noAnswer);
+    } finally {
+      clearTimeout(timer);
+      end();
+    }
+  }
+
+  /** @param {DeploymentProgress} progress */
+  add(progress) {
+    const { offset, lines } = progress;
+    if (offset > this.lineCount) this.log += `(${offset - this.lineCount} lines are left out)\n`;
+    this.log += lines.map(({ component, text }) => component ? `${component} | ${text}\n` : `${text}\n`).join("");
+    this.lineCount = offset + lines.length;
+    this.value = progress;
+    this.problem = undefined;
+  }
+}

@@ -1,0 +1,187 @@
+// The form of a launch or an update: a source, its values, then the plan, and only then the deployment.
+
+import { assemblyLink } from "../base/address.js";
+import { Problem, call, change, path } from "../base/api.js";
+import { h } from "../base/draw.js";
+import { rowOf } from "../base/live.js";
+import { session } from "../base/session.js";
+import { versionOf } from "../assembly/actions.js";
+import { tell } from "../parts/dialog.js";
+import { Task, bind, button, choice, field } from "../parts/forms.js";
+import { aside, row, section, warning } from "../parts/layout.js";
+import { drawNotes, drawPlan } from "../parts/plan.js";
+import { Source } from "../parts/source.js";
+import { envFileField, envFileOf, hasEnvFile } from "../variables/env-file.js";
+import { askToKeep } from "../views/catalogue.js";
+import { deploymentLink, newToken, onNewGateway } from "./calls.js";
+import { DirectChange, needsDirectWay } from "./direct.js";
+import { drawInputs, typedInputs } from "./inputs.js";
+
+/**
+ * Drafts outlast a look at another view and a new login. They may hold secrets, so they stay in memory.
+ * @type {Map<string, Values>}
+ */
+const drafts = new Map();
+/** @type {{link: string, key: string, draft: Values} | undefined} */
+let lastSent;
+
+/**
+ * Fills the form again with what it had sent for a deployment, if this tab has sent that last.
+ * @param {Deployment} deployment
+ */
+export function restoreDraft(deployment) {
+  if (lastSent?.link === deploymentLink(deployment)) drafts.set(lastSent.key, lastSent.draft);
+}
+
+export class Proposal {
+  /**
+   * @param {AbortSignal} signal @param {Upload} file @param {string[]} organisations
+   * @param {Assembly} [current] The assembly to update. @param {boolean} isWritten The gateway has written the file from its values.
+   */
+  constructor(signal, file, organisations, current, isWritten = false) {
+    this.signal = signal;
+    this.current = current;
+    this.file = file;
+    this.isWritten = isWritten;
+    this.organisations = organisations;
+    this.key = JSON.stringify([session.value?.email, current?.launch ?? [file, organisations]]);
+    /**
+     * The fields of the file and of the form. An input is kept as `input:NAME`.
+     * @type {Values}
+     */
+    this.draft = drafts.get(this.key)
+      ?? {
+        text: "", ...file, name: current?.name ?? "", organisation: organisations[0], machines: "shared",
+        revision: String(current?.revision),
+      };
+    /** @type {{plan: Plan, notes: SettingNote[], token: string} | undefined} */
+    this.planned = undefined;
+    /** @type {DirectChange | undefined} It takes the place of a deployment that cannot be stored. */
+    this.direct = undefined;
+    this.edits = 0;
+    this.task = new Task();
+    this.edited = () => {
+      drafts.set(this.key, this.draft);
+      this.edits++;
+      this.planned = this.direct = this.task.problem = undefined;
+    };
+    this.source = new Source(signal, this.draft, this.edited, current?.name);
+  }
+
+  get body() {
+    const { draft, current, source } = this;
+    const { inputs, resetInputs } = typedInputs(draft, source.check.value, current);
+    const own = current ? { resetInputs } : { organisation: draft.organisation, ownMachines: draft.machines === "own" || undefined };
+    return { ...source.request, inputs, ...own };
+  }
+
+  /** @param {typeof call} send @param {string} address @param {string} [token] */
+  async order(send, address, token) {
+    const envFile = await envFileOf(this.draft);
+    return this.source.sending(() => onNewGateway(() => send("POST", address, { ...this.body, settings: envFile && { envFile }, token })));
+  }
+
+  /**
+   * Turns to a plain launch or update after a refusal that this avoids. Throws any other again.
+   * @param {unknown} error
+   */
+  goDirect(error) {
+    const problem = Problem.from(error);
+    // Only a deployment carries settings.
+    if (!needsDirectWay(problem) || hasEnvFile(this.draft)) throw error;
+    this.direct = new DirectChange(problem.message);
+  }
+
+  /** @returns {Promise<DeploymentPlan>} */
+  async loadPlan() {
+    const { draft } = this;
+    // A text that was written from values has no secrets. Only an update puts them back.
+    if (this.isWritten && !draft.base64 && draft.fileName === this.file.fileName && !hasEnvFile(draft)) this.direct = new DirectChange();
+    const stored = !this.direct && await this.order(call, "deployments/plan").catch(error => this.goDirect(error));
+    return stored || { plan: await this.source.sending(() => call("POST", "plan", this.body)), notes: [] };
+  }
+
+  async foresee() {
+    if (this.source.opening) throw new Problem({ detail: `Wait until ${this.source.opening.name} is read.` });
+    if (this.source.isEmpty) throw new Problem({ detail: "Paste, choose or drop a file first." });
+    const { edits } = this;
+    const { plan, notes } = await this.loadPlan();
+    if (!plan) throw new Problem({ detail: "The gateway has sent no plan. Try again." });
+    if (plan.revision && !this.current) {
+      throw new Problem({ detail: `${plan.name} exists already. Give this one another name, or open ${plan.name} and press Update.` });
+    }
+    if (!plan.revision && this.current) throw new Problem({ detail: `${plan.name} was destroyed meanwhile. Launch it again.` });
+    const isSameFile = !this.draft.base64 && this.draft.text === this.file.text;
+    if (!plan.changed && isSameFile) {
+      const unknown = plan.unknownImages && `The look-up of ${plan.unknownImages.join(", ")} has failed. Try again later.`;
+      throw new Problem({ detail: unknown ?? "This changes nothing. Edit the file or an input." });
+    }
+    if (edits === this.edits) this.planned = { plan, notes, token: newToken() };
+  }
+
+  /** @param {{plan: Plan, token: string}} planned */
+  async carryOut({ plan, token }) {
+    try {
+      if (this.direct) return await this.changeDirectly(plan, this.direct);
+      if ((rowOf(plan.name)?.revision ?? 0) > (plan.revision ?? 0)) throw new Problem({ cause: { code: "changed" } });
+      /** @type {Deployment | undefined} */
+      const deployment = await this.order(change, "deployments", token).catch(error => this.goDirect(error));
+      // An update treats counts and missing values otherwise, so the person must see its plan.
+      if (!deployment) return await this.foresee();
+      drafts.delete(this.key);
+      lastSent = { link: deploymentLink(deployment), key: this.key, draft: this.draft };
+      if (deployment.warnings?.length) tell(`Deployment ${deployment.number} of ${plan.name} is queued.`, deployment);
+      if (!this.signal.aborted) location.hash = deploymentLink(deployment);
+    } finally {
+      // After a failure the person must see a fresh plan.
+      if (this.planned?.token === token) this.planned = undefined;
+    }
+  }
+
+  /** @param {Plan} plan @param {DirectChange} direct */
+  async changeDirectly({ name, revision = 0, warnings }, direct) {
+    const { body, current } = this;
+    const send = () => current
+      ? change("PUT", path`assemblies/${name}`, body, versionOf({ ...current, revision }))
+      : change("POST", "assemblies", body);
+    const answer = await direct.afterBuilds(send, this.signal);
+    drafts.delete(this.key);
+    const unseen = answer.warnings.filter((/** @type {string} */ text) => !warnings.includes(text));
+    const updated = answer.changed ? `${name} is updating to revision ${answer.revision}.` : `The file of ${name} is saved.`;
+    tell(current ? updated : `${name} is launched.`, { warnings: unseen });
+    if (!this.signal.aborted) location.hash = assemblyLink(name);
+  }
+
+  drawSettings() {
+    const { draft, source, current, organisations, edited } = this;
+    const check = source.check.value;
+    const unnamed = check?.errors.some(error => error.element === "name") || check?.valid ? "required" : "as in the file";
+    return section("Settings", h("div.sheet.padded.stack", {},
+      !current && field("Name", "title", { ...bind(draft, "name", source.changed), placeholder: check?.name ?? unnamed }),
+      organisations.length > 1 && choice("Organisation", "organisation", organisations, bind(draft, "organisation", edited)),
+      !current && choice("Machines", "machines", [["shared", "Shared with others"], ["own", "One from a pool for each component"]],
+        bind(draft, "machines", edited)),
+      drawInputs(draft, check, current, edited),
+      envFileField(draft, edited, "Its lines become settings, which stay when you deploy the next version.")));
+  }
+
+  draw() {
+    const { draft, task, planned, source, current } = this;
+    const check = source.check.value;
+    const plan = planned?.plan;
+    const newest = current && rowOf(current.name)?.revision;
+    return task.form(() => this.planned ? this.carryOut(this.planned) : this.foresee(),
+      newest && newest > Number(draft.revision)
+        && warning(`Revision ${newest} was made meanwhile. The plan shows what your file would undo.`),
+      h("div.two", {}, source.draw(task.problem?.errors ?? []), h("div.stack", {},
+        this.drawSettings(),
+        h("div.stack", { "aria-live": "polite" }, planned && (planned.plan.changed ? drawPlan(planned.plan, planned.notes)
+          : [aside("Only the file's text changes. Everything runs on as it is."), drawNotes(planned.notes)])),
+        this.direct?.draw(),
+        task.complaint(),
+        row(task.submitButton(!plan ? "Show plan" : !plan.changed ? "Save file" : current ? "Update" : "Launch"),
+          current ? h("a.button", { href: assemblyLink(current.name), onclick: () => drafts.delete(this.key) }, "Cancel")
+            : check?.valid
+              && button("Keep in catalogue…", () => askToKeep(source.upload, draft.name || check.name, draft.organisation))))));
+  }
+}
