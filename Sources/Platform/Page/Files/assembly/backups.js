@@ -55,6 +55,30 @@ function askReplay({ instance }) {
   });
 }
 
+/**
+ * Only an instance that does not run can be waiting for its data.
+ * @param {Assembly} assembly
+ */
+function waitingInstances({ name, specification, instances }) {
+  const owners = specification.components.filter(each => each.volumes?.length).map(each => `${name}.${each.name}.`);
+  return instances.filter(each => !["running", "unhealthy", "completed"].includes(each.state))
+    .filter(each => owners.some(start => each.instance.startsWith(start)));
+}
+
+/** @param {Instance[]} instances */
+function askToKeepData(instances) {
+  ask({
+    title: "Give up a restore, an import or a move?",
+    body: () => [
+      h("p", {}, "Do this if the new data cannot be had. The instance starts again with the data that it had."),
+      choice("Instance", "instance", instances.map(each => [each.instance, shortName(each.instance)])),
+    ],
+    verb: "Give up",
+    submit: async ({ instance }) =>
+      tell(`${shortName(instance)} is starting with its data.`, await change("POST", path`instances/${instance}/keep-data`)),
+  });
+}
+
 /** @param {Backups} item */
 function condition({ backups: [newest], isRunning, failure, verifiedAt, warnings, mayBeInconsistent }) {
   return [
@@ -95,5 +119,7 @@ export function backupSection({ signal, name }) {
     row(help("volumes", "", "About backups"), mayChange(assembly) && [
       button("Set backups…", () => askBackups(assembly), { class: "slim" }),
       button("Import a dump…", () => askDump(assembly), { class: "slim" }),
+      waitingInstances(assembly).length > 0
+        && button("Give up a restore…", () => askToKeepData(waitingInstances(assembly)), { class: "slim" }),
     ]));
 }

@@ -1,4 +1,4 @@
-// What is left to set up in a new cluster. The list follows from the cluster's state, so nothing is stored there.
+// The steps that are left to set up a new cluster. The list follows from the cluster's state, so nothing is stored there.
 
 import { get, getList } from "../base/api.js";
 import { h } from "../base/draw.js";

@@ -1,4 +1,4 @@
-// What a node really uses, beside what its instances have reserved.
+// A node's real use of cores, memory and disk, beside its instances' reservations.
 
 import { get } from "../base/api.js";
 import { h } from "../base/draw.js";
