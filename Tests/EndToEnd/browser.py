@@ -4,7 +4,7 @@ import contextlib
 import importlib.metadata
 import socket
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Self
 
@@ -37,9 +37,9 @@ AXE = importlib.metadata.distribution("axe-selenium-python-nhsuk").locate_file("
 
 
 class Browser:
-    """One browser, for a `with`."""
+    """One browser, for a `with`. A flag among `flags` replaces the usual one of its name."""
 
-    def __init__(self, processes: Processes) -> None:
+    def __init__(self, processes: Processes, flags: Sequence[str] = ()) -> None:
         (port,) = free_ports(1)
         processes.start(["/usr/bin/chromedriver", f"--port={port}"], f"chromedriver-{port}")
 
@@ -50,7 +50,7 @@ class Browser:
         wait_until(listens, "chromedriver to listen")
         options = webdriver.ChromeOptions()
         options.binary_location = "/usr/bin/chromium"
-        options.arguments.extend(FLAGS)
+        options.arguments.extend({flag.partition("=")[0]: flag for flag in (*FLAGS, *flags)}.values())
         options.set_capability("goog:loggingPrefs", {"browser": "WARNING"})
         options.add_experimental_option("prefs", {"credentials_enable_service": False, "profile.password_manager_leak_detection": False})
         connection = ChromiumRemoteConnection(f"http://127.0.0.1:{port}", "goog", "chrome", ignore_proxy=True)

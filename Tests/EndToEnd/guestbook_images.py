@@ -29,7 +29,7 @@ def push(registry: Registry, site_address: str) -> None:
     # A build's step needs its network for this, as for the real pip.
     pip = f'#!/bin/sh -e\nwget -O - "http://{site_address}/$2.tar" | tar -x -C /\n'
     registry.push_layer("library/python", "3-slim", debian_images.layer(debian_images.python_files(), {"bin/pip": pip}), Env=[debian_images.PATH])
-    files = [*debian_images.postgres_files(), *(f"{debian_images.POSTGRES}/bin/{name}" for name in ("pg_basebackup", "pg_dump")), "/usr/bin/setpriv"]
+    files = [*debian_images.postgres_files(), *(f"{debian_images.POSTGRES}/bin/{name}" for name in ("pg_basebackup", "pg_dump", "psql")), "/usr/bin/setpriv"]
     layer = debian_images.layer(files, {"bin/entry": POSTGRES_ENTRY}, debian_images.POSTGRES_DATA)
     variables = [debian_images.PATH, f"PGDATA={debian_images.POSTGRES_DATA}", "TZ=UTC"]
     registry.push_layer("library/postgres", "15", layer, Cmd=["/bin/entry"], Env=variables, ExposedPorts={"5432/tcp": {}}, StopSignal="SIGINT")

@@ -177,7 +177,7 @@ def laptop(packages: Packages, local_cloud: LocalCloud, tmp_path: Path) -> Itera
 @pytest.fixture
 def bucket(laptop: Laptop) -> Iterator[str]:
     """An S3 bucket that the machines reach."""
-    subprocess.run(["ip", "address", "add", ADDRESS, "dev", "lo"], check=True)
+    subprocess.run(["ip", "address", "replace", ADDRESS, "dev", "lo"], check=True)
     variables = {"PATH": "/usr/bin", "HOME": str(laptop.folder), "AWS_EC2_METADATA_DISABLED": "true"}
     moto = spawn(installed("moto") / "bin/python", "-m", "moto.server", "-H", ADDRESS, "-p", "9000", env=variables, stderr=subprocess.DEVNULL)
 

@@ -36,7 +36,7 @@ SUBJECTS = {
     "planted": "Core Proof/Simulation Scheduling/*Planning/* Scheduling/Incidents /Tests/Planted /Tests/Scheduling/*/Simulation/*",
     "debug": "Shared Core Wire Member API Proof /Package.swift",
     "walls": "Node Launch/LaunchModel Operations/Notifier",
-    "servers": f"{CREATION} {PACKAGING} /cluster/samples/guestbook /docs/guides/postgres.md",
+    "servers": f"{CREATION} {PACKAGING} Platform/Page /cluster/samples/guestbook /docs/guides/postgres.md",
     "upkeep": f"{CREATION} {PACKAGING} Operations/Caretaker",
     "failover": DATABASE,
     "handover": f"{DATABASE} Operations/Caretaker",
