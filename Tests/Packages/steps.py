@@ -42,6 +42,7 @@ def found_cluster(*hosts: Host, options: tuple[str, ...] = ()) -> str:
 def launch_keeper(host: Host) -> None:
     host.run("systemctl", "enable", "--now", "megamd")
     host.write("/root/keeper.yaml", KEEPER)
+    wait_until(lambda: " up " in host.run("megam", "nodes", check=False).stdout, "the agent to register")
     host.run("megam", "launch", "/root/keeper.yaml", "--wait", "--wait-timeout", "60s")
 
 
