@@ -213,7 +213,8 @@ package struct ServerSurvey: Sendable {
             return
                 "nothing gets through to this private address, so put both servers into its network, or open that between them"
         }
-        guard let newcomer else { return "open that between the servers" }
+        // A node's WireGuard has its UDP port, so that one cannot be tried.
+        guard let newcomer else { return "open that and UDP 2390 in its own firewall, and at your provider" }
         return "open that between the servers, "
             + (newcomer.filter.map { "in its \($0.rawValue) and at your provider" }
                 ?? "at your provider: no firewall was found on it")

@@ -176,7 +176,8 @@ public struct NextStep: Record {
         case .openContainerPort:
             "open UDP port \(port ?? ContainerSubnet.port) between these machines, and remove any rule of "
                 + "their own firewalls that drops packets of the interfaces \(ContainerSubnet.overlayPrefix)*"
-        case .changeFilter: "remove that rule on \(node ?? "the node"), or accept these packets before it"
+        case .changeFilter:
+            "accept these packets on \(node ?? "the node") before that rule, or remove it unless it is the firewall's default"
         case .enableForwarding:
             "run sysctl -w net.ipv4.ip_forward=1 on \(node ?? "the node"), and correct the file in /etc/sysctl.d that sets 0"
         case .reloadEngineRules: "run podman network reload --all on \(node ?? "the node")"

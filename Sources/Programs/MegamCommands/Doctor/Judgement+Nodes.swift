@@ -112,6 +112,11 @@ extension Judgement {
         }
     }
 
+    /// A node's answer does not say which program keeps its firewall.
+    static func advice(toAdmit port: NetworkPort) -> String {
+        "admit it in that firewall, as by ufw allow \(port), or firewall-cmd --permanent --add-port=\(port) and a reload"
+    }
+
     /// An owner may close a published port on purpose. A door that is closed to IPv4 serves nobody.
     private func finding(about port: ClusterCheck.Port, of node: ClusterCheck.Node) -> Finding? {
         let (name, place) = (node.name, port.verdict.place)
@@ -129,7 +134,7 @@ extension Judgement {
         }
         guard node.gap == nil, !(isDoorsOwn && isNamedByWay) else { return nil }
         let rule = port.verdict.rule ?? "a rule"
-        let admit = "admit it in that firewall, as by ufw allow \(place.port)"
+        let admit = Self.advice(toAdmit: place.port)
         let fix = isDoorsOwn ? admit : "if visitors need it, \(admit)"
         let start = "the firewall of \(name)"
         let (result, text): (Checkup.Result, String) =

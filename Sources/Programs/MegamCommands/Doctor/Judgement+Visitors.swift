@@ -41,7 +41,7 @@ extension Judgement {
             return because(result, "HAProxy does not serve", fix: broken.next)
         }
         if let node, let verdict = self.verdict(onDoorOf: node, at: port, ipv6: isSix), let rule = verdict.rule {
-            let fix = "admit it in that firewall, as by ufw allow \(port)/tcp"
+            let fix = Self.advice(toAdmit: NetworkPort(port))
             if verdict.state == .limited {
                 return because(.warning, "the node's firewall admits only some addresses", fix: fix)
             }

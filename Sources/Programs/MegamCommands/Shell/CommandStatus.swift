@@ -79,6 +79,9 @@ struct CommandFailure: Error {
         switch error.status {
         case 400, 422: self.init(.usage, text)
         case 401: self.init(.failed, "\(text) (megam login URL, or MEGAM_KEY)")
+        case nil where error.isOutage:
+            self.init(
+                .storeUnreachable, "\(text); for a created cluster, megam clusters login NAME looks for the cause")
         default: self.init(error.isOutage ? .storeUnreachable : .failed, text)
         }
         if error.faults.count > 1 { details = error.faults.map(printable) }
