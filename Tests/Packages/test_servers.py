@@ -23,7 +23,7 @@ from notes_assembly import BUCKET_KEYS, inside, launch_notes
 from onlooker import capturing, open_ports
 from servers import Rack
 from visitors import Visitor
-from waiting import wait_until
+from waiting import Complaint, wait_until
 
 pytestmark = pytest.mark.long("servers")
 
@@ -69,6 +69,14 @@ def wipe(machine: LocalMachine) -> None:
         "kept": "/unused",
     }
     machine.run("env", *(f"{name}={value}" for name, value in variables.items()), "sh", "-ec", script)
+
+
+def containers_pass(laptop: Laptop, nodes: set[str]) -> bool | Complaint:
+    """A busy node gives the outcome of its test only to the next check."""
+    findings = json.loads(laptop.megam("doctor", "-o", "json", code=None).stdout)["findings"]
+    tests = [each for each in findings if each["topic"] == "container"]
+    assert all(each["result"] != "failed" for each in tests), tests
+    return {each["node"] for each in tests if each["result"] == "ok"} == nodes or Complaint(tests or findings)
 
 
 def move_the_database(laptop: Laptop, application: Path) -> None:
@@ -141,8 +149,7 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
     addresses = [laptop.cloud.public_address(machine) for machine in (anna, berta)]
     assert made["addresses"] == addresses and made["isLoggedIn"] and len(made["recoveryKey"]) == 64
     assert made["checkup"]["servers"] == "ok", made["checkup"]
-    through_gateway = json.loads(laptop.megam("doctor", "-o", "json", code=None).stdout)["findings"]
-    assert {each["node"] for each in through_gateway if (each["topic"], each["result"]) == ("container", "ok")} == {"anna", "berta", "clara"}
+    wait_until(lambda: containers_pass(laptop, {"anna", "berta", "clara"}), "doctor to see each node's container", seconds=PATIENCE)
     assert roles(laptop) == dict.fromkeys(["anna", "berta", "clara"], "voter")
     assert laptop.megam("clusters", "ssh", "shop", "--machine", "berta", "--", "id", "-un").stdout == "root\n"
 

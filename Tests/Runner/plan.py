@@ -162,5 +162,5 @@ SHARDS = {
     "oracle": Shard([tools("oracle"), BUILD], [ORACLE], minutes=20),
     "addresses": Shard([tools("packages"), BUILD], [end_to_end("addresses", workers=2)], minutes=8),
     "status": Shard([tools("system"), BUILD], [end_to_end("status", workers=1)], minutes=30),
-    "kernel": Shard(READY_FOR_LONG, [packages("kernel")], minutes=60, is_manual=True),
+    "kernel": Shard(READY_FOR_LONG, [packages("kernel")], minutes=70, is_manual=True),
 }
