@@ -378,13 +378,13 @@ addWing(
             imports: """
                 AgentCalls AssemblyFile Bundles CArchive CZlib ComposeFile LaunchModel Lifecycle Operations
                 SecretHiding TOSCA TOSCAMapping TOSCAModel TextForms YAMLInput
-                EtcdClient
+                EtcdClient Waiting
                 """),
         .library(
             "Caretaker",
             imports: """
                 AssemblySources Controllers Engine EtcdClient LaunchModel Logging Operations Planning Voters Waiting
-                AgentCalls Deployments Refusals Shares
+                AdmissionReader AgentCalls Deployments Refusals Shares
                 """),
         .library("Deployments", imports: "AssemblySources EtcdClient LaunchModel Operations Refusals SecretHiding"),
         .library(
@@ -410,7 +410,7 @@ addWing(
             imports: """
                 AssemblyFile AssemblySources Bundles Caretaker EtcdClient Feedback HostModel HostPort
                 IncidentOperations Incidents LaunchModel Notifier Operations Planning SecretHiding SeededRandom
-                Deployments
+                ComposeFile Deployments
                 """),
     ])
 

@@ -12,6 +12,7 @@ extension Translator {
             return false
         }
         if !outside.inUse.missingFiles.contains(path) { outside.inUse.missingFiles.append(path) }
+        if let service { outside.lackingComponents[path, default: []].insert(service.component) }
         return true
     }
 
@@ -21,7 +22,9 @@ extension Translator {
     {
         var found: [String: (value: Text, origin: Element)] = [:]
         for (path, origin) in files.reversed() {
-            for (name, value) in around.kept.lines[path] ?? [:] where !present.contains(name) && found[name] == nil {
+            let lines = around.kept.lines[path] ?? [:]
+            guard attempt({ try variables.spend(8 * lines.count, at: origin.place) }) != nil else { return [:] }
+            for (name, value) in lines where !present.contains(name) && found[name] == nil {
                 found[name] = (Text(value), origin)
                 outside.inUse.lines[path, default: [:]][name] = value
                 outside.toKeep.lines[path, default: [:]][name] = value
@@ -37,11 +40,14 @@ extension Translator {
     /// - Parameter forms: the components in our own form.
     func finishOutsideValues(forms: OwnForm) {
         for name in variables.inputs.keys where !outside.madeInputs.contains(name) {
-            guard let found = variables.outsideValue(of: name) else { continue }
+            guard var found = variables.outsideValue(of: name) else { continue }
+            // With the same path, the variable and the line that a service has from `.env` are listed as one.
+            if found.source == .kept, around.kept.lines[".env"]?[name] == found.value { found.path = ".env" }
             outside.variables[name] = found
             outside.toKeep.variables[name] = found.value
             if variables.usesOthers(name) { outside.toKeep.secretNames.append(name) }
-            guard found.source == .kept, around.kept.secretNames.contains(name) else { continue }
+            outside.toKeep.recordUse(of: variables.including(namedBy: [name]), by: name)
+            guard found.source == .kept, keptSecretNames.contains(name) else { continue }
             variables.inputs[name]?.isSecret = true
         }
         let keptInputs = outside.variables.filter { $0.value.source == .kept }.mapValues(\.value)
@@ -49,6 +55,11 @@ extension Translator {
         outside.toKeep.variables.merge(variables.keptInUse) { own, _ in own }
         let secretNames = around.kept.secretNames.filter(outside.inUse.has)
         outside.inUse.secretNames = secretNames
+        for (name, others) in (around.kept.madeFrom ?? [:]).sorted(by: { $0.key < $1.key }) {
+            guard outside.inUse.has(name) else { continue }
+            outside.inUse.recordUse(of: Set(others), by: name)
+            outside.toKeep.recordUse(of: Set(others), by: name)
+        }
         outside.inUse.missingFiles.sort()
         outside.toKeep.secretNames = Set(outside.toKeep.secretNames + secretNames).sorted()
         outside.toKeep.missingFiles = outside.inUse.missingFiles

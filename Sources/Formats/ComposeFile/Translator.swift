@@ -21,6 +21,8 @@ final class Translator {
 
     let around: ComposeFile.Surroundings
     let variables: Variables
+    /// ``KeptValues/secretNames``, for look-ups.
+    let keptSecretNames: Set<String>
     private let file: String
     private let given: [String: String]
     private(set) var errors: [AssemblyFileError] = []
@@ -65,6 +67,7 @@ final class Translator {
         self.file = file
         self.given = given
         self.around = around
+        keptSecretNames = Set(around.kept.secretNames)
         variables = Variables(given: given, around: around)
     }
 

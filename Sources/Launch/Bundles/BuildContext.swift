@@ -15,16 +15,25 @@ package final class BuildContext {
     private var kept: [String: [UInt8]] = [:]
     /// For each exception, the folders before its first wildcard, and the most names of a path that it matches.
     private var exceptions: [(folders: [Substring], depth: Int)] = []
-    private var stepsLeft: Int
+    /// The cost of comparing one folder with all exceptions.
+    private var exceptionSteps = 0
+    /// The names of the last path, each with the last pattern that matches it or a folder above it; -1 for none.
+    ///
+    /// Paths come folder by folder, so most of them need to match only their last name.
+    private var trail: [(name: [UInt8], lastMatch: Int)] = []
+    private let budget: IgnoreBudget
     private let namesGit: Bool
     /// Whether ``pack(_:)`` has left `.git` out for its size.
     package private(set) var lacksGit = false
 
     /// - Parameters:
     ///   - dockerfile: its path from the context, which may climb out of it; empty for none.
+    ///   - budget: replaces the context's own limit of work.
     ///   - read: returns a file by its path from the context, or nil if there is none.
-    package init(dockerfile: String, isUpload: Bool, read: (String) throws -> [UInt8]?) throws {
-        stepsLeft = isUpload ? 20_000_000 : .max
+    package init(dockerfile: String, isUpload: Bool, budget: IgnoreBudget? = nil, read: (String) throws -> [UInt8]?)
+        throws
+    {
+        self.budget = budget ?? IgnoreBudget(steps: isUpload ? 20_000_000 : .max)
         let place = dockerfile.hasPrefix("../") ? FileBundle.outsideDockerfile : dockerfile
         if !dockerfile.isEmpty {
             guard let text = try read(dockerfile) else {
@@ -56,6 +65,7 @@ package final class BuildContext {
             let folders = Array(names.prefix { !$0.contains(where: "*?[\\".contains) })
             let isEndless = names.contains { $0.hasPrefix("**") }
             exceptions.append((folders: folders, depth: isEndless ? Int.max : names.count))
+            exceptionSteps += text.utf8.count
         }
     }
 
@@ -63,20 +73,28 @@ package final class BuildContext {
     package func includes(_ path: String) throws -> Bool {
         if kept[path] != nil { return true }
         let names = path.split(separator: "/").map { Array($0.utf8) }
-        for pattern in patterns.reversed() {
+        try budget.spend(path.utf8.count)
+        var common = 0
+        while common < min(trail.count, names.count), trail[common].name == names[common] { common += 1 }
+        trail.removeLast(trail.count - common)
+        for depth in common..<names.count {
+            let above = trail.last?.lastMatch ?? -1
             var steps = 0
-            let isMatch = names.indices.contains { pattern.matches(names[...$0], isFolder: true, steps: &steps) }
-            stepsLeft -= steps
-            guard stepsLeft >= 0 else { throw BundleError("the patterns of .dockerignore take too long; use fewer") }
-            if isMatch { return pattern.isNegated }
+            let own = ((above + 1)..<patterns.count).last { index in
+                patterns[index].matches(names[...depth], isFolder: true, steps: &steps)
+            }
+            try budget.spend(steps)
+            trail.append((name: names[depth], lastMatch: own ?? above))
         }
-        return true
+        guard let index = trail.last?.lastMatch, index >= 0 else { return true }
+        return patterns[index].isNegated
     }
 
     /// Whether a path travels, or something below it may.
     package func needs(_ path: String, isFolder: Bool) throws -> Bool {
         if try includes(path) { return true }
-        return isFolder && mayInclude(below: path)
+        guard isFolder else { return false }
+        return try mayInclude(below: path)
     }
 
     /// Returns those entries of an uploaded folder that travel.
@@ -121,7 +139,7 @@ package final class BuildContext {
                     continue
                 }
                 let isIncluded = try includes(path.description)
-                if status.st_mode & S_IFMT == S_IFDIR, isIncluded || mayInclude(below: path.description) {
+                if status.st_mode & S_IFMT == S_IFDIR, try isIncluded || mayInclude(below: path.description) {
                     waiting.append(path)
                 }
                 guard isIncluded else { continue }
@@ -192,7 +210,8 @@ package final class BuildContext {
         throw BundleError("megam needs the name \(FileBundle.buildFolder); rename that, or list it in .dockerignore")
     }
 
-    private func mayInclude(below folder: String) -> Bool {
+    private func mayInclude(below folder: String) throws -> Bool {
+        try budget.spend(exceptionSteps)
         let names = folder.split(separator: "/")
         if kept.keys.contains(where: { $0.hasPrefix(folder + "/") }) { return true }
         // An exception that ends at this folder or above it has had its say about the folder already.

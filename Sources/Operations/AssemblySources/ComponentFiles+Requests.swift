@@ -35,7 +35,9 @@ extension ComponentFiles {
         guard !tree.contents.isEmpty, let real = tree.resolve(source) else { throw Self.notInUpload(path) }
         // An ignored context is asked for whole, before the look-up of its Dockerfile can fail.
         tree.omissions?.notePacking(of: real) { _, _ in false }
-        let context = try BuildContext(dockerfile: dockerfile, isUpload: true) { tree.file(at: "\(source)/\($0)") }
+        let context = try BuildContext(dockerfile: dockerfile, isUpload: true, budget: tree.omissions?.budget) {
+            tree.file(at: "\(source)/\($0)")
+        }
         try allowance.spend(8 << 20)
         try tree.omissions?.notePacking(of: real) { try context.needs($0, isFolder: $1) }
         return (try allowance.pack(context.select(from: tree.entries(below: real))), false)

@@ -214,7 +214,11 @@ public struct Upload: Codable, Sendable {
             try require(path.map(Self.isPath) ?? true, field, "`\(field)` has 1 to 1,024 bytes and no NUL; correct it")
         }
         if let excess = excessOfInputs { throw SourceError(file: shownName, field: "inputs", excess) }
-        if let excerpt { return try reading(SourceFile(excerpt)) }
+        if var sent = excerpt {
+            // Only the cluster's own revisions supply kept values. A sender's would pass none of the limits.
+            sent.compose?.kept = nil
+            return try reading(SourceFile(sent))
+        }
         if let earlier, fileCount == 0 { return try reading(earlier.open(text: earlier.requireFile().text)) }
         if let earlier, let text, earlier.accepts(text) { return try reading(earlier.open(text: text)) }
         guard let bytes = text.map({ Array($0.utf8) }) ?? base64.flatMap(Self.bytes(ofBase64:)) else {

@@ -46,7 +46,7 @@ public struct Caller: Hashable, Sendable {
     }
 
     /// The holder of the caller's shares at the gateway: the people of the same organisations together, or the admins.
-    var shareholder: String { isAdmin ? "@admins" : roles.keys.sorted().joined(separator: " ") }
+    package var shareholder: String { isAdmin ? "@admins" : roles.keys.sorted().joined(separator: " ") }
 
     /// Throws a 403 unless the caller ``may(_:in:)``.
     public func require(_ role: Role, in organisation: String) throws {

@@ -146,6 +146,7 @@ def test_the_browser_leaves_out_only_what_no_exception_can_reach(page: Browser) 
         ("*\n!src", "src/", False), ("*\n!src", "docs/", True), ("*\n!*.md", "docs/", True), ("*\n!**/*.md", "docs/", False),
         ("log\n!log/.keep", "log/", False), ("!log/.keep\nlog", "log/", True), ("log/**", "log/", False), ("log/**", "log/a/", True),
         ("a.b", "axb/", False), ("[ab]", "a/", False), ("*\n![ab]", "a/", False), ("c++", "c++/", True),
+        ("*a" * 12 + "*b", "a" * 200, False), ("*a?c*", "aabcd", True),
     ]  # fmt: skip
     assert page.run(IGNORED, [case[:2] for case in cases]) == [case[2] for case in cases]
 

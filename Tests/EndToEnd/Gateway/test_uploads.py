@@ -123,6 +123,15 @@ def test_an_ignored_path_is_unpacked_if_the_file_needs_it(platform: Platform) ->
     assert "api/src/link" in errors_of(platform, files | {"api/src/link": outside})
 
 
+def test_a_kept_file_may_be_a_hard_link_to_an_ignored_one(platform: Platform) -> None:
+    files: Files = {"compose.yaml": BUILT, "Dockerfile": "FROM scratch", ".dockerignore": "store", "store/first": "a", "store/out": Path("/etc")}
+    with tarfile.open(fileobj=(output := io.BytesIO(tar(files))), mode="a") as archive:
+        link = tarfile.TarInfo("src/second")
+        link.type, link.linkname = tarfile.LNKTYPE, "store/first"
+        archive.addfile(link)
+    assert check(platform, output.getvalue(), name="app")["errors"] == []
+
+
 def test_a_path_that_the_sender_has_left_out_is_asked_for(platform: Platform) -> None:
     files: Files = {"app/megam.yaml": assembly("dist"), "app/src/a": "a"}
     assert errors_of(platform, files | {"app/dist/a": "a"}, leftOut=["app/node_modules/", "app/src/large.bin"]) == ""

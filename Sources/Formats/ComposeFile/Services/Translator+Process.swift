@@ -78,7 +78,7 @@ extension Translator {
         }
         for (name, entry) in values where entry.value.inputs.isEmpty {
             let isSecretByName = holdsSecret(name, entry.value)
-            guard isSecretByName || (kept[name] != nil && around.kept.secretNames.contains(name)) else { continue }
+            guard isSecretByName || (kept[name] != nil && keptSecretNames.contains(name)) else { continue }
             let input = Variables.inputName("\(service.component)-\(name)")
             values[name]?.value = variables.secret(input, value: entry.value.string)
             outside.madeInputs.insert(input)
@@ -158,6 +158,8 @@ extension Translator {
             let value = try variables.expand(template, at: entry.place, isInEnvFile: true) { written[$0] ?? values[$0] }
             values[entry.name] = value
             noteLine(entry.name, value, at: path, of: service, usesOthers: !template.references.isEmpty)
+            let others = variables.including(namedBy: variables.names(inEnvFile: template))
+            outside.toKeep.recordUse(of: others, by: entry.name)
         }
         return values
     }

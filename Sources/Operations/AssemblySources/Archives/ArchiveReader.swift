@@ -51,6 +51,11 @@ final class ArchiveReader {
     func read(chosenBy selection: ArchiveSelection) throws -> BundleDraft {
         try forEachEntry(takesLayers: false) { entry, path in
             guard try selection.keeps(path.description, isFolder: isFolder(entry)) else { return }
+            if let name = archive_entry_hardlink(entry) {
+                // Only the first name of a file has its content, and that name may be ignored.
+                let original = try BundlePath(text(name))
+                if draft.items[original] == nil, try selection.askForOriginal(original.description) { return }
+            }
             try draft.add(item(entry, at: path), at: path)
         }
         return draft

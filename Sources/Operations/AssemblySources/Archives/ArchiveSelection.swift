@@ -21,7 +21,7 @@ final class ArchiveSelection {
         case dropped
     }
 
-    /// Each file has its own limit of work, so their number needs one too.
+    /// Each file is parsed in every pass, so their number needs a limit.
     private static let mostIgnoreFiles = 32
     private static let mostNameBytes = 64 << 20
 
@@ -29,6 +29,9 @@ final class ArchiveSelection {
     private(set) var dropped: [String: Bool] = [:]
     /// The ignored folders that are kept only because a wanted path lies below them.
     private(set) var passages: Set<String> = []
+    /// The files that were not unpacked, and to which a kept entry is a hard link. The next pass must want them.
+    private(set) var lackedOriginals: Set<String> = []
+    private let budget: IgnoreBudget
     private let ignoreFiles: [String: [UInt8]]
     private let wanted: Set<String>
     private var aboveWanted: Set<String> = []
@@ -39,7 +42,8 @@ final class ArchiveSelection {
     /// - Parameters:
     ///   - ignoreFiles: the content of each `.dockerignore`, by its folder.
     ///   - wanted: paths to which the rules of the folders above them do not apply.
-    init(ignoreFiles: [String: [UInt8]], wanted: Set<String>) {
+    init(ignoreFiles: [String: [UInt8]], wanted: Set<String>, budget: IgnoreBudget) {
+        self.budget = budget
         self.ignoreFiles = ignoreFiles
         self.wanted = wanted
         for path in wanted {
@@ -68,6 +72,19 @@ final class ArchiveSelection {
         try remember(path)
         dropped[path] = false
         return false
+    }
+
+    /// Asks for a hard link's original in the next pass. Returns false if this pass has wanted it in vain.
+    func askForOriginal(_ path: String) throws -> Bool {
+        guard !wanted.contains(path) else { return false }
+        guard lackedOriginals.insert(path).inserted else { return true }
+        // The next selection holds each folder above it too.
+        var place = path
+        while !place.isEmpty {
+            try remember(place)
+            place = Self.parent(of: place)
+        }
+        return true
     }
 
     /// Returns the folder of a path; empty for the root.
@@ -103,7 +120,9 @@ final class ArchiveSelection {
         guard let bytes = ignoreFiles[folder], ruleCount < Self.mostIgnoreFiles else { return [] }
         ruleCount += 1
         let read: (String) -> [UInt8]? = { $0 == ".dockerignore" ? bytes : nil }
-        guard let context = try? BuildContext(dockerfile: "", isUpload: true, read: read) else { return [] }
+        guard let context = try? BuildContext(dockerfile: "", isUpload: true, budget: budget, read: read) else {
+            return []
+        }
         return [Rule(prefixBytes: folder.isEmpty ? 0 : folder.utf8.count + 1, context: context)]
     }
 

@@ -11,6 +11,8 @@ struct ProjectArchive {
     private static let mostPasses = 8
     /// The limit of all passes together, in unpacked bytes.
     private static let mostWorkBytes = 8 << 30
+    /// The limit of all passes and `.dockerignore` files together. 50,000 files take 10 to 60 million against 100 rules.
+    private static let mostIgnoreSteps = 500_000_000
 
     let bytes: [UInt8]
     let shownName: String
@@ -29,12 +31,17 @@ struct ProjectArchive {
             if survey?.ignoreFiles.isEmpty == true { throw unreadable(error) }
         }
         let passes = min(Self.mostPasses, Self.mostWorkBytes / max(1, survey?.workBytes ?? 1))
+        let budget = IgnoreBudget(steps: Self.mostIgnoreSteps)
         var wanted: Set<String> = []
         for _ in 0..<passes {
-            let selection = survey.map { ArchiveSelection(ignoreFiles: $0.ignoreFiles, wanted: wanted) }
+            let selection = survey.map { ArchiveSelection(ignoreFiles: $0.ignoreFiles, wanted: wanted, budget: budget) }
             var entries = whole
             if let selection { entries = try unpacking { try Archive.entries(ofUpload: bytes, chosenBy: selection) } }
-            let tree = Self.tree(of: entries, chosenBy: selection, unsent: unsent)
+            if let originals = selection?.lackedOriginals, !originals.isEmpty {
+                wanted.formUnion(originals)
+                continue
+            }
+            let tree = Self.tree(of: entries, chosenBy: selection, unsent: unsent, budget: budget)
             let outcome = Result { try reading(tree) }
             let more = tree.omissions?.wanted ?? []
             if more.isEmpty { return try outcome.get() }
@@ -47,7 +54,9 @@ struct ProjectArchive {
                 + "it does not need")
     }
 
-    private static func tree(of entries: [BundleEntry], chosenBy selection: ArchiveSelection?, unsent: [String: Bool])
+    private static func tree(
+        of entries: [BundleEntry], chosenBy selection: ArchiveSelection?, unsent: [String: Bool], budget: IgnoreBudget
+    )
         -> FileTree
     {
         var tree = FileTree(entries)
@@ -61,7 +70,9 @@ struct ProjectArchive {
         }
         missing = missing.filter { tree.contents[$0.key] == nil }
         for (path, isFolder) in missing where isFolder { tree.contents[path] = .folder }
-        if !missing.isEmpty { tree.omissions = Omissions(paths: missing, passages: selection?.passages ?? []) }
+        if !missing.isEmpty {
+            tree.omissions = Omissions(paths: missing, passages: selection?.passages ?? [], budget: budget)
+        }
         return tree
     }
 

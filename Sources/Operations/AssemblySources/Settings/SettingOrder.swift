@@ -47,7 +47,8 @@ struct SettingStep {
         inputs = given
         changedBackups = Set((order.changes.backups ?? []).map(\.component))
         if earlier == nil { changed = Set(settings.variables.map(\.inputName)) }
-        for name in names { resetInput(name) }
+        var byInput = Dictionary(settings.variables.map { ($0.inputName, $0) }) { first, _ in first }
+        for name in names { resetInput(name, setting: byInput.removeValue(forKey: name)) }
         for name in order.changes.unset ?? [] where !unset.contains(name) { remove(name, after: earlier) }
         for value in order.changes.set ?? [] {
             settings.set(value)
@@ -62,9 +63,9 @@ struct SettingStep {
         try settings.check()
     }
 
-    private mutating func resetInput(_ name: String) {
+    private mutating func resetInput(_ name: String, setting: VariableSetting?) {
         kept.variables[name] = nil
-        guard inputs[name] == nil, let setting = settings.variables.first(where: { $0.inputName == name }) else {
+        guard inputs[name] == nil, let setting else {
             reset.append(name)
             return
         }

@@ -16,8 +16,9 @@ public struct CarriedInputs: Sendable {
             let reason = given[name] == nil ? "the file has no such input" : "--input gives it too"
             throw OperationError(.invalid, "--reset-input \(name): \(reason)")
         }
+        let resetNames = Set(reset)
         for (name, value) in (earlier?.inputs ?? [:]).sorted(by: { $0.key < $1.key }) {
-            guard given[name] == nil, !reset.contains(name), let standard = outline.inputs[name] else { continue }
+            guard given[name] == nil, !resetNames.contains(name), let standard = outline.inputs[name] else { continue }
             // The first release did not note which inputs were given, so any other value than the default counts.
             guard earlier?.givenInputs?.contains(name) ?? (value != standard) else { continue }
             values[name] = value

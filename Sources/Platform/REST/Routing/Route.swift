@@ -28,7 +28,7 @@ public struct Route: Sendable {
     let produces: [String]
     let answerSchema: JSONSchema?
     let statuses: [Int]
-    let handler: @Sendable (Call) async throws -> Reply
+    var handler: @Sendable (Call) async throws -> Reply
     var bodySchema: JSONSchema?
     var details: String?
     var maxBodyBytes = Route.usualBodyBytes
@@ -143,6 +143,16 @@ public struct Route: Sendable {
 
     /// Admits limited keys that have one of these verbs. If the path has a `{name}`, it must be one of the key's assemblies.
     public func openToKeys(with verbs: [KeyLimits.Verb]) -> Route { with(\.keyVerbs, verbs) }
+
+    /// Lets `wrapper` take each call. It gets the route's own handler too.
+    package func wrapped(
+        in wrapper: @escaping @Sendable (Call, @Sendable (Call) async throws -> Reply) async throws -> Reply
+    ) -> Route {
+        let inner = handler
+        var route = self
+        route.handler = { call in try await wrapper(call, inner) }
+        return route
+    }
 
     private func with<Value>(_ field: WritableKeyPath<Route, Value>, _ value: Value) -> Route {
         var route = self

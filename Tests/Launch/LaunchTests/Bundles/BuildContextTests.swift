@@ -32,6 +32,28 @@ import Testing
         #expect(Set(try context.pack(root).files().map(\.path)) == Set(kept + [".dockerignore"]))
     }
 
+    private func uploaded(ignoring lines: [String], budget: IgnoreBudget) throws -> BuildContext {
+        let bytes = Array(lines.joined(separator: "\n").utf8)
+        return try BuildContext(dockerfile: "", isUpload: true, budget: budget) { _ in bytes }
+    }
+
+    @Test func theExceptionsOfSeveralFilesCountForOneBudget() throws {
+        let lines = (0..<1_000).map { "!keep\($0)/a" } + ["*"]
+        let budget = IgnoreBudget(steps: 15_000)
+        let first = try uploaded(ignoring: lines, budget: budget)
+        let second = try uploaded(ignoring: lines, budget: budget)
+        #expect(try first.needs("other", isFolder: true) == false)
+        #expect(throws: BundleError.self) { try second.needs("other", isFolder: true) }
+    }
+
+    @Test func aLargeProjectTakesATenthOfAnArchivesBudget() throws {
+        let lines = (0..<90).map { "build\($0)" } + (0..<10).map { "**/*.log\($0)" }
+        let context = try uploaded(ignoring: lines, budget: IgnoreBudget(steps: 50_000_000))
+        var included = 0
+        for number in 0..<50_000 where try context.includes("src/app/p\(number / 50)/f\(number).js") { included += 1 }
+        #expect(included == 50_000)
+    }
+
     private func pack(dockerfile: String = "Dockerfile") throws -> (bundle: PackedBundle, lacksGit: Bool) {
         let context = try BuildContext(dockerfile: dockerfile, isUpload: false) {
             FileManager.default.contents(atPath: "\(self.root)/app/\($0)").map(Array.init)

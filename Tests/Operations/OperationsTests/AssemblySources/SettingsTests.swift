@@ -1,4 +1,5 @@
 import Bundles
+import ComposeFile
 import Foundation
 import LaunchModel
 import SeededRandom
@@ -29,6 +30,7 @@ private func removal(_ name: String) -> SettingChanges { SettingChanges(unset: [
 private struct Project {
     var earlier: EarlierRevision?
     var notes: [SettingNote] = []
+    var warnings: [String] = []
 
     var list: SettingList? { earlier.map { SettingList($0) } }
 
@@ -73,6 +75,7 @@ private struct Project {
         let file = try KeptFile(json: loaded.source.json ?? [])
         earlier = EarlierRevision(try AssemblySpecification(json: specification.json), file: file)
         notes = loaded.settingNotes
+        warnings = loaded.warningsWithNotes
     }
 
     private static func open(_ text: String, _ files: [String: [UInt8]]) throws -> SourceFile {
@@ -84,6 +87,26 @@ private struct Project {
 private func dotenv(_ text: String) -> [String: [UInt8]] { [".env": Array(text.utf8)] }
 
 @Suite struct SettingsTests {
+    @Test func aSenderCannotSupplyKeptValues() async throws {
+        let source = try SourceFile(Array(shop().utf8), at: "compose.yaml", in: FileTree())
+        var kept = KeptValues()
+        kept.variables["TAG"] = "sent"
+        var upload = Upload(name: "shop")
+        upload.excerpt = try source.excerptToDeploy(name: "shop", inputs: [:]).excerpt
+        upload.excerpt?.compose?.kept = kept
+        let loaded = try await upload.load(resetting: [], after: nil, isEdit: false)
+        #expect(loaded.specification.component("web")?.container?.image.hasSuffix("web:latest") == true)
+    }
+
+    @Test(.timeLimit(.minutes(1))) func manyInputsToResetTakeLinearTime() throws {
+        var order = SettingOrder()
+        order.waiting = (0..<200).map { SettingChanges.Value(name: "V\($0)", component: "web", value: "a") }
+        let names = Array(repeating: "other", count: 2_000_000) + ["web-V7"]
+        let step = try SettingStep(order, inputs: [:], reset: names, after: nil, kept: KeptValues())
+        #expect(step.removed == ["web-V7"])
+        #expect(step.reset.count == 2_000_000)
+    }
+
     @Test func aSettingReachesOnlyTheComponentsThatAskForIt() throws {
         var project = Project()
         try project.deploy(shop(), files: dotenv("LOG=info"))
@@ -136,6 +159,48 @@ private func dotenv(_ text: String) -> [String: [UInt8]] { [".env": Array(text.u
             let row = try #require(project.list?.variables.first { $0.name == "LOGIN" })
             #expect(row.isSecret && row.value == nil && row.origin == .kept)
         }
+    }
+
+    @Test func aKeptInputAndItsLineAreOneRow() throws {
+        var project = Project()
+        let text =
+            "services: {web: {image: web, env_file: .env}, db: {image: db, environment: {PASSWORD: '${DB_PASSWORD}'}}}"
+        try project.deploy(text, files: dotenv("DB_PASSWORD=hunter2000"))
+        try project.deploy(text)
+        let rows = project.list?.variables.filter { $0.name == "DB_PASSWORD" }
+        #expect(rows?.map(\.components) == [["db", "web"]])
+    }
+
+    @Test func anUpdateDropsNoLineOfAMissingFile() throws {
+        var project = Project()
+        let text = "services: {web: {image: web, env_file: .env}}"
+        try project.deploy(text, files: dotenv("LOG=info\nMODE=live"), with: assign(["LOG": "debug"]))
+        try project.update(text, files: dotenv("LOG=warn\nMODE=live"))
+        #expect(project.warnings.contains("LOG (megam env) overrides .env for web"))
+        let error = try #require(throws: SourceError.self) { try project.update(text) }
+        #expect(error.description.contains("no setting replaces its MODE;"))
+        let refusal = try #require(throws: OperationError.self) { try project.change(removal("MODE")) }
+        #expect("\(refusal)".contains("run megam deploy, then unset it"))
+        try project.change(assign(["MODE": "live"]))
+        try project.update(text)
+        #expect(project.warnings.contains(".env is missing; web gets the settings instead"))
+        #expect(project.notes.isEmpty)
+        try project.deploy(text)
+        #expect(project.notes.map(\.kind) == [.missingFile])
+    }
+
+    @Test(arguments: ["env_file: .env", "environment: {URL: '${URL}'}"])
+    func aSettingWarnsOfAKeptValueThatWasMadeFromIt(use: String) throws {
+        var project = Project()
+        let text = "services: {web: {image: web, \(use)}}"
+        try project.deploy(text, files: dotenv("DB_PASSWORD=hunter2000\nURL=db/${DB_PASSWORD}"))
+        for _ in 0..<2 { try project.deploy(text) }
+        try project.change(assign(["OTHER": "x"]))
+        #expect(!project.notes.contains { $0.kind == .stale })
+        try project.change(assign(["DB_PASSWORD": "hunter2001"]))
+        #expect(project.notes.filter { $0.kind == .stale }.map(\.name) == ["DB_PASSWORD"])
+        try project.change(assign(["DB_PASSWORD": "hunter2002", "URL": "db/hunter2002"]))
+        #expect(!project.notes.contains { $0.kind == .stale })
     }
 
     @Test func aLineDoesNotSeeItsOwnKeptValue() throws {

@@ -2,13 +2,30 @@
 //
 // The gateway has the last word: it applies the whole syntax, and asks for any path that was left out wrongly.
 
-/** @typedef {{isException: boolean, names: (RegExp | null)[]}} Pattern Among the names, null stands for `**`. */
+/** @typedef {{isException: boolean, names: (string | null)[]}} Pattern Among the names, null stands for `**`. */
 
-/** @param {string} name */
-function nameMatcher(name) {
-  if (name === "**") return null;
-  const escaped = name.replace(/[$^.+(){}|\]]/g, "\\$&");
-  return new RegExp(`^${escaped.replace(/\*+/g, ".*").replace(/\?/g, ".")}$`);
+/**
+ * Matches a name against a pattern with `*` and `?`. It returns only to the last star: a regular expression would try
+ * all of them, and freeze the page.
+ * @param {string} pattern @param {string} name
+ */
+function matchesName(pattern, name) {
+  let part = 0, position = 0, afterStar = -1, starEnd = 0;
+  while (part < pattern.length || position < name.length) {
+    if (pattern[part] === "*") {
+      afterStar = ++part;
+      starEnd = position;
+    } else if (position < name.length && (pattern[part] === "?" || pattern[part] === name[position])) {
+      part++;
+      position++;
+    } else if (afterStar >= 0 && starEnd < name.length) {
+      part = afterStar;
+      position = ++starEnd;
+    } else {
+      return false;
+    }
+  }
+  return true;
 }
 
 /** @param {string} text @returns {Pattern[]} */
@@ -21,7 +38,7 @@ export function readPatterns(text) {
     if (!names.length || !isException && names.some(isSpecial)) return [];
     const spelled = names.flatMap(name => /^\*\*./.test(name) ? ["**", name.slice(1)] : [name]);
     if (spelled.at(-1) === "**") spelled.splice(-1, 0, "*");
-    return [{ isException, names: spelled.map(name => nameMatcher(isSpecial(name) ? "*" : name)) }];
+    return [{ isException, names: spelled.map(name => name === "**" ? null : isSpecial(name) ? "*" : name) }];
   });
 }
 
@@ -35,7 +52,7 @@ function follow({ names }, path) {
   const skipStars = () => places.forEach(place => names[place] === null && places.add(place + 1));
   skipStars();
   for (const name of path) {
-    places = new Set([...places].flatMap(place => names[place] === null ? [place] : names[place]?.test(name) ? [place + 1] : []));
+    places = new Set([...places].flatMap(place => names[place] === null ? [place] : matchesName(names[place] ?? "", name) ? [place + 1] : []));
     skipStars();
     if (places.has(names.length)) return "matches";
   }
