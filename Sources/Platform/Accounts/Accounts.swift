@@ -51,14 +51,15 @@ public final class Accounts: Sendable {
     }
 
     /// Returns the routes. `assemblies` names an organisation's assemblies, which keep it from being deleted.
-    /// `afterRemoval` deletes what goes with a removed organisation.
+    /// `afterRemoval` deletes what goes with a removed organisation, and `afterRevocation` ends what a key has ordered.
     public func routes(
         assemblies: @escaping @Sendable (_ organisation: String) async throws -> [String],
-        afterRemoval: @escaping @Sendable (_ organisation: String) async throws -> Void
+        afterRemoval: @escaping @Sendable (_ organisation: String) async throws -> Void,
+        afterRevocation: @escaping @Sendable (_ credentialID: String, _ revoker: Caller) async -> Void
     ) -> [Route] {
         [
             sessionRoutes, peopleRoutes, organisationRoutes(assemblies: assemblies, afterRemoval: afterRemoval),
-            memberRoutes, keyRoutes,
+            memberRoutes, keyRoutes(afterRevocation: afterRevocation),
             sshKeyRoutes, catalogueRoutes, [auditRoute, uploadRoute],
         ].flatMap { $0 }
     }

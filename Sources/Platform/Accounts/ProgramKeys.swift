@@ -6,13 +6,15 @@ let keyInPath = Parameter.path("id", "The key's id.")
 let maximumKeys: Int64 = 100
 
 extension Accounts {
-    var keyRoutes: [Route] {
+    func keyRoutes(afterRevocation: @escaping @Sendable (String, Caller) async -> Void) -> [Route] {
         [
             .json(
                 .get, "/v2/keys", "Lists the keys for programs.", parameters: [emailOfOwner] + Paging.parameters,
                 handler: listKeys),
             .json(.post, "/v2/keys", "Creates a key.", body: NewProgramKey.self, status: 201, handler: createKey),
-            .json(.delete, "/v2/keys/{id}", "Revokes a key.", parameters: [keyInPath], handler: revokeKey),
+            .json(.delete, "/v2/keys/{id}", "Revokes a key.", parameters: [keyInPath]) { call in
+                try await self.revokeKey(call, then: afterRevocation)
+            },
         ]
     }
 
@@ -56,15 +58,20 @@ extension Accounts {
         }
     }
 
-    private func revokeKey(_ call: Call) async throws -> NoContent {
+    private func revokeKey(_ call: Call, then finish: @Sendable (String, Caller) async -> Void) async throws
+        -> NoContent
+    {
         let id = call[keyInPath]
-        try await changeGrants(for: call) { sql in
+        let digests = try await changeGrants(for: call) { sql -> [String] in
             guard let key = try sql.keys(where: "key_id = \(id) AND \(sql: call.caller.ownRows)").first else {
                 throw Problem.missing(.key, nil, "you have no key with this id; megam keys lists the ids")
             }
             call.audit(subject: id, detail: "\(key.name), of \(key.email)")
+            let rows = try sql.run("SELECT digest FROM credentials WHERE key_id = \(id)")
             try sql.run("DELETE FROM credentials WHERE key_id = \(id)")
+            return try rows.map { try $0.text("digest") }
         }
+        for digest in digests { await finish(digest, call.caller) }
         return NoContent()
     }
 }

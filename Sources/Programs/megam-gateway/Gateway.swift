@@ -98,7 +98,16 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
         try await launches.removeRegistries(of: organisation)
         try await launches.removeDeployments(of: organisation)
         try await launches.forgetIncidents(of: organisation)
+    } afterRevocation: { credentialID, caller in
+        // A key must be revocable while the store is unreachable.
+        do { try await launches.cancelDeployments(ofKey: credentialID, as: caller) } catch {
+            logger.warning(
+                "cannot cancel the deployments of a revoked key; see megam deployments", metadata: ["error": "\(error)"]
+            )
+        }
     }
+
+    parts.routes = parts.routes.map(Launches.sharingReadingThreads)
 
     // The search in the analytics.
     let search = SearchRoutes(AnalyticsClient(store: client))

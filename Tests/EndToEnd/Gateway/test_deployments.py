@@ -107,6 +107,45 @@ def test_queued_deployments_run_in_order_without_a_gateway(platform: Platform) -
 
 
 @long
+def test_a_setting_queues_behind_an_open_deployment_and_a_text_does_not(platform: Platform) -> None:
+    admin, site, name = platform.admin, platform.site, platform.site.name("behind")
+    deploy(admin, text=file(), name=name).end("succeeded")
+    unset = {"unset": [{"name": "X"}]}
+    with paused(site):
+        admin.ok("POST", f"/v2/settings/{name}", json={"changes": {"set": [{"name": "X", "value": "1"}]}})
+        plan = admin.ok("POST", "/v2/deployments/plan", json={"name": name, "settings": unset})
+        assert plan["waitsFor"] == 2 and "X is not set" in plan["notes"][0]["text"]
+        admin.ok("POST", f"/v2/settings/{name}", json={"changes": unset})
+        edit = deploy(admin, text=file("b"), name=name, token="once")
+        assert deploy(admin, text=file("b"), name=name, token="once").record["number"] == 4
+        refused = admin.post("/v2/deployments", json={"text": file("c"), "name": name})
+        assert refused.status_code == 409 and "deployment 4" in refused.text
+    assert edit.end("succeeded")["revision"] == 4
+
+
+@long
+def test_a_deployment_warns_of_a_missing_door_and_of_lost_settings(platform: Platform) -> None:
+    admin, name = platform.admin, platform.site.name("warned")
+    routed = deploy(admin, text=file(ports=["http"], routes=[f"{name}.localhost"]), name=name)
+    assert "no door is up" in str(routed.end("succeeded")["warnings"]) and routed.steps[-1] == "check unknown"
+    settings = {"set": [{"name": each, "value": "1"} for each in "XY"]}
+    failed = deploy(admin, text=file(command="exit 3", ready_after="5s"), name=name, settings=settings)
+    for said in failed.end("failed")["warnings"], failed.texts:
+        assert "the settings X, Y were not kept" in str(said)
+
+
+@long
+def test_a_ninth_deployment_says_why_it_waits(platform: Platform) -> None:
+    slow = [deploy(platform.admin, text=file(ready_after="10m"), name=platform.site.name(f"turn{number}")) for number in range(9)]
+    wait_until(lambda: not slow[8].read() and "at a time" in str(slow[8].record.get("reason")), "the reason of the wait")
+    slow[0].cancel()
+    slow[8].wait_step("rollout")
+    assert "at a time" not in str(slow[8].record.get("reason"))
+    for each in slow[1:]:
+        each.cancel()
+
+
+@long
 def test_a_cancellation_takes_an_update_back_and_leaves_a_launch(platform: Platform) -> None:
     admin, site = platform.admin, platform.site
     name, slow = site.name("back"), site.name("slow")
@@ -184,6 +223,49 @@ def test_a_limited_key_keeps_its_limits(platform: Platform) -> None:
     unread.end("succeeded")
     assert first.lines and not unread.lines
     assert {each["assembly"] for each in reader.items("/v2/deployments")} == {name}
+
+    with paused(platform.site):
+        own, other = deploy(updater, text=file("d"), name=name), deploy(admin, text=file("e"), name=name)
+        assert launcher.post(f"{other.path}/cancel").status_code == 403
+        for each in admin.items("/v2/keys"):
+            if each["name"] == "update":
+                admin.ok("DELETE", f"/v2/keys/{each['id']}")
+        Followed(admin, own.record).end("cancelled")
+    other.end("succeeded")
+
+
+@long
+def test_a_limited_key_learns_little_of_waiting_settings(platform: Platform) -> None:
+    admin, site = platform.admin, platform.site
+    own, late, *others = (site.name(f"waits{n}") for n in range(21))
+    change = {"changes": {"set": [{"name": "WORD", "value": "planted"}]}}
+
+    def key(verb: str) -> Client:
+        body = {"name": f"waits-{verb}", "assemblies": [own, late], "organisation": "default", "verbs": [verb]}
+        return Client(platform.url, admin.ok("POST", "/v2/keys", json=body)["secret"])
+
+    reader, updater = key("read"), key("update")
+    try:
+        for name in own, *others:
+            admin.ok("POST", f"/v2/settings/{name}", json=change)
+        assert ["planted" in str(each.ok("GET", f"/v2/settings/{own}")) for each in (reader, updater)] == [False, True]
+        full, bare = (each.post(f"/v2/settings/{late}", json=change) for each in (admin, updater))
+        assert others[0] in full.text and others[0] not in bare.text and bare.json()["cause"]["code"] == "limit-reached"
+    finally:
+        for name in own, *others:
+            admin.post(f"/v2/settings/{name}", json={"changes": {"unset": [{"name": "WORD"}]}})
+
+
+@long
+def test_a_launch_takes_no_queue_that_was_left_while_it_waited(platform: Platform) -> None:
+    site, name = platform.site, platform.site.name("heir")
+    with paused(site):
+        waiting = deploy(platform.admin, text=file(), name=name)
+        put(site, f"/app/{name}/queues/jobs/left", {})
+    try:
+        assert waiting.end("failed")["reason"]["refusal"]["code"] == "name-taken"
+    finally:
+        delete(site, f"/app/{name}/")
 
 
 @long

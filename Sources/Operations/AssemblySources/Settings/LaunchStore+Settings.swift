@@ -8,7 +8,7 @@ import Operations
 extension LaunchStore {
     /// Lists the variables of an organisation's assembly, or those that wait for its launch. It has no secret's value.
     public func settingList(of name: String, organisation: String) async throws -> SettingList {
-        try Self.check(name, organisation)
+        try Self.requireSound(name: name, organisation: organisation)
         let assembly = Assembly(name, in: try await inventory(Assembly.ranges(name)))
         if let assembly, (assembly.organisation ?? Ownership.standard) == organisation {
             var earlier = try await EarlierRevision(assembly, in: self)
@@ -43,29 +43,36 @@ extension LaunchStore {
     }
 
     /// Changes the variables that wait for a launch. It throws the cause `changed` if the name is launched.
-    public func storeWaiting(_ changes: SettingChanges, of name: String, organisation: String) async throws
+    ///
+    /// - Parameter namesOthers: whether a refusal may name the organisation's other assemblies.
+    public func storeWaiting(_ changes: SettingChanges, of name: String, organisation: String, namesOthers: Bool)
+        async throws
         -> [SettingNote]
     {
         let key = Keys.waitingSettings(of: name, in: organisation)
         while true {
-            let change = try await changeWaiting(changes, of: name, organisation: organisation)
+            let change = try await changeWaiting(
+                changes, of: name, organisation: organisation, namesOthers: namesOthers)
             let record = WaitingSettings(variables: change.variables, time: .now, by: caller)
             let write: Transaction.Operation = record.variables.isEmpty ? .delete(.key(key)) : .put(key, record.json)
             if try await client.change(Transaction.if(change.compares).then(write)).succeeded { return change.notes }
         }
     }
 
-    /// Returns the notes of ``storeWaiting(_:of:organisation:)``, and writes nothing.
-    public func previewWaiting(_ changes: SettingChanges, of name: String, organisation: String) async throws
+    /// Returns the notes of ``storeWaiting(_:of:organisation:namesOthers:)``, and writes nothing.
+    public func previewWaiting(_ changes: SettingChanges, of name: String, organisation: String, namesOthers: Bool)
+        async throws
         -> [SettingNote]
     {
-        try await changeWaiting(changes, of: name, organisation: organisation).notes
+        try await changeWaiting(changes, of: name, organisation: organisation, namesOthers: namesOthers).notes
     }
 
-    private func changeWaiting(_ changes: SettingChanges, of name: String, organisation: String) async throws -> (
-        variables: [SettingChanges.Value], notes: [SettingNote], compares: [Transaction.Compare]
-    ) {
-        try Self.check(name, organisation)
+    private func changeWaiting(_ changes: SettingChanges, of name: String, organisation: String, namesOthers: Bool)
+        async throws -> (
+            variables: [SettingChanges.Value], notes: [SettingNote], compares: [Transaction.Compare]
+        )
+    {
+        try Self.requireSound(name: name, organisation: organisation)
         guard changes.backups?.isEmpty != false, changes.unsetBackups?.isEmpty != false else {
             throw OperationError.field("backups", "\(name) is not launched; deploy it first")
         }
@@ -84,9 +91,10 @@ extension LaunchStore {
         let most = WaitingSettings.maximumPerOrganisation
         if order.waiting.isEmpty, !step.settings.isEmpty, others.kvs.count >= most {
             let names = others.kvs.map { String($0.keyText.dropFirst(prefix.count)) }.joined(separator: ", ")
+            let list = namesOthers ? ": \(names)" : ""
             throw OperationError(
                 .refused,
-                "variables wait for \(most) assemblies already: \(names); deploy one, or unset its variables",
+                "variables wait for \(most) assemblies already\(list); deploy one, or unset its variables",
                 cause: .init(.limitReached, .setting))
         }
         var notes = step.unset.map { SettingNote(.removed, name: $0.name, text: "\($0.name) is removed") }
@@ -103,7 +111,8 @@ extension LaunchStore {
         return (step.settings.waiting, notes, compares)
     }
 
-    private static func check(_ name: String, _ organisation: String) throws {
+    /// Throws unless the names can be parts of a key.
+    package static func requireSound(name: String, organisation: String) throws {
         if let complaint = Names.complaint(about: name) { throw OperationError.field("name", complaint) }
         if let complaint = Names.complaint(about: organisation) {
             throw OperationError.field("organisation", complaint)

@@ -1,3 +1,4 @@
+import AdmissionReader
 import AgentCalls
 import AssemblySources
 import Deployments
@@ -5,6 +6,7 @@ import Engine
 import EtcdClient
 import LaunchModel
 import Operations
+import Planning
 import Refusals
 
 /// Turns a deployment's order into a revision, by the same calls as `megam launch` and `megam update`.
@@ -76,7 +78,9 @@ struct RevisionWriter {
         }
         transcript.hide(values: order.secrets(of: [current?.specification]))
         try order.rights?.requireVerb(launching: current == nil, name)
-        let loaded = try await order.revision.load(name: name, organisation: organisation, after: current, in: store)
+        let loaded = try await ReadingThreads.acting(for: organisation) {
+            try await order.revision.load(name: name, organisation: organisation, after: current, in: store)
+        }
         transcript.hide(values: order.secrets(of: [loaded.specification]))
         try order.rights?.requireProviders(of: loaded.specification, in: organisation, after: current?.specification)
 
@@ -183,7 +187,7 @@ struct RevisionWriter {
         return try await BundleUpload(client).send(loaded.bundles)
     }
 
-    /// A launch takes over the volumes and queues that its name has left. The gateway has checked those of the time when
+    /// A launch takes over the volumes and keys that its name has left. The gateway has checked those of the time when
     /// the deployment was stored, but another organisation may have launched and destroyed the name since.
     private func requireNoNewForeignData() async throws {
         let (name, client) = (journal.id.assembly, journal.leading.client)
@@ -198,12 +202,21 @@ struct RevisionWriter {
         }
         guard launchers.isSubset(of: [journal.id.organisation]) else { throw OperationError.takenElsewhere(name) }
         guard launchers.isEmpty else { return }
-        // The engine drops old requests. Without one, a younger volume may be anybody's.
+        // The engine drops old requests. Without one, younger data may be anybody's.
         younger.keysOnly = true
         for key in try await client.get(.prefix(Keys.volumes), options: younger).kvs {
             guard case .volume(_, let volume)? = StoreKey(key: key.key), volume.instance.assembly == name else {
                 continue
             }
+            throw OperationError.takenElsewhere(name)
+        }
+        // Stored secrets name their organisation. In an open cluster anybody may write the keys outside the queues.
+        let prefix = Keys.application(name)
+        let keys = try await client.get(.prefix(prefix), options: younger).kvs.map(\.keyText)
+        let left = keys.filter { !$0.hasPrefix(prefix + "secrets/") }
+        if left.isEmpty { return }
+        let isSecure = try await client.admissions(withRoles: false).isEnforced
+        if isSecure || left.contains(where: { $0.hasPrefix(prefix + "queues/") }) {
             throw OperationError.takenElsewhere(name)
         }
     }

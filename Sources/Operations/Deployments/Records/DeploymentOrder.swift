@@ -9,6 +9,8 @@ public struct DeploymentOrder: Record {
         public var mayUpdate: Bool
         /// The assemblies, as `ORGANISATION/NAME`, that the revision may newly bind or read archives of; nil for all.
         public var providers: [String]?
+        /// The gateway's name for the key, by which its revocation finds this order.
+        public var credentialID: String?
 
         public init(mayLaunch: Bool, mayUpdate: Bool, providers: [String]?) {
             self.mayLaunch = mayLaunch

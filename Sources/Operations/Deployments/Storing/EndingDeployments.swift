@@ -7,6 +7,11 @@ import Refusals
 extension LaunchStore {
     /// Orders the end of a deployment. A queued one ends at once, and the engine ends a running one.
     public func orderCancellation(of id: DeploymentID) async throws -> Deployment {
+        try await orderCancellation(of: id, rights: nil)
+    }
+
+    /// - Parameter rights: those of a limited key. It needs `update` for an update, whose end may be a rollback.
+    package func orderCancellation(of id: DeploymentID, rights: DeploymentOrder.Rights?) async throws -> Deployment {
         try id.requireSound()
         while true {
             let key = try await client.get(.key(id.key)).first
@@ -18,6 +23,7 @@ extension LaunchStore {
                     "deployment \(id.number) of \(id.assembly) has ended already (\(deployment.state.rawValue))",
                     cause: RefusalCause(.conflict, .deployment, "\(id.number)"))
             }
+            if !deployment.isLaunch { try rights?.requireVerb(launching: false, id.assembly) }
             if deployment.cancellation != nil { return deployment }
             deployment.cancellation = Deployment.Cancellation(time: .now, by: caller)
             deployment.cancellation?.verified = verified
@@ -26,6 +32,20 @@ extension LaunchStore {
                 deployment.logBytes = 0
             }
             if try await client.change(deployment.replacing(stored)).succeeded { return deployment }
+        }
+    }
+
+    /// Cancels the deployments of a revoked key that have written no revision yet.
+    package func cancelDeployments(ofKey credentialID: String) async throws {
+        for deployment in try await storedDeployments(of: nil, in: nil) {
+            guard !deployment.hasEnded, deployment.revision == nil,
+                let stored = try await client.get(.key(deployment.id.orderKey)).first,
+                let order = try? DeploymentOrder(json: stored.value), order.rights?.credentialID == credentialID
+            else { continue }
+            do { _ = try await orderCancellation(of: deployment.id) } catch let error as OperationError {
+                // It may have ended meanwhile.
+                guard error.cause.code == .conflict || error.cause.code == .notFound else { throw error }
+            }
         }
     }
 
@@ -51,6 +71,9 @@ extension LaunchStore {
 }
 
 extension Deployment {
+    /// Whether it has launched its assembly, or has met no launch so far.
+    var isLaunch: Bool { revision == nil ? launch == nil : revision == 1 && changed != false }
+
     /// Returns the operations that store this record. They delete the order as soon as it is not needed, because it has secrets.
     package func operations(replacing stored: Stored<Deployment>) -> [Transaction.Operation] {
         var operations: [Transaction.Operation] = [.put(id.key, fitted.json(keepingUnknownFieldsOf: stored.bytes))]

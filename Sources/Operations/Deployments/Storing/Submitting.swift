@@ -22,12 +22,15 @@ extension LaunchStore {
         let order = try DeploymentOrder(given, rights: rights).checked(for: name, in: organisation)
         let current = try await launch(named: name, in: organisation)
         if current == nil, order.revision.excerpt == nil, let changes = order.revision.settings {
-            let notes = try await previewWaiting(changes, of: name, organisation: organisation)
+            let notes = try await previewWaiting(
+                changes, of: name, organisation: organisation, namesOthers: rights?.providers == nil)
             return DeploymentPlan(organisation: organisation, plan: nil, notes: notes)
         }
         try await requireEngine(with: .deployments, for: "a deployment")
         let earlier = try await storedDeployments(of: name, in: organisation).first { !$0.hasEnded }
-        return try await preview(order, of: name, in: organisation, replacing: current, behind: earlier).answer
+        var answer = try await preview(order, of: name, in: organisation, replacing: current, behind: earlier).answer
+        answer.waitsFor = earlier?.number
+        return answer
     }
 
     /// Stores a deployment, which the leading engine then carries out. A refused one stores nothing.
@@ -52,7 +55,8 @@ extension LaunchStore {
         let resolved = order.revision.settings ?? changes
         if try await launch(named: name, in: organisation) == nil {
             do {
-                let notes = try await storeWaiting(resolved, of: name, organisation: organisation)
+                let notes = try await storeWaiting(
+                    resolved, of: name, organisation: organisation, namesOthers: rights?.providers == nil)
                 return SettingsChanged(deployment: nil, notes: notes)
             } catch let error as OperationError where error.cause.code == .changed {
                 if try await launch(named: name, in: organisation) == nil { throw error }
@@ -96,7 +100,7 @@ extension LaunchStore {
         var source = source
         source.fileName = source.fileName?.split(separator: "/").last.map { String($0).cut(toBytes: 255) }
         source.settings = order.revision.settings.map { changes in
-            changes.names.prefix(20).map { $0.cut(toBytes: 128) }
+            changes.names.prefix(Deployment.Source.mostSettings).map { $0.cut(toBytes: 128) }
         }
         let id = DeploymentID(organisation: organisation, assembly: name, number: 1)
         var deployment = Deployment(id, source: source, time: .now, by: caller)
@@ -135,6 +139,13 @@ extension LaunchStore {
         }
     }
 
+    /// Returns the text of an error that an earlier deployment may remove, by bringing a value or a setting.
+    private static func passingFault(in error: any Error) -> String? {
+        if let faults = error as? SourceError { return faults.errors.first?.message ?? "" }
+        guard let refusal = error as? OperationError, refusal.cause.subject == .setting else { return nil }
+        return refusal.cause.code == .notFound || refusal.cause.code == .conflict ? refusal.description : nil
+    }
+
     /// - Parameter earlier: an open deployment that comes first. It may bring a value that is missing now.
     private func preview(
         _ order: DeploymentOrder, of name: String, in organisation: String, replacing current: Assembly?,
@@ -150,9 +161,9 @@ extension LaunchStore {
         let loaded: LoadedAssembly
         do {
             loaded = try await order.revision.load(name: name, organisation: organisation, after: current, in: self)
-        } catch let error as SourceError {
-            guard let earlier else { throw error }
-            let fault = order.redaction(of: [current?.specification]).hide(error.errors.first?.message ?? "")
+        } catch {
+            guard let earlier, let message = Self.passingFault(in: error) else { throw error }
+            let fault = order.redaction(of: [current?.specification]).hide(message)
             let text = "this fails unless deployment \(earlier.number), which comes first, changes that: \(fault)"
             let note = SettingNote(.other, text: text)
             return Preview(answer: DeploymentPlan(organisation: organisation, plan: nil, notes: [note]))
@@ -190,13 +201,6 @@ extension DeploymentLimits {
 }
 
 extension OperationError {
-    /// The refusal of a name whose assembly or data another organisation has.
-    package static func takenElsewhere(_ name: String) -> OperationError {
-        OperationError(
-            .refused, "the name \(name) is taken in another organisation; use that organisation, or another name",
-            cause: RefusalCause(.nameTaken, .assembly, name))
-    }
-
     fileprivate func hiding(_ redaction: Redaction) -> OperationError {
         var shown = self
         shown.description = redaction.hide(description)

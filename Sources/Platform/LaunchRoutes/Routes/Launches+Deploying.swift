@@ -146,24 +146,39 @@ extension Launches {
         }
         let redaction = grant.redaction(in: grant.snapshot, and: secrets)
         let reading: Excerpt.Reading = try await explaining(hiding: redaction) {
-            try await readExcerpt(of: upload, for: grant)
+            try await readExcerpt(of: upload, for: grant, token: request.token)
         }
         order.excerpt = reading.excerpt
         return Intent(grant: grant, order: order, reading: reading, secrets: secrets)
     }
 
     /// An archive brings all its files. A text is read among the files that are kept with the current revision.
-    private func readExcerpt(of upload: Upload, for grant: Grant) async throws -> Excerpt.Reading {
+    private func readExcerpt(of upload: Upload, for grant: Grant, token: String?) async throws -> Excerpt.Reading {
         guard upload.text != nil, let assembly = Assembly(grant.name, in: grant.snapshot.inventory) else {
             return try await upload.excerptToDeploy(among: nil)
         }
+        try await requireNoNewerFiles(than: assembly.specification.revisionNumber, for: grant, token: token)
         var earlier = try await EarlierRevision(assembly, in: grant.store)
         await earlier.fetchPackedFiles(BundleDownload(client).fetch)
         return try await upload.excerptToDeploy(among: earlier)
     }
 
+    /// Refuses a text while an open deployment brings files. The text would carry this revision's, and so undo those.
+    private func requireNoNewerFiles(than revision: Int, for grant: Grant, token: String?) async throws {
+        let stored = try await grant.store.storedDeployments(of: grant.name, in: grant.organisation)
+        // A repeated call finds its deployment, and stores nothing.
+        if let token, stored.contains(where: { $0.token == token }) { return }
+        let open = stored.filter { !$0.hasEnded && $0.source.kind != .settings }
+        guard let earlier = open.first(where: { ($0.revision ?? Int.max) > revision }) else { return }
+        throw OperationError(
+            .refused,
+            "deployment \(earlier.number) of \(grant.name) brings a new file, which this text would undo; "
+                + "wait for it or cancel it, and edit the file then",
+            cause: .init(.conflict, .deployment, "\(earlier.number)"))
+    }
+
     /// Answers a refusal by the limits of a key with 403, as the other routes do.
-    private func forbidding<Value>(_ body: () async throws -> Value) async throws -> Value {
+    func forbidding<Value>(_ body: () async throws -> Value) async throws -> Value {
         do { return try await body() } catch let error as OperationError where error.cause.code == .forbidden {
             throw Problem.forbidden(error.description)
         }
@@ -172,11 +187,13 @@ extension Launches {
 
 extension Caller {
     /// The limits of the caller's key, for the engine; nil without any.
-    fileprivate var deploymentRights: DeploymentOrder.Rights? {
+    var deploymentRights: DeploymentOrder.Rights? {
         guard let limits else { return nil }
         let covered: [String] = limits.organisations.map { "\($0.value)/\($0.key)" }.sorted()
-        return DeploymentOrder.Rights(
+        var rights = DeploymentOrder.Rights(
             mayLaunch: limits.verbs?.contains(.launch) ?? true, mayUpdate: limits.verbs?.contains(.update) ?? true,
             providers: limits.assemblies == nil ? nil : covered)
+        rights.credentialID = credentialID
+        return rights
     }
 }

@@ -38,6 +38,11 @@ extension Launches {
         try await explaining { try await LaunchStore(client: client).removeDeployments(of: organisation) }
     }
 
+    /// Cancels the deployments of a revoked limited key that have written no revision yet.
+    public func cancelDeployments(ofKey credentialID: String, as caller: Caller) async throws {
+        try await store(as: caller).cancelDeployments(ofKey: credentialID)
+    }
+
     private func listDeployments(_ call: Call) async throws -> Listing<Deployment> {
         let (caller, name) = (call.caller, call[Parameters.assembly])
         var organisations: [String?] = caller.isAdmin ? [nil] : caller.roles.keys.map { Optional($0) }
@@ -84,7 +89,9 @@ extension Launches {
         try call.caller.require(.operator, in: id.organisation)
         let redaction = try await snapshot().redaction(ofDeployment: id)
         let deployment: Deployment = try await explaining {
-            try await store(as: call.caller).orderCancellation(of: id)
+            try await forbidding {
+                try await store(as: call.caller).orderCancellation(of: id, rights: call.caller.deploymentRights)
+            }
         }
         return try redaction.hide(in: deployment)
     }

@@ -41,8 +41,9 @@ extension Launches {
         var list: SettingList = try await explaining {
             try await LaunchStore(client: client).settingList(of: name, organisation: organisation)
         }
+        let keyMayDeploy = caller.limits?.verbs?.contains(where: { $0 == .launch || $0 == .update }) ?? true
         // The file that is still to come may declare any of them secret.
-        if !caller.may(.operator, in: organisation) {
+        if !caller.may(.operator, in: organisation) || !keyMayDeploy {
             for index in list.variables.indices { list.variables[index].value = nil }
         }
         return list
