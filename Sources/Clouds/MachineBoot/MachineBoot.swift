@@ -152,8 +152,10 @@ package actor MachineBoot {
         }
         if isNew { logger.info("serving the packages", metadata: ["folder": "\(folder.path)", "listen": "\(own)"]) }
         var addresses = [own]
-        for voter in voters where !addresses.contains(where: { $0.host == voter.host }) {
-            addresses.append(HostAndPort(host: voter.host, port: PackageServer.standardPort))
+        // An engine and a gateway on one machine serve the same folder. Firewalls admit only the one at the standard port.
+        for candidate in [host] + voters.map(\.host) {
+            let address = HostAndPort(host: candidate, port: PackageServer.standardPort)
+            if !addresses.contains(address) { addresses.append(address) }
         }
         return .engines(addresses)
     }

@@ -38,6 +38,8 @@ final class PackageServer: RPCLoopService, Sendable {
     }
 
     /// Serves until the process ends, and returns the port. That is a free one if the standard port is taken.
+    ///
+    /// It then also opens the standard port as soon as that is free, because its holder may have served for both.
     static func listen(at host: String, serving folder: PackageFolder) async throws -> Int {
         let service = PackageServer(folder: folder.path)
         var options = RPCServerOptions()
@@ -47,7 +49,13 @@ final class PackageServer: RPCLoopService, Sendable {
         options.prepareTransport = { try service.admit($0) }
         let server = try await RPCServer(group: group, methods: [], options: options) { _ in service }
         if (try? await server.listen(host: host, port: standardPort)) != nil { return standardPort }
-        return try await server.listen(host: host, port: 0).port ?? 0
+        let port = try await server.listen(host: host, port: 0).port ?? 0
+        Task.detached {
+            while (try? await Task.sleep(for: .seconds(5))) != nil {
+                if (try? await server.listen(host: host, port: standardPort)) != nil { return }
+            }
+        }
+        return port
     }
 
     private func admit(_ channel: any Channel) throws {

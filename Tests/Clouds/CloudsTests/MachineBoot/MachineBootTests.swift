@@ -103,6 +103,9 @@ import Trust
             #expect(data.ticket == nil && config.keys == ["key of @admins", "key of default", "key of acme"])
             #expect(try await scene.run(config.script).succeeded)
             #expect(scene.read("input").hasPrefix("127.0.0.1:"))
+            // A second process on this machine finds the standard port taken, and names it beside its own.
+            let second = try await boot.userData(for: machine("p-2"), joinSeconds: 60, by: client)
+            #expect(try CloudConfig.read(second.text).script.contains("http://127.0.0.1:2391/"))
             #expect(scene.read("calls").contains("disk=ssd,megam.pool=web,megam.reserved-for=shop.vm.0"))
             try await boot.release("p-1", by: client)
         }
