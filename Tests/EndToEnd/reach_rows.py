@@ -81,7 +81,7 @@ NO_PLACE = {
     "ImageBuildNamedContext": "component name",
     "ImportPiece": "data offset",
     "JobSchedule": "cron timeZone",
-    "KeptValues": "lines missingFiles secretFiles secretNames variables",
+    "KeptValues": "lines madeFrom missingFiles secretFiles secretNames variables",
     "LaunchesDeletionOrder": "directories",
     "LaunchesLogOrder": "since subject tail",
     "LaunchesMessageChoice": "group position",

@@ -46,7 +46,7 @@ extension Translator {
             outside.variables[name] = found
             outside.toKeep.variables[name] = found.value
             if variables.usesOthers(name) { outside.toKeep.secretNames.append(name) }
-            outside.toKeep.recordUse(of: variables.including(namedBy: [name]), by: name)
+            outside.toKeep.recordUse(of: variables.namesUsed(by: name), by: name)
             guard found.source == .kept, keptSecretNames.contains(name) else { continue }
             variables.inputs[name]?.isSecret = true
         }
@@ -55,11 +55,7 @@ extension Translator {
         outside.toKeep.variables.merge(variables.keptInUse) { own, _ in own }
         let secretNames = around.kept.secretNames.filter(outside.inUse.has)
         outside.inUse.secretNames = secretNames
-        for (name, others) in (around.kept.madeFrom ?? [:]).sorted(by: { $0.key < $1.key }) {
-            guard outside.inUse.has(name) else { continue }
-            outside.inUse.recordUse(of: Set(others), by: name)
-            outside.toKeep.recordUse(of: Set(others), by: name)
-        }
+        carryUsesOfKeptValues()
         outside.inUse.missingFiles.sort()
         outside.toKeep.secretNames = Set(outside.toKeep.secretNames + secretNames).sorted()
         outside.toKeep.missingFiles = outside.inUse.missingFiles
@@ -67,6 +63,19 @@ extension Translator {
             for name in variables.including(namedBy: names(in: service, form: forms[service.component])) {
                 use.users[name, default: []].insert(service.component)
             }
+        }
+    }
+
+    /// Carries over the names from which the kept values were made, directly or through other variables.
+    private func carryUsesOfKeptValues() {
+        var uses = around.kept.madeFrom ?? [:]
+        var waiting: [String] = Array(outside.inUse.variables.keys)
+        for lines in outside.inUse.lines.values { waiting += lines.keys }
+        while let name = waiting.popLast() {
+            guard let others = uses.removeValue(forKey: name) else { continue }
+            outside.inUse.recordUse(of: others, by: name)
+            outside.toKeep.recordUse(of: others, by: name)
+            waiting += others
         }
     }
 

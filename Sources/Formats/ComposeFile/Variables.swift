@@ -70,6 +70,9 @@ final class Variables {
     /// Whether a variable's line in `.env` uses another variable.
     func usesOthers(_ name: String) -> Bool { dotenv[name]?.names.isEmpty == false }
 
+    /// Returns the variables that a variable's line in `.env` names.
+    func namesUsed(by name: String) -> [String] { dotenv[name]?.names ?? [] }
+
     /// Returns these variables, and those that their lines in `.env` use.
     func including(namedBy names: [String]) -> Set<String> {
         var waiting = names

@@ -45,6 +45,12 @@ public struct LoadedAssembly: Sendable {
 
     public init(specification: AssemblySpecification) { self.specification = specification }
 
+    /// The warnings of `update` and `plan`. Their answers have no notes, so those that may surprise are added.
+    public var warningsWithNotes: [String] {
+        let kinds: [SettingNote.Kind] = [.overridesVariable, .overridesBackup, .unused, .stale, .missingFile]
+        return warnings + settingNotes.filter { kinds.contains($0.kind) }.map(\.text)
+    }
+
     /// The argument for `LaunchStore.launch` and `update`.
     public var source: RevisionSource {
         var source = RevisionSource(json: file?.json, basis: basis, keepsChanges: keepsChanges)

@@ -28,13 +28,21 @@ public struct EarlierRevision: Sendable {
             assembly.specification, file: try await store.source(of: assembly).flatMap { try? KeptFile(json: $0) })
     }
 
+    /// Returns the revision for an update that brings all its files.
+    ///
+    /// Settings let a required file be missing. Only then is the kept file read, which shows what would be lost.
+    public static func forUpdate(of assembly: Assembly, in store: LaunchStore) async throws -> Self {
+        if assembly.specification.settings == nil { return Self(assembly.specification) }
+        return try await Self(assembly, in: store)
+    }
+
     /// Returns the kept file.
     public func requireFile() throws(OperationError) -> KeptFile {
         if let file { return file }
         throw OperationError(
             .refused,
             "the file of revision \(specification.revisionNumber) of \(specification.name) is not kept; "
-                + "give it once with megam update FILE")
+                + "give it once with megam deploy")
     }
 
     /// Gets a template's large artifacts out of the revision's bundles. A failure counts only if an artifact is read.

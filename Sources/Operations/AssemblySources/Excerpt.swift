@@ -157,7 +157,7 @@ extension SourceFile {
             if received?.compose?.absent != nil { throw BundleError(Self.adviceOnUnsent(shown)) }
             throw BundleError(
                 isKept
-                    ? "\(shown) is not among the assembly's files; run megam update FILE from its folder, or send an archive"
+                    ? "\(shown) is not among the assembly's files; run megam deploy in its folder, or send an archive"
                     : "megam could not find these files without the secret inputs; give those again by --input")
         }
         recorder?.bundles.withLock { $0[path] = bundle }

@@ -157,7 +157,7 @@ extension SourceFile {
     /// Returns the path of the compose file in a folder; nil if it has none.
     static func composePath(in folder: String, exists: (String) -> Bool) -> String? {
         let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
-        guard !["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: exists) else { return nil }
+        guard !hasTemplateMetadata(exists: exists) else { return nil }
         return ComposeFile.usualNames.first(where: exists).map { prefix + $0 }
     }
 

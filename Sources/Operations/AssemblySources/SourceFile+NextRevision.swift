@@ -32,6 +32,11 @@ extension SourceFile {
             loaded.generated.reset = step.removed.union(reset)
             loaded.waitingSettings = settingOrder.waitingRecord
             loaded.settingNotes = try SettingReport(loaded, outline: outline).notes(about: step)
+            if let earlier, settingOrder.deployment == nil, !isKept {
+                try loaded.requireValuesOfMissingFiles(after: earlier, file: shownName)
+            }
+            loaded.reportMissingFiles(after: earlier)
+            if let earlier { loaded.reportStaleValues(in: step, after: earlier.specification) }
             if isKept, let earlier, let file = earlier.file {
                 try loaded.follow(file, of: earlier, isEdit: isEdit, warnings: carried.warnings)
             } else {

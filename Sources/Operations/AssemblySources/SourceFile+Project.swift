@@ -26,15 +26,24 @@ extension SourceFile {
         Disk.isFolder(folder) && (projectFile(among: Disk.files(in: folder)) != nil || exists(at: folder))
     }
 
+    /// Returns the folder whose project a path means: the path itself, or the folder of a project's file.
+    ///
+    /// It is nil for any other file, because a folder may hold the files of unrelated assemblies.
+    public static func projectFolder(of path: String) -> String? {
+        guard path != "-" else { return nil }
+        if Disk.isFolder(path) { return path }
+        let (prefix, name) = split(path)
+        let folder = prefix.isEmpty ? "." : prefix
+        return projectFile(among: Disk.files(in: folder)) == name ? folder : nil
+    }
+
     /// Returns the name of the project's file, which may be a Dockerfile.
     ///
     /// It is nil for an unpacked CSAR, and if no file or several could be meant.
     static func projectFile(among files: TemplateFiles) -> String? {
-        guard !["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: files.exists) else { return nil }
+        guard !hasTemplateMetadata(exists: files.exists) else { return nil }
         if let compose = ComposeFile.usualNames.first(where: files.exists) { return compose }
-        let names: [String] = files.list("").filter { name in
-            !name.hasPrefix(".") && [".yaml", ".yml"].contains(where: name.lowercased().hasSuffix)
-        }
+        let names = yamlNames(among: files)
         if names.count > 1, let own = ownNames.first(where: files.exists) { return own }
         guard names.count <= mostCandidates else { return nil }
         var meant: [String] = []
@@ -47,6 +56,18 @@ extension SourceFile {
         }
         guard meant.isEmpty else { return meant.count == 1 ? meant.first : nil }
         return files.exists(ImpliedCompose.dockerfile) ? ImpliedCompose.dockerfile : nil
+    }
+
+    /// Whether a folder is an unpacked CSAR.
+    static func hasTemplateMetadata(exists: (String) -> Bool) -> Bool {
+        ["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: exists)
+    }
+
+    /// Returns the YAML files at the top of a folder, without the hidden ones.
+    static func yamlNames(among files: TemplateFiles) -> [String] {
+        files.list("").filter { name in
+            !name.hasPrefix(".") && [".yaml", ".yml"].contains(where: name.lowercased().hasSuffix)
+        }
     }
 
     /// A broken file counts too, so that its error is shown and the Dockerfile is not deployed in its place.

@@ -16,10 +16,8 @@ extension SourceFile {
     init(archive bytes: [UInt8], unpacked tree: FileTree, shown: String, entry: String?) throws {
         let wrapper = tree.wrapper
         let files = tree.templateFiles(in: wrapper)
-        let hasMetadata = ["TOSCA-Metadata/TOSCA.meta", "TOSCA.meta"].contains(where: files.exists)
-        let names = files.list("").filter {
-            !$0.hasPrefix(".") && [".yaml", ".yml"].contains(where: $0.lowercased().hasSuffix)
-        }
+        let hasMetadata = Self.hasTemplateMetadata(exists: files.exists)
+        let names = Self.yamlNames(among: files)
         let usual = entry == nil ? Self.composePath(in: "", exists: files.exists) : nil
         let entry = entry ?? usual ?? Self.projectFile(among: files)
         guard entry != nil || hasMetadata || names.count == 1 else {

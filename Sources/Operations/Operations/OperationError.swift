@@ -72,6 +72,13 @@ public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringCo
         if isChange, error.mayHaveBeenExecuted, kind != .tooLarge { cause.mayHaveBeenDone = true }
     }
 
+    /// The refusal of a name whose assembly or data another organisation has.
+    package static func takenElsewhere(_ name: String) -> OperationError {
+        OperationError(
+            .refused, "the name \(name) is taken in another organisation; use that organisation, or another name",
+            cause: RefusalCause(.nameTaken, .assembly, name))
+    }
+
     /// Returns the error for a wrong value of a field.
     package static func field(_ name: String, _ complaint: String) -> Self {
         Self(.invalid, "\(name): \(complaint)", cause: .init(.invalid, .field, name))

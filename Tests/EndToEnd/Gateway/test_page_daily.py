@@ -77,6 +77,8 @@ def test_a_variable_is_set_beside_the_file_and_rolled_back(page: Browser, platfo
     apply(page, 2)
     assert platform.admin.ok("GET", "/v2/assemblies/notes/file")["text"] == NOTES
     page.see("from a setting; overrides the file", "td")
+    settings = platform.admin.ok("GET", "/v2/settings/notes")["variables"]
+    assert [each.get("component") for each in settings if each["name"] == "WORD"] == ["web"]
 
     page.press("Log")
     page.see("GET /?alive", ".log")

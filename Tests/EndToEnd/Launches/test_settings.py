@@ -60,7 +60,8 @@ def test_a_setting_outlasts_the_file_until_it_is_unset(platform: Platform, megam
     assert "hunter2000" not in megam("env set KEY --secret", typed="hunter2000\n").text
     assert megam(f"exec {name}.web.0 -n -- sh -c 'test $KEY$LOG = hunter2000debug && echo same'").out.strip() == "same"
     assert "LOG (megam env) overrides" in megam("deploy --plan").text
-    megam("update megam.yaml")
+    assert "LOG (megam env) overrides" in megam("plan megam.yaml").text
+    assert "LOG (megam env) overrides" in megam("update megam.yaml").text
     assert variables(site, name)["web"] == {"KEY": "hunter2000", "LOG": "debug"}
     table = megam("env list").out
     assert "megam env (overrides the file)" in table and "(secret)" in table and "hunter2000" not in table
@@ -77,6 +78,32 @@ def test_a_setting_that_breaks_the_assembly_is_no_success(platform: Platform, pr
     megam.write({"megam.yaml": f"name: {name}\ncomponents:\n  web: {web}\n"})
     megam("deploy")
     assert "deployed" not in megam("env set BREAK=1", expect=3).out
+
+
+@pytest.mark.long("launches")
+def test_the_engines_rollback_takes_a_setting_back(platform: Platform, processes: Processes) -> None:
+    megam, name = laptop("gateway", platform, processes), platform.site.name("undone")
+    web = "{command: [sh, -c, 'test $MODE = good && exec sleep 600'], ready-after: 500ms, update: {healthy-within: 10s}}"
+    megam.write({"megam.yaml": f"name: {name}\ncomponents:\n  web: {web}\n"})
+    megam("env set MODE=good")
+    megam("deploy")
+    assert "it was rolled back to revision 1" in megam("env set MODE=bad EXTRA=1", expect=3).err
+    rows = listed(megam, name)
+    assert list(rows) == ["MODE"] and (rows["MODE"]["value"], rows["MODE"]["origin"]) == ("good", "setting")
+    assert megam(f"exec {name}.web.0 -n -- sh -c 'echo $MODE$EXTRA'").out.strip() == "good"
+    megam("deploy")
+    assert variables(platform.site, name)["web"] == {"MODE": "good"}
+
+
+def test_a_setting_does_not_let_an_update_drop_a_file(platform: Platform, megam: Laptop) -> None:
+    name = platform.site.name("dropped")
+    megam.write({"compose.yaml": f"name: {name}\n{IDLE}", ".env": "DB_PASSWORD=hunter2000\nURL=db/${DB_PASSWORD}\n"})
+    megam("deploy")
+    megam("env set DB_PASSWORD=hunter2001")
+    (megam.home / ".env").unlink()
+    assert "no setting replaces its URL" in megam("update .", expect=2).err
+    megam("deploy")
+    assert "URL is kept as it was made from the earlier DB_PASSWORD" in megam("env set DB_PASSWORD=hunter2002").err
 
 
 def test_a_deployment_without_dotenv_keeps_its_values(platform: Platform, megam: Laptop) -> None:

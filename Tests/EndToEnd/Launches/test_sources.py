@@ -136,7 +136,7 @@ def test_a_comment_makes_no_revision_and_old_files_are_pruned(platform: Platform
     direct(f"rollback {name} --to 7")
     assert "sleep 66," in direct(f"show {name} --file").out
     direct(f"rollback {name} --to 4")
-    assert "give it once with megam update FILE" in direct(f"update {name} --input word=b", expect=1).err
+    assert "give it once with megam deploy" in direct(f"update {name} --input word=b", expect=1).err
     direct(f"destroy {name}")
     assert "there is no assembly" in direct("update nothing --input word=b", expect=2).err
 

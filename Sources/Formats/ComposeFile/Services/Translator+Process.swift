@@ -158,8 +158,7 @@ extension Translator {
             let value = try variables.expand(template, at: entry.place, isInEnvFile: true) { written[$0] ?? values[$0] }
             values[entry.name] = value
             noteLine(entry.name, value, at: path, of: service, usesOthers: !template.references.isEmpty)
-            let others = variables.including(namedBy: variables.names(inEnvFile: template))
-            outside.toKeep.recordUse(of: others, by: entry.name)
+            outside.toKeep.recordUse(of: variables.names(inEnvFile: template), by: entry.name)
         }
         return values
     }

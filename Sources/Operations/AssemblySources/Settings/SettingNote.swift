@@ -11,6 +11,10 @@ public struct SettingNote: Record {
         case overridesBackup = "overrides-backup"
         /// The source lacks a value, so the last one stays.
         case kept
+        /// A variable changes, and a kept value that was made from it does not follow.
+        case stale
+        /// A required file of variables is missing, and settings stand in for it.
+        case missingFile = "missing-file"
         /// A variable was set, and ``SettingNote/components`` get it.
         case set
         /// A variable is set, and no component gets it.
@@ -27,7 +31,7 @@ public struct SettingNote: Record {
     }
 
     public var kind: Kind
-    /// The variable or the policy; nil for a count or a backup.
+    /// The variable or the policy; nil for a count, a backup or a file.
     public var name: String?
     /// The components that it affects, sorted.
     public var components: [String]

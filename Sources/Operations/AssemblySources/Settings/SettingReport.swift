@@ -149,7 +149,8 @@ struct SettingReport {
     }
 
     /// Returns the source of the value that a name has after this reading; nil if it has none.
-    private func remainingValue(of name: SettingChanges.Name) -> (words: String, components: [String])? {
+    private func remainingValue(of name: SettingChanges.Name) -> (words: String, components: [String], isOutside: Bool)?
+    {
         let candidates = loaded.specification.components.filter { (name.component ?? $0.name) == $0.name }
         var holders = candidates.filter { $0.hasVariable(name.name) }.map(\.name)
         let isInput = name.component == nil && file.inputs[name.name]?.isEmpty == false
@@ -158,7 +159,7 @@ struct SettingReport {
         if !isInput { place = holders.compactMap { loaded.outside.lines[$0]?[name.name] }.first }
         if isInput { holders += users(ofInput: name.name) }
         let isSetting = settings.contains { $0.name == name.name && (name.component == nil || $0.component == nil) }
-        return (isSetting ? "another setting" : words(for: place), Set(holders).sorted())
+        return (isSetting ? "another setting" : words(for: place), Set(holders).sorted(), place != nil)
     }
 
     private func note(aboutUnset name: SettingChanges.Name) -> SettingNote {
@@ -174,7 +175,11 @@ struct SettingReport {
         guard !settings.contains(where: { $0.name == name.name }), let remaining = remainingValue(of: name) else {
             return step.notSet(name)
         }
-        var fix = "remove it there and run megam update FILE, or replace it by megam env set"
+        // A deployment keeps a value that is removed outside the file.
+        var fix =
+            remaining.isOutside
+            ? "remove it there, run megam deploy, then unset it" : "remove it there and run megam deploy"
+        fix += ", or replace it by megam env set"
         if step.kept.has(name.name) { fix = "leave --component out" }
         return OperationError(
             .refused, "\(name.name) is no setting: its value comes from \(remaining.words); \(fix)",

@@ -84,9 +84,6 @@ extension AssemblySpecification {
 extension DeploymentID {
     /// Throws unless the names can be parts of a key.
     func requireSound() throws {
-        if let complaint = Names.complaint(about: assembly) { throw OperationError.field("name", complaint) }
-        if let complaint = Names.complaint(about: organisation) {
-            throw OperationError.field("organisation", complaint)
-        }
+        try LaunchStore.requireSound(name: assembly, organisation: organisation)
     }
 }

@@ -100,7 +100,7 @@ extension LaunchStore {
         let state = record.map { "in state \($0.state)" } ?? "not looked at by an engine yet"
         return OperationError(
             .refused,
-            "assembly \(name) exists already, \(state); change it (megam update FILE), destroy it (megam destroy \(name) "
+            "assembly \(name) exists already, \(state); change it (megam deploy), destroy it (megam destroy \(name) "
                 + "--wait) or launch under another name (--name)", cause: .init(.nameTaken, .assembly, name))
     }
 

@@ -132,10 +132,9 @@ extension LaunchStore {
 
     /// A caller of a gateway may have no right to know the other organisation.
     private func foreign(_ assembly: String, of owner: String) -> OperationError {
+        if verified == true { return OperationError.takenElsewhere(assembly) }
         let text =
-            verified == true
-            ? "the name \(assembly) is taken in another organisation; use that organisation, or another name"
-            : "the name \(assembly) or its secrets belong to the organisation \(owner); give --organisation \(owner), or use another name"
+            "the name \(assembly) or its secrets belong to the organisation \(owner); give --organisation \(owner), or use another name"
         return OperationError(.refused, text, cause: RefusalCause(.nameTaken, .assembly, assembly))
     }
 

@@ -86,7 +86,7 @@ extension LaunchStore {
             guard let settled = assembly.settledRevision else {
                 throw OperationError(
                     .refused,
-                    "no revision of \(name) has run yet, so there is none to roll back to; use megam update FILE",
+                    "no revision of \(name) has run yet, so there is none to roll back to; use megam deploy",
                     cause: .init(.conflict, .revision))
             }
             guard settled != assembly.specification.revisionNumber else {

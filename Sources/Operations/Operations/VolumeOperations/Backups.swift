@@ -92,7 +92,7 @@ extension Inventory {
         if component.archive != nil {
             throw OperationError(.refused, "\(component.name) has no archive; see docs/reference/archives.md")
         }
-        throw OperationError(.refused, "\(component.name) has no `backup`; add it to the file, and megam update FILE")
+        throw OperationError(.refused, "\(component.name) has no `backup`; add it to the file, and run megam deploy")
     }
 }
 

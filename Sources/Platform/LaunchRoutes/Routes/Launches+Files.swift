@@ -189,7 +189,7 @@ extension Launches {
         return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
             var plan = try await store.plan(specification, source: loaded.source, organisation: organisation)
             if let complaint { plan.refuse(Cause(text: complaint)) }
-            plan.warnings = loaded.warnings + plan.warnings
+            plan.warnings = loaded.warningsWithNotes + plan.warnings
             return plan
         }
     }
@@ -225,7 +225,7 @@ extension Launches {
         try call.caller.requireProviders(
             of: loaded.specification, in: grant.organisation, after: grant.assemblySnapshot().assembly.specification)
         return try await perform(grant, secrets: SecretInputs.values(of: [loaded.specification])) { store in
-            var warnings = loaded.warnings
+            var warnings = loaded.warningsWithNotes
             var revised = try await store.update(
                 loaded.specification, source: loaded.source, inputsFrom: grant.assemblySnapshot().assembly.specification
             ) {
@@ -270,8 +270,8 @@ extension Launches {
         }
         // An archive and an excerpt bring all their files.
         guard upload.text != nil || !upload.hasFile else {
-            return try await upload.load(
-                resetting: reset, after: EarlierRevision(assembly.specification), isEdit: false)
+            let earlier = try await EarlierRevision.forUpdate(of: assembly, in: grant.store)
+            return try await upload.load(resetting: reset, after: earlier, isEdit: false)
         }
         var earlier = try await EarlierRevision(assembly, in: grant.store)
         if let text = upload.text {

@@ -39,7 +39,7 @@ extension LaunchStore: Cluster {
 
     func plan(_ loaded: LoadedAssembly, organisation: String? = nil) async throws -> Plan {
         var plan = try await plan(loaded.specification, source: loaded.source, organisation: organisation)
-        plan.warnings = loaded.warnings + plan.warnings
+        plan.warnings = loaded.warningsWithNotes + plan.warnings
         return plan
     }
 
@@ -57,7 +57,7 @@ extension LaunchStore: Cluster {
                 try await BundleUpload(client).send(exchange(&unsent, with: [])).forEach(warn)
             }
         }
-        revised.warnings = loaded.warnings + revised.warnings
+        revised.warnings = loaded.warningsWithNotes + revised.warnings
         return revised
     }
 
@@ -65,15 +65,18 @@ extension LaunchStore: Cluster {
     private func loadNext(_ file: GivenFile, organisation: String? = nil) async throws -> (
         loaded: LoadedAssembly, earlier: AssemblySpecification?
     ) {
-        var earlier: AssemblySpecification?
-        if let name = try file.name ?? file.source.outline().name {
-            earlier = try await inventory([.key(Keys.specification(name))]).specifications[name]?.value
+        var earlier: EarlierRevision?
+        if let name = try file.name ?? file.source.outline().name,
+            let stored = try await inventory([.key(Keys.specification(name))]).specifications[name]?.value
+        {
+            earlier = EarlierRevision(stored)
+            if stored.settings != nil { earlier = try await EarlierRevision.forUpdate(of: assembly(name), in: self) }
         }
         var source = file.source
         if earlier == nil { source.settingOrder = try await waitingSettings(of: file, organisation: organisation) }
         let loaded = try source.load(
-            name: file.name, inputs: file.inputs, resetting: file.reset, after: earlier.map { EarlierRevision($0) })
-        return (loaded, earlier)
+            name: file.name, inputs: file.inputs, resetting: file.reset, after: earlier)
+        return (loaded, earlier?.specification)
     }
 
     public func events(of name: String?, from position: EventPosition?) async throws -> EventPage {

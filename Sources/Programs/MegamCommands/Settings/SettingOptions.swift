@@ -13,10 +13,7 @@ struct SettingTarget: ParsableArguments {
     var organisation: String?
 
     func validate() throws {
-        if let complaint = name.flatMap(Names.complaint(about:)) { throw ValidationError("--name: \(complaint)") }
-        if let complaint = organisation.flatMap(Names.complaint(about:)) {
-            throw ValidationError("--organisation: \(complaint)")
-        }
+        try NameOptions.validate(name: name, organisation: organisation)
         guard name != nil || ProjectFolder.exists else {
             throw ValidationError("this folder has no project; give --name NAME, or go to the project's folder")
         }
@@ -54,7 +51,8 @@ struct SettingChangeOptions: ParsableArguments {
         var changed = try await session.cluster.changeSettings(changes, of: name, organisation: target.organisation)
         let names = Set(changes.names)
         for note in changed.notes where names.contains(note.name ?? "") {
-            if note.kind == .unused { session.warn([note.text]) } else { session.progress(printable(note.text)) }
+            let isWarning = note.kind == .unused || note.kind == .stale
+            if isWarning { session.warn([note.text]) } else { session.progress(printable(note.text)) }
         }
         guard let deployment = changed.deployment else { return session.conclude(changed) }
         if detach {

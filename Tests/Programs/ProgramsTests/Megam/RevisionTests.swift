@@ -87,7 +87,7 @@ extension WithStore {
             try await store.node("n2", isUp: false)
             let same = "inputs: {x: 1}\n" + web("'${x}'", "restart: {attempts: 3}")
             // The first update only stores the file.
-            try await store.check("update a --input x=8", "", .failed, says: "give it once with megam update FILE")
+            try await store.check("update a --input x=8", "", .failed, says: "give it once with megam deploy")
             try await store.check("update FILE", same, writes: 1, says: "nothing to change")
             try await store.check("update FILE", same, says: "nothing to change")
             try await store.check("plan a --input x=8", says: "7 → 8")

@@ -1,9 +1,9 @@
 // A person's choice of backups for a component. It is a setting, so it outlasts the next file.
 
-import { Problem, change, get, path } from "../base/api.js";
+import { Problem, change, get, newToken, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { Resource } from "../base/resource.js";
-import { deploymentLink, newToken, onNewGateway } from "../deployments/calls.js";
+import { deploymentLink, onNewGateway } from "../deployments/calls.js";
 import { ask } from "../parts/dialog.js";
 import { bind, checkbox, choice, field } from "../parts/forms.js";
 import { aside, help, loaded } from "../parts/layout.js";

@@ -79,15 +79,21 @@ export async function request(address, options = {}) {
   throw new Problem({ ...await response.json().catch(() => ({})), status: response.status });
 }
 
+/** Returns a random name for an upload or an order. An order that arrives twice with it makes one deployment. */
+export const newToken = () => crypto.getRandomValues(new Uint32Array(4)).join("-");
+
+/** @param {ArrayBuffer} buffer */
+export const toBase64 = buffer => btoa(Array.from(new Uint8Array(buffer), byte => String.fromCharCode(byte)).join(""));
+
 /**
  * Sends a large body ahead in pieces, and returns the id for the call's `?upload=`.
  * @param {Blob} body
  */
 async function upload(body) {
-  const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
+  const id = newToken();
   for (let offset = 0; offset < body.size; offset += pieceBytes) {
-    const bytes = new Uint8Array(await body.slice(offset, offset + pieceBytes).arrayBuffer());
-    await call("PUT", `uploads/${id}`, { offset, data: btoa(Array.from(bytes, byte => String.fromCharCode(byte)).join("")) });
+    const piece = await body.slice(offset, offset + pieceBytes).arrayBuffer();
+    await call("PUT", `uploads/${id}`, { offset, data: toBase64(piece) });
   }
   return id;
 }

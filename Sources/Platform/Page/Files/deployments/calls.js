@@ -8,9 +8,6 @@ const triesOnOldGateways = 4;
 export const deploymentLink = ({ organisation, assembly, number }) =>
   withQuery(path`#/deployments/${assembly}/${number}`, { organisation });
 
-/** With a token, an order that arrives twice makes one deployment. */
-export const newToken = () => crypto.getRandomValues(new Uint32Array(4)).join("-");
-
 /** @param {Failure} problem */
 export const isUnknownRoute = ({ status, subject }) => status === 404 && subject === "path";
 

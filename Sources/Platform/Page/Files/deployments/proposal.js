@@ -1,7 +1,7 @@
 // The form of a launch or an update: a source, its values, then the plan, and only then the deployment.
 
 import { assemblyLink } from "../base/address.js";
-import { Problem, call, change, path } from "../base/api.js";
+import { Problem, call, change, newToken, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { rowOf } from "../base/live.js";
 import { session } from "../base/session.js";
@@ -9,11 +9,11 @@ import { versionOf } from "../assembly/actions.js";
 import { tell } from "../parts/dialog.js";
 import { Task, bind, button, choice, field } from "../parts/forms.js";
 import { aside, row, section, warning } from "../parts/layout.js";
-import { drawNotes, drawPlan } from "../parts/plan.js";
+import { drawNotes, drawPlan, drawQueuedPlan } from "../parts/plan.js";
 import { Source } from "../parts/source.js";
 import { envFileField, envFileOf, hasEnvFile } from "../variables/env-file.js";
 import { askToKeep } from "../views/catalogue.js";
-import { deploymentLink, newToken, onNewGateway } from "./calls.js";
+import { deploymentLink, onNewGateway } from "./calls.js";
 import { DirectChange, needsDirectWay } from "./direct.js";
 import { drawInputs, typedInputs } from "./inputs.js";
 
@@ -31,6 +31,14 @@ let lastSent;
  */
 export function restoreDraft(deployment) {
   if (lastSent?.link === deploymentLink(deployment)) drafts.set(lastSent.key, lastSent.draft);
+}
+
+/** @param {DeploymentPlan} planned */
+function drawPlanned(planned) {
+  const { plan, notes, waitsFor } = planned;
+  if (waitsFor) return drawQueuedPlan(planned);
+  if (plan?.changed) return drawPlan(plan, notes);
+  return [aside("Only the file's text changes. Everything runs on as it is."), drawNotes(notes)];
 }
 
 export class Proposal {
@@ -54,7 +62,7 @@ export class Proposal {
         text: "", ...file, name: current?.name ?? "", organisation: organisations[0], machines: "shared",
         revision: String(current?.revision),
       };
-    /** @type {{plan: Plan, notes: SettingNote[], token: string} | undefined} */
+    /** @type {DeploymentPlan & {token: string} | undefined} */
     this.planned = undefined;
     /** @type {DirectChange | undefined} It takes the place of a deployment that cannot be stored. */
     this.direct = undefined;
@@ -105,32 +113,34 @@ export class Proposal {
     if (this.source.opening) throw new Problem({ detail: `Wait until ${this.source.opening.name} is read.` });
     if (this.source.isEmpty) throw new Problem({ detail: "Paste, choose or drop a file first." });
     const { edits } = this;
-    const { plan, notes } = await this.loadPlan();
-    if (!plan) throw new Problem({ detail: "The gateway has sent no plan. Try again." });
-    if (plan.revision && !this.current) {
-      throw new Problem({ detail: `${plan.name} exists already. Give this one another name, or open ${plan.name} and press Update.` });
+    const { plan, notes, waitsFor } = await this.loadPlan();
+    if (!plan && !waitsFor) throw new Problem({ detail: "The gateway has sent no plan. Try again." });
+    const name = plan?.name ?? (this.draft.name.trim() || this.source.check.value?.name);
+    const exists = plan ? plan.revision : rowOf(name);
+    if (exists && !this.current) {
+      throw new Problem({ detail: `${name} exists already. Give this one another name, or open ${name} and press Update.` });
     }
-    if (!plan.revision && this.current) throw new Problem({ detail: `${plan.name} was destroyed meanwhile. Launch it again.` });
+    if (!exists && this.current) throw new Problem({ detail: `${name} was destroyed meanwhile. Launch it again.` });
     const isSameFile = !this.draft.base64 && this.draft.text === this.file.text;
-    if (!plan.changed && isSameFile) {
+    if (plan && !plan.changed && isSameFile && !waitsFor) {
       const unknown = plan.unknownImages && `The look-up of ${plan.unknownImages.join(", ")} has failed. Try again later.`;
       throw new Problem({ detail: unknown ?? "This changes nothing. Edit the file or an input." });
     }
-    if (edits === this.edits) this.planned = { plan, notes, token: newToken() };
+    if (edits === this.edits) this.planned = { plan, notes, waitsFor, token: newToken() };
   }
 
-  /** @param {{plan: Plan, token: string}} planned */
+  /** @param {{plan?: Plan, token: string}} planned */
   async carryOut({ plan, token }) {
     try {
-      if (this.direct) return await this.changeDirectly(plan, this.direct);
-      if ((rowOf(plan.name)?.revision ?? 0) > (plan.revision ?? 0)) throw new Problem({ cause: { code: "changed" } });
+      if (plan && this.direct) return await this.changeDirectly(plan, this.direct);
+      if (plan && (rowOf(plan.name)?.revision ?? 0) > (plan.revision ?? 0)) throw new Problem({ cause: { code: "changed" } });
       /** @type {Deployment | undefined} */
       const deployment = await this.order(change, "deployments", token).catch(error => this.goDirect(error));
       // An update treats counts and missing values otherwise, so the person must see its plan.
       if (!deployment) return await this.foresee();
       drafts.delete(this.key);
       lastSent = { link: deploymentLink(deployment), key: this.key, draft: this.draft };
-      if (deployment.warnings?.length) tell(`Deployment ${deployment.number} of ${plan.name} is queued.`, deployment);
+      if (deployment.warnings?.length) tell(`Deployment ${deployment.number} of ${deployment.assembly} is queued.`, deployment);
       if (!this.signal.aborted) location.hash = deploymentLink(deployment);
     } finally {
       // After a failure the person must see a fresh plan.
@@ -162,24 +172,23 @@ export class Proposal {
       !current && choice("Machines", "machines", [["shared", "Shared with others"], ["own", "One from a pool for each component"]],
         bind(draft, "machines", edited)),
       drawInputs(draft, check, current, edited),
-      envFileField(draft, edited, "Its lines become settings, which stay when you deploy the next version.")));
+      envFileField(draft, edited, "Its lines become settings, which later versions keep. A failed deployment may lose them, and says so.")));
   }
 
   draw() {
     const { draft, task, planned, source, current } = this;
     const check = source.check.value;
-    const plan = planned?.plan;
+    const onlySaves = planned && !planned.plan?.changed && !planned.waitsFor;
     const newest = current && rowOf(current.name)?.revision;
     return task.form(() => this.planned ? this.carryOut(this.planned) : this.foresee(),
       newest && newest > Number(draft.revision)
         && warning(`Revision ${newest} was made meanwhile. The plan shows what your file would undo.`),
       h("div.two", {}, source.draw(task.problem?.errors ?? []), h("div.stack", {},
         this.drawSettings(),
-        h("div.stack", { "aria-live": "polite" }, planned && (planned.plan.changed ? drawPlan(planned.plan, planned.notes)
-          : [aside("Only the file's text changes. Everything runs on as it is."), drawNotes(planned.notes)])),
+        h("div.stack", { "aria-live": "polite" }, planned && drawPlanned(planned)),
         this.direct?.draw(),
         task.complaint(),
-        row(task.submitButton(!plan ? "Show plan" : !plan.changed ? "Save file" : current ? "Update" : "Launch"),
+        row(task.submitButton(!planned ? "Show plan" : onlySaves ? "Save file" : current ? "Update" : "Launch"),
           current ? h("a.button", { href: assemblyLink(current.name), onclick: () => drafts.delete(this.key) }, "Cancel")
             : check?.valid
               && button("Keep in catalogue…", () => askToKeep(source.upload, draft.name || check.name, draft.organisation))))));

@@ -1,12 +1,12 @@
 // The questions of the tab Variables. A change of settings shows its plan first, and then becomes a deployment.
 
-import { Problem, call, change, getList, path } from "../base/api.js";
+import { Problem, call, change, getList, newToken, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { order } from "../assembly/actions.js";
-import { newToken, onNewGateway } from "../deployments/calls.js";
+import { onNewGateway } from "../deployments/calls.js";
 import { ask, tell } from "../parts/dialog.js";
 import { bind, checkbox, choice, field, labelled } from "../parts/forms.js";
-import { drawPlan } from "../parts/plan.js";
+import { drawPlan, drawQueuedPlan } from "../parts/plan.js";
 import { envFileField, envFileOf } from "./env-file.js";
 
 /** @param {Record<string, unknown>} props @param {Content} hint */
@@ -31,8 +31,10 @@ function askChange({ name, organisation }, title, body, changesOf, before) {
     const changes = await changesOf();
     /** @type {DeploymentPlan} */
     const answer = await onNewGateway(() => call("POST", "deployments/plan", { name, organisation, settings: changes }));
-    if (!answer.plan) throw new Problem({ detail: `${name} was destroyed meanwhile.` });
-    if (!answer.plan.changed) throw new Problem({ detail: "This changes nothing." });
+    if (!answer.waitsFor) {
+      if (!answer.plan) throw new Problem({ detail: `${name} was destroyed meanwhile.` });
+      if (!answer.plan.changed) throw new Problem({ detail: "This changes nothing." });
+    }
     if (seen === edits) planned = { ...answer, changes, token: newToken() };
   };
   const submit = async () => {
@@ -46,7 +48,11 @@ function askChange({ name, organisation }, title, body, changesOf, before) {
   };
   ask({
     title,
-    body: () => [body(edited), h("div", { "aria-live": "polite" }, planned?.plan && drawPlan(planned.plan, planned.notes))],
+    body: () => [
+      body(edited),
+      h("div", { "aria-live": "polite" },
+        planned?.waitsFor ? drawQueuedPlan(planned) : planned?.plan && drawPlan(planned.plan, planned.notes)),
+    ],
     verb: () => planned ? "Apply" : "Show plan",
     // The dialog shows no file, so the number of a line would hide the message.
     submit: () => submit().catch(error => Promise.reject(Object.assign(Problem.from(error), { errors: [] }))),
@@ -74,14 +80,17 @@ export function askVariable(assembly) {
     async () => ({ set: [{ name: draft.variable.trim(), component: draft.component || undefined, value: draft.value }] }));
 }
 
-/** @param {Assembly} assembly @param {Variable} known @param {Variable[]} all */
-export function askValue(assembly, known, all) {
+/** @param {Assembly} assembly @param {string} name */
+const isInput = ({ specification }, name) => Object.keys(specification.inputs).includes(name);
+
+/** @param {Assembly} assembly @param {Variable} known */
+export function askValue(assembly, known) {
   const { name, origin, components } = known;
   const isHidden = known.value === undefined || known.value.includes("(secret)");
   const draft = { value: isHidden ? "" : known.value ?? "" };
-  // Where components have different values of one name, only those of this row get the new one.
-  const isShared = !all.some(other => other !== known && other.name === name);
-  const targets = known.component || origin === "setting" || isShared || !components.length ? [known.component] : components;
+  // Only a setting without a component fills ${NAME}. Any other variable changes only for the components of this row.
+  const showsInput = isInput(assembly, name) && (isHidden || known.value === assembly.specification.inputs[name]);
+  const targets = origin === "setting" || showsInput || !components.length ? [known.component] : components;
   const hint = isHidden ? "The new value is a secret, and is not shown again." : "It overrides the file, also after a deploy.";
   askChange(assembly, `Change ${name}`, edited => valueField({ required: isHidden, ...bind(draft, "value", edited) }, hint),
     async () => ({ set: targets.map(component => ({ name, component, value: draft.value, isSecret: isHidden || undefined })) }));
@@ -97,8 +106,8 @@ export function askSecret(assembly, all) {
     stored = "";
     // A stored secret reaches only a component's variable. A name that the file uses, also as ${NAME}, needs a value.
     const used = all.filter(each => each.name === name && each.origin !== "setting" && !each.storedSecret);
-    const isInput = name in assembly.specification.inputs;
-    if (used.length || isInput) return { set: [{ name, component: isInput ? undefined : component, value, isSecret: true }] };
+    if (isInput(assembly, name)) return { set: [{ name, value, isSecret: true }] };
+    if (used.length) return { set: [{ name, component, value, isSecret: true }] };
     /** @type {List<Secret>} */
     const { items } = await getList("secrets", { assembly: assembly.name });
     // Another component, or an earlier revision, may need a stored secret of the same name.
@@ -109,8 +118,9 @@ export function askSecret(assembly, all) {
   };
   askChange(assembly, "Add a secret",
     edited => [
-      componentChoice(assembly, draft, edited, false), nameField(draft, edited, "API_TOKEN"),
+      nameField(draft, edited, "API_TOKEN"),
       valueField({ required: true, ...bind(draft, "value", edited) }, "It is not put into the file, nor shown again."),
+      !isInput(assembly, draft.variable.trim()) && componentChoice(assembly, draft, edited, false),
     ],
     changes, () => stored && change("PUT", path`secrets/${assembly.name}/${stored}`, { value: draft.value }));
 }

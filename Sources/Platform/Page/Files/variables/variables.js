@@ -41,7 +41,7 @@ function variableTable(assembly, all) {
     ],
     ".actions": mayChange(assembly) && (each => [
       rowButton("Change…", subjectOf(each),
-        () => each.storedSecret ? askSecretValue(assembly, each.storedSecret, all) : askValue(assembly, each, all)),
+        () => each.storedSecret ? askSecretValue(assembly, each.storedSecret, all) : askValue(assembly, each)),
       ["setting", "kept"].includes(each.origin) && rowButton("Remove…", subjectOf(each), () => askRemoval(assembly, each)),
     ]),
   }, "No variables.");

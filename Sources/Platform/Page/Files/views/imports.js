@@ -1,6 +1,6 @@
 // Bringing data in from this computer: an archive into a volume, or a dump into a database.
 
-import { Problem, call, change, path } from "../base/api.js";
+import { Problem, call, change, newToken, path, toBase64 } from "../base/api.js";
 import { h, redraw } from "../base/draw.js";
 import { read } from "../base/stream.js";
 import { bytes } from "../base/words.js";
@@ -56,7 +56,7 @@ class Transfer {
         throw new Problem({ detail: `${file.name} has changed, or cannot be read. Choose it again.` });
       });
       this.requireOpen();
-      yield { offset, data: btoa(Array.from(new Uint8Array(piece), byte => String.fromCharCode(byte)).join("")) };
+      yield { offset, data: toBase64(piece) };
       this.sentBytes = offset + piece.byteLength;
       redraw();
     }
@@ -81,7 +81,7 @@ export function askImport({ directory }) {
     verb: "Import",
     isDangerous: true,
     async submit() {
-      const address = path`volumes/${directory}/imports/${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
+      const address = path`volumes/${directory}/imports/${newToken()}`;
       for await (const piece of transfer.pieces()) await call("PUT", address, piece);
       await change("POST", address);
       tell(`The archive has arrived. The instance is restarting with it as ${directory}.`);
