@@ -81,8 +81,8 @@ def containers_pass(laptop: Laptop, nodes: set[str]) -> bool | Complaint:
 
 def move_the_database(laptop: Laptop, application: Path) -> None:
     """Follows the guide from the file's own service `db` to the catalogue's PostgreSQL."""
-    guide = Guide(laptop, "postgres", application, {"shop": "guestbook", "web=0": "web=0 worker=0"})
-    for command in ("launch postgres --name db --wait", "scale", "pg_dump -U", "import guestbook <~/guestbook.dump"):
+    guide = Guide(laptop, "postgres", application, {"shop": "guestbook", "web=0": "web=0 worker=0", "web=1": "web=1 worker=1"})
+    for command in ("launch postgres --name db --wait", "web=0", "pg_dump -U", "import guestbook <~/guestbook.dump"):
         guide.type(command)
     compose = yaml.safe_load((application / "compose.yaml").read_text())
     del compose["services"]["db"], compose["x-app"]
@@ -90,7 +90,8 @@ def move_the_database(laptop: Laptop, application: Path) -> None:
         del service["depends_on"], service["environment"]
         service.setdefault("x-megam", {}).update(binds=["postgres.db"], env={"DB_HOST": "$${postgres.db.PGHOST}"})
     (application / "compose.yaml").write_text(yaml.safe_dump(compose))
-    guide.type("update .")
+    guide.type("megam deploy")
+    guide.type("web=1")
     assert laptop.megam("exec", "-n", "guestbook.web", "--", "sh", "-c", "echo $DB_HOST").stdout == "postgres.db\n"
     assert "guestbook.db" in laptop.megam("volumes").stdout
 

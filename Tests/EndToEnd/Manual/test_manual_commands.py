@@ -28,7 +28,9 @@ VARYING = [
     (r" +", " "),
     (r"(?m) $", ""),
     # The door may not have its certificate yet.
-    (r"(?m)^address https?://book\.localhost(:\d+)?.*", "address URL"),
+    (r"(?m)^https?://book\.localhost(:\d+)?.*", "URL"),
+    # A deployment's log has the engine's sentences without their states.
+    (r"(?m)^(deployment \d+ of \w+\n)(?:.*\n)*?(revision \d+ runs\n)", r"\1\2"),
     # A pid, and revisions of the store.
     (r"(?m)^(web\.0 \w+ NODE) \d+ (\d+ AGE) \d+$", r"\1 PID \2 TOKEN"),
     (r"(?m)^launch \d+$", "launch NUMBER"),
