@@ -5,9 +5,11 @@ import Operations
 /// The effect that a deployment would have if it began now.
 public struct DeploymentPlan: Codable, Sendable {
     public var organisation: String
-    /// nil for settings of an assembly that is not launched.
+    /// nil for settings of an assembly that is not launched, and for an order that only ``waitsFor`` can make valid.
     public var plan: Plan?
     public var notes: [SettingNote]
+    /// The last open deployment of the assembly. It comes first, so the effect may differ from ``plan``.
+    public var waitsFor: Int?
 
     public init(organisation: String, plan: Plan?, notes: [SettingNote]) {
         self.organisation = organisation

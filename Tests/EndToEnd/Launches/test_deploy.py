@@ -105,6 +105,7 @@ def test_the_exit_code_says_how_it_ended(platform: Platform, processes: Processe
 
     crashed = megam("deploy --input word=crash --json", expect=3)
     assert crashed.json["state"] == "failed" and f"deployment 2 of {megam.name} has failed" in crashed.err
+    assert not re.search(r"(?m)^failed: ", crashed.err)
     megam("deployments show -f", expect=3)
     assert re.search(r"(?m)^state +failed$", megam("deployments show").out)
 
@@ -150,6 +151,10 @@ def test_a_given_name_stays_with_the_folder_and_an_assembly_wins_over_a_componen
     megam(f"deploy --name {staging}")
     assert megam("show --json").json["name"] == staging and f"using the name {staging}" in megam("deploy").err
     assert [path.name for path in megam.home.iterdir()] == ["megam.yaml"]
+    megam.write({"other.yaml": f"name: unrelated{SHOP}"})
+    for file, meant in ("megam.yaml", staging), (f"{megam.home}/megam.yaml", staging), ("other.yaml", "unrelated"):
+        assert megam(f"deploy {file} --plan --json").json["plan"]["name"] == meant
+    (megam.home / "other.yaml").unlink()
 
     assert f"using {staging}.{part}," in megam(f"restart {part} --wait").err
     site.launch("part", site.shell("db", "exec sleep 600", ready_after="10ms"))

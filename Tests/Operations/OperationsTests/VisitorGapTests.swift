@@ -35,6 +35,14 @@ import Testing
         #expect(gaps(["vm1": answer([])]).partlyTested.isEmpty)
     }
 
+    @Test func routesWithoutADoorAreAGap() {
+        var check = VisitorCheck()
+        check.noteGaps(in: [:], of: [], for: [])
+        #expect(check.lacksDoor == nil && gaps([:]).lacksDoor == nil)
+        check.noteGaps(in: [:], of: [], for: [RouteSpecification(address: "shop.test")])
+        #expect(check.lacksDoor == true)
+    }
+
     @Test func oneOpenDoorIsEnough() {
         #expect(gaps(["vm1": answer([limited]), "vm2": answer([limited])]).guarded == ["vm1", "vm2"])
         #expect(gaps(["vm1": answer([limited]), "vm2": answer([])]).guarded.isEmpty)

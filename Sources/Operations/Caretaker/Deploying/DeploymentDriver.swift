@@ -27,6 +27,8 @@ actor DeploymentDriver {
     /// By the prefix of the assembly's records.
     private var runs: [String: Task<Void, Never>] = [:]
     private var heldTurns: [String: Shares.Slot] = [:]
+    /// The deployments whose records say that they wait for a turn, by the revision that created them.
+    private var explained: Set<Int64> = []
     private var mayHaveSurplus = false
 
     init(leading: Leading, logger: Logger) {
@@ -73,17 +75,22 @@ actor DeploymentDriver {
     private func makeRound() async throws -> ControlLoop.Next {
         guard let all = entries.map({ Array($0.values) }) else { return .notReady(retryAfter: .seconds(1)) }
         var seen: Set<String> = []
+        var withoutTurn: [DeploymentRetention.Entry] = []
         // Within an assembly, the order of creation is that of the numbers.
         for entry in all.filter({ !$0.hasEnded }).sorted(by: { $0.created < $1.created }) {
             let assembly = Keys.deployments(of: entry.id.assembly, in: entry.id.organisation)
             guard seen.insert(assembly).inserted, runs[assembly] == nil else { continue }
-            guard let turn = turns.take(for: entry.id.organisation) else { continue }
+            guard let turn = turns.take(for: entry.id.organisation) else {
+                withoutTurn.append(entry)
+                continue
+            }
             heldTurns[assembly] = turn
             runs[assembly] = Task {
                 await Self.drive(entry, self.leading)
                 self.endRun(of: entry, assembly: assembly)
             }
         }
+        try await explainWait(of: withoutTurn)
         if exchange(&mayHaveSurplus, with: false) {
             do { try await deleteSurplus(among: all) } catch {
                 mayHaveSurplus = true
@@ -91,6 +98,23 @@ actor DeploymentDriver {
             }
         }
         return .atChange
+    }
+
+    /// Records why these deployments do not start. The first step of each removes the reason.
+    private func explainWait(of waiting: [DeploymentRetention.Entry]) async throws {
+        explained.formIntersection(waiting.map(\.created))
+        let reason = Deployment.Reason(.other, "its organisation runs as many deployments at a time as it may")
+        for entry in waiting where !explained.contains(entry.created) {
+            let journal = DeploymentJournal(id: entry.id, created: entry.created, leading: leading)
+            do {
+                try await journal.update { @Sendable record in
+                    if record.state == .queued { record.reason = reason }
+                }
+            } catch is DeploymentJournal.Outdated {
+                continue
+            }
+            explained.insert(entry.created)
+        }
     }
 
     /// Each run has a loop of its own, so that its failures pause no other, and open an incident if they last.

@@ -27,6 +27,8 @@ struct DeploymentRun {
     /// An end that is decided and not stored yet.
     private var verdict: DeploymentPlanner.Action?
     private var hasLoggedEnd = false
+    /// Since when each test of the visitors' ways has thrown an error.
+    private var checkFailsSince: Timestamp?
 
     init(_ id: DeploymentID, created: Int64, leading: Leading) {
         let journal = DeploymentJournal(id: id, created: created, leading: leading)
@@ -196,7 +198,17 @@ struct DeploymentRun {
         if hasRoutes { deployment = try await journal.update { $0.begin(.check, at: .now) } }
         var prober = store
         prober.expectation = Expectation(deployment.assembly, launch: deployment.launch)
-        let result = try await prober.checkVisitors(of: deployment.assembly)
+        let result: VisitorCheck
+        do { result = try await prober.checkVisitors(of: deployment.assembly) } catch {
+            try Task.checkCancellation()
+            let since = checkFailsSince ?? Timestamp.now
+            checkFailsSince = since
+            verdict = DeploymentPlanner.judge(checkError: "\(error)", since: since, now: .now)
+            if verdict == nil { throw error }
+            try await journal.update { $0.begin(.check, at: .now) }
+            return .after(.zero)
+        }
+        checkFailsSince = nil
         // Without routes, the step is shown only if the ways between the containers need attention.
         if !result.broken.isEmpty || result.hasGaps {
             deployment = try await journal.update { $0.begin(.check, at: .now) }
@@ -255,10 +267,12 @@ struct DeploymentRun {
             let found = try await store.addresses(of: assembly.specification) ?? []
             for address in found { addresses = (addresses ?? []) + [transcript.hidden(address)] }
         }
+        let restored: Int? = situation.assembly?.specification.revision?.restores
         if !hasLoggedEnd {
             for node in await writer.stopBuilds() {
                 transcript.add("a build may go on to its end on \(node); its image is not used")
             }
+            if let loss = situation.deployment.lossOfSettings(restored: restored) { transcript.add("warning: \(loss)") }
             transcript.add(Self.lastLine(of: situation.deployment, state, reason))
             hasLoggedEnd = true
             verdict = .end(state, given)
@@ -266,7 +280,7 @@ struct DeploymentRun {
         try await transcript.flush(isFinal: true)
         let logBytes = transcript.log.bytes
         try await journal.update { record in
-            record.end(as: state, reason, at: .now)
+            record.end(as: state, reason, at: .now, restored: restored)
             record.addresses = addresses
             record.logBytes = logBytes
         }
@@ -283,7 +297,9 @@ struct DeploymentRun {
 
 extension VisitorCheck {
     /// Whether a part of the visitors' way was not observed.
-    fileprivate var hasGaps: Bool { !untested.isEmpty || !partlyTested.isEmpty || !guarded.isEmpty }
+    fileprivate var hasGaps: Bool {
+        lacksDoor == true || !untested.isEmpty || !partlyTested.isEmpty || !guarded.isEmpty
+    }
 
     /// The findings that do not fail a deployment.
     fileprivate var remarks: [(text: String, cause: Cause?)] {
@@ -291,6 +307,7 @@ extension VisitorCheck {
         for finding in warnings {
             found.append((finding.next.isEmpty ? finding.text : "\(finding.text); \(finding.next)", finding.cause))
         }
+        if lacksDoor == true { found.append((Cause.noDoor.sentence, Cause.noDoor)) }
         if !untested.isEmpty {
             found.append(("\(untested.joined(separator: ", ")) could not be asked to test the ways", nil))
         }

@@ -23,7 +23,10 @@ extension Deployment {
         steps[last].endedAt = now
     }
 
-    package mutating func end(as state: State, _ reason: Reason?, at now: Timestamp) {
+    /// - Parameter restored: see ``lossOfSettings(restored:)``.
+    package mutating func end(as state: State, _ reason: Reason?, at now: Timestamp, restored: Int? = nil) {
+        // It comes first, because a record that is too large loses its last warnings.
+        if let loss = lossOfSettings(restored: restored) { warnings = [loss] + (warnings ?? []) }
         switch state {
         case .succeeded: endStep(as: .done, at: now)
         case .failed: endStep(as: .failed, at: now)
@@ -33,6 +36,19 @@ extension Deployment {
         self.state = state
         self.reason = reason
         endedAt = now
+    }
+
+    /// Returns the warning for a deployment that ends now, if its settings are not in force.
+    ///
+    /// - Parameter restored: the earlier revision that the assembly's current one restores, if any.
+    package func lossOfSettings(restored: Int?) -> String? {
+        guard let names = source.settings, !names.isEmpty else { return nil }
+        if let revision {
+            guard changed != false, let restored, restored < revision else { return nil }
+        }
+        if names.count == 1 { return "the change to the setting \(names[0]) was not kept; make it again" }
+        let more = names.count < Source.mostSettings ? "" : " and any others"
+        return "the changes to the settings \(names.joined(separator: ", "))\(more) were not kept; make them again"
     }
 
     /// Returns the reason of a cancelled deployment.

@@ -58,6 +58,7 @@ package enum DeploymentPlanner {
         if case .end = action { return action }
         if deployment.cancellation != nil { return cancel(deployment, revision, assembly) }
         let start = deployment.steps.first { $0.kind == .rollout }?.startedAt ?? now
+        // A revision that runs is not late. Its check has a limit of its own, in `judge`.
         if action != .check, now.milliseconds - start.milliseconds > DeploymentLimits.rolloutMilliseconds {
             let text = "revision \(revision) does not run after three hours; the engine works on, see megam why"
             return .end(.failed, Deployment.Reason(.timedOut, "\(text) \(deployment.assembly)"))
@@ -77,6 +78,15 @@ package enum DeploymentPlanner {
         let start = deployment.steps.first { $0.kind == .check }?.startedAt ?? now
         if now.milliseconds - start.milliseconds >= DeploymentLimits.checkMilliseconds { return .end(.failed, reason) }
         return facts.hasSuccessor ? givingWay(reason) : .wait(reason)
+    }
+
+    /// Judges tests of the visitors' ways that end in an error. A lasting one must not block the later deployments.
+    ///
+    /// - Returns: nil while the test is to be repeated.
+    package static func judge(checkError: String, since: Timestamp, now: Timestamp) -> Action? {
+        guard now.milliseconds - since.milliseconds >= DeploymentLimits.checkMilliseconds else { return nil }
+        let text = "the revision runs, but its visitors' way could not be tested for two minutes: \(checkError)"
+        return .end(.failed, Deployment.Reason(.timedOut, text))
     }
 
     private static func beforeRevision(_ deployment: Deployment, _ facts: DeploymentFacts, _ now: Timestamp) -> Action {

@@ -37,6 +37,8 @@ public struct Deployment: Record {
             }
         }
 
+        static let mostSettings = 20
+
         public var kind: Kind
         /// The name of the file or the archive, without its folder.
         public var fileName: String?

@@ -15,6 +15,8 @@ public struct VisitorCheck: Codable, Sendable {
     public var partlyTested: [String] = []
     /// The doors, if all of them admit only some callers at a route's port and have seen none.
     public var guarded: [String] = []
+    /// true if the assembly has routes, and no door is up to serve them.
+    public var lacksDoor: Bool?
 }
 
 extension LaunchStore {
@@ -72,6 +74,7 @@ extension VisitorCheck {
     /// Notes the doors at which the visitors' own way was not observed. An `unknown` of another hop is ordinary.
     mutating func noteGaps(in answers: [String: NodeAnswer], of doors: [String], for routes: [RouteSpecification]) {
         guard !routes.isEmpty else { return }
+        if doors.isEmpty { lacksDoor = true }
         // A door that cannot probe is not asked.
         if doors.allSatisfy({ answers[$0] == nil }) { partlyTested = Array(doors.prefix(Self.mostFindings)) }
         var answered = 0

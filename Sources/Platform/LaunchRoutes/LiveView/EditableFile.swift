@@ -43,7 +43,8 @@ public struct EditableFile: Codable, Sendable {
         if plan != nil { notes.append("this file was translated from a CAMP plan") }
         if !specification.isFromFile, specification.revision?.restores == nil {
             notes.append(
-                "counts or policies may differ from this file; they stay as they are unless you edit them here")
+                "counts or policies may differ from this file; a policy stays unless you edit it here; "
+                    + "a deployment keeps a scaled count even if you edit it here, so scale again to change it")
         }
         let others = file.otherFiles
         if !others.isEmpty {

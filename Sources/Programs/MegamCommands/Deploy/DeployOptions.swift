@@ -47,10 +47,7 @@ struct DeployOptions: ParsableArguments {
     private var place: String { path ?? imports.files.first ?? "." }
 
     func validate() throws {
-        if let complaint = name.flatMap(Names.complaint(about:)) { throw ValidationError("--name: \(complaint)") }
-        if let complaint = organisation.flatMap(Names.complaint(about:)) {
-            throw ValidationError("--organisation: \(complaint)")
-        }
+        try NameOptions.validate(name: name, organisation: organisation)
         if detach, waitTimeout != nil { throw ValidationError("--detach does not wait; leave --wait-timeout out") }
         try inputs.validate(besides: place)
         guard place == "-" || access(place, F_OK) == 0 else {
@@ -69,7 +66,7 @@ struct DeployOptions: ParsableArguments {
     private var isFolder: Bool { access(place + "/.", F_OK) == 0 }
 
     func deploy(in session: Session) async throws {
-        let note = isFolder ? NotedName(ofFolder: place, session.environment) : nil
+        let note = SourceFile.projectFolder(of: place).flatMap { NotedName(ofFolder: $0, session.environment) }
         let noted: String? = try name == nil ? note?.read() : nil
         if let noted { session.inform("using the name \(noted), which --name last gave to this folder") }
 

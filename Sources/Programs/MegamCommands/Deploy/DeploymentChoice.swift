@@ -21,9 +21,7 @@ struct DeploymentChoice: ParsableArguments {
 
     static func validate(name: String?, organisation: String?) throws {
         if let complaint = name.flatMap(Names.complaint(about:)) { throw ValidationError(printable(complaint)) }
-        if let complaint = organisation.flatMap(Names.complaint(about:)) {
-            throw ValidationError("--organisation: \(printable(complaint))")
-        }
+        try NameOptions.validate(organisation: organisation)
     }
 
     func validate() throws {

@@ -35,6 +35,8 @@ private actor DeploymentFollower {
     private let id: DeploymentID
     private var skipsPlan: Bool
     private var skipped: [DeploymentLogPiece.Line] = []
+    /// The lines that seem to be the log's last, with the reason of a bad end.
+    private var heldEnding: [DeploymentLogPiece.Line] = []
     private let shownWarnings: Set<String>
     /// The reason for which the deployment waits now.
     private(set) var blocker: String?
@@ -65,13 +67,16 @@ private actor DeploymentFollower {
         var news = progress
         news.lines = []
         for entry in progress.lines where !shownWarnings.contains(entry.text) {
-            if skipsPlan, entry.step == .read { skipped.append(entry) } else { news.lines.append(entry) }
+            let isPlan = entry.step == .read && !entry.text.hasPrefix("warning: ")
+            if skipsPlan, isPlan { skipped.append(entry) } else { news.lines.append(entry) }
         }
         // If the reading itself has failed, its lines have the errors.
         if progress.deployment.state == .failed, progress.deployment.currentStep == .read {
-            news.lines = skipped + news.lines
+            news.lines += skipped
             skipped = []
         }
+        news.lines = holdEnding(of: news.lines)
+        if progress.isComplete, progress.deployment.failure == nil { news.lines += heldEnding }
         for text in news.logLines(askedFrom: line) { session.inform(text) }
 
         var reason: String? = progress.deployment.reason?.text
@@ -79,5 +84,18 @@ private actor DeploymentFollower {
         if progress.deployment.hasEnded { reason = nil }
         if let reason, printable(reason) != blocker { session.inform("waiting, because \(reason)") }
         blocker = reason.map(printable)
+    }
+
+    /// Returns the lines to print now. The command's error gives the reason of a bad end, so the log's copy is left out.
+    ///
+    /// That copy may arrive before the record has ended. If more lines follow, it was no ending, and is printed after all.
+    private func holdEnding(of lines: [DeploymentLogPiece.Line]) -> [DeploymentLogPiece.Line] {
+        guard !lines.isEmpty else { return [] }
+        let openings = ["failed: ", "superseded: ", "cancelled"]
+        let found = lines.lastIndex { line in line.component == nil && openings.contains { line.text.hasPrefix($0) } }
+        let start = found ?? lines.endIndex
+        let shown = heldEnding + Array(lines[..<start])
+        heldEnding = Array(lines[start...])
+        return shown
     }
 }

@@ -13,6 +13,7 @@ extension DeploymentPlan {
             if let machines = plan.machines { details.append("needs \(Words.count(machines.count, "new machine"))") }
         }
         details += notes.map(\.text)
+        if plan != nil, let waitsFor { details.append("deployment \(waitsFor) comes first, and may change this plan") }
         return ["\(name): \(headline)"] + details.map { "  " + printable($0) }
     }
 

@@ -85,6 +85,7 @@ struct DeploymentsCommand: ParsableCommand {
             fields.append(("state", deployment.state.rawValue))
             fields.append(("waits for", progress.waitsFor.map { "deployment \($0)" }))
             fields.append(("reason", deployment.reason?.text))
+            for warning in deployment.warnings ?? [] { fields.append(("warning", warning)) }
             fields.append(("revision", deployment.revision.map { "\($0)" }))
             fields.append(("source", deployment.source.summary))
             fields.append(("by", authors.cell(deployment.by, isVerified: deployment.verified)))
@@ -115,6 +116,7 @@ struct DeploymentsCommand: ParsableCommand {
                 ? "cancelled \(deployment.title)"
                 : "cancelling \(deployment.title); megam deployments show \(deployment.arguments) -f shows how it ends"
             await session.announce(text + "\n")
+            if deployment.hasEnded { session.warn(deployment.warnings ?? []) }
             session.conclude(deployment)
         }
     }

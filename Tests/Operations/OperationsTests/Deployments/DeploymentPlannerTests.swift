@@ -211,6 +211,27 @@ private struct World {
         #expect(judge(check, after: DeploymentLimits.checkMilliseconds) == "failed unreachable")
     }
 
+    @Test func aLastingErrorOfTheCheckEndsTheDeployment() {
+        let late = Timestamp(milliseconds: start.milliseconds + DeploymentLimits.checkMilliseconds)
+        #expect(DeploymentPlanner.judge(checkError: "unreadable", since: start, now: start) == nil)
+        let action = DeploymentPlanner.judge(checkError: "unreadable", since: start, now: late)
+        #expect(action.flatMap(ending) == "failed timed-out")
+    }
+
+    @Test func anEndNamesTheSettingsThatAreNotInForce() {
+        func warnings(revision: Int?, restored: Int?) -> [String]? {
+            var own = deployment(revision: revision)
+            own.source.settings = ["A", "B"]
+            own.end(as: .failed, nil, at: start, restored: restored)
+            return own.warnings
+        }
+        let loss = ["the changes to the settings A, B were not kept; make them again"]
+        #expect(warnings(revision: nil, restored: nil) == loss)
+        #expect(warnings(revision: 3, restored: 2) == loss)
+        #expect(warnings(revision: 3, restored: 3) == nil)
+        #expect(warnings(revision: 3, restored: nil) == nil)
+    }
+
     @Test func aRecordIsCutToItsLimit() {
         var own = deployment(revision: 2)
         let long = String(repeating: "\u{1}ä", count: 3_000)

@@ -32,6 +32,17 @@ export function drawNotes(notes) {
   return notes.length > 0 && h("ul.notes.sheet.padded", { "aria-label": "Settings" }, notes.map(note => h("li", {}, note.text)));
 }
 
+/**
+ * Behind an open deployment, a plan may be missing or show no change, and the new deployment may still have an effect.
+ * @param {DeploymentPlan} planned
+ */
+export function drawQueuedPlan({ plan, notes, waitsFor }) {
+  return [
+    warning(`Deployment ${waitsFor} comes first, so the effect of this one is not certain yet.`),
+    plan?.changed ? drawPlan(plan, notes) : drawNotes(notes),
+  ];
+}
+
 /** @param {Plan} plan @param {SettingNote[]} notes */
 export function drawPlan(plan, notes = []) {
   return section("What will happen", [
