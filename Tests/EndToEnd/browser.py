@@ -15,6 +15,7 @@ from selenium.common import ElementClickInterceptedException, StaleElementRefere
 from selenium.webdriver import ActionChains, Keys
 from selenium.webdriver.chromium.remote_connection import ChromiumRemoteConnection
 from selenium.webdriver.remote.webelement import WebElement
+from selenium.webdriver.remote.file_detector import UselessFileDetector
 from selenium.webdriver.support.select import Select
 from waiting import wait_until
 
@@ -54,7 +55,7 @@ class Browser:
         options.set_capability("goog:loggingPrefs", {"browser": "WARNING"})
         options.add_experimental_option("prefs", {"credentials_enable_service": False, "profile.password_manager_leak_detection": False})
         connection = ChromiumRemoteConnection(f"http://127.0.0.1:{port}", "goog", "chrome", ignore_proxy=True)
-        self.driver = webdriver.Remote(connection, options=options)
+        self.driver = webdriver.Remote(connection, options=options, file_detector=UselessFileDetector())
         self.driver.set_script_timeout(100)
         self.run = self.driver.execute_script
         self.downloads = Path(tempfile.mkdtemp(dir=processes.directory))

@@ -18,6 +18,7 @@ SCOPES = [
     (r"/megam/reports/([^/]*)/.*", "node"),
     (r"/megam/assemblies/([^/]*)/events/.*", "events"),
     (r"/megam/assemblies/([^/]*)/.*", "assembly"),
+    (r"/megam/(?:deployments|deployment-orders|deployment-logs|waiting-settings)/[^/]*/([^/]*).*", "assembly"),
     (r"/megam/secrets/([^/]*)/(.*)", "secret"),
     (r"/app/([^/]*)/secrets/(.*)", "secret"),
     (r"/app/([^/]*)/lifecycle/.*", "lifecycle"),

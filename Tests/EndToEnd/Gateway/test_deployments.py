@@ -76,7 +76,7 @@ def test_a_refused_deployment_stores_nothing(platform: Platform) -> None:
     for body, status, text in [
         ({"text": file(count="many")}, 422, "count"),
         ({"text": offsite}, 409, "bucket"),
-        ({"settings": {"set": [{"name": "A", "value": "b"}]}, "text": file(), "organisation": "nowhere"}, 422, "organisation"),
+        ({"settings": {"set": [{"name": "A", "value": "b"}]}, "text": file(), "organisation": "nowhere"}, 400, "organisation"),
         ({"text": file() + "\n# " + "x" * 700_000}, 413, "megam launch"),
         ({}, 422, "text"),
     ]:
@@ -276,7 +276,7 @@ def test_no_record_log_or_answer_has_a_secret(platform: Platform) -> None:
         return json.dumps(json.loads(file("${password}", **fields)) | {"inputs": {"password": {"secret": True}}})
 
     deploy(admin, text=text(), name=name, inputs={"password": f"{SECRET}-1"}).end("succeeded")
-    body = {"text": text(command="echo $WORD; exit 3", ready_after="5s"), "name": name, "inputs": {"password": f"{SECRET}-2"}}
+    body = {"text": text(command="sh -c 'echo $WORD; exit 3'", ready_after="5s"), "name": name, "inputs": {"password": f"{SECRET}-2"}}
     plan = admin.ok("POST", "/v2/deployments/plan", json=body)
     failed = deploy(admin, **body)
     failed.end("failed")

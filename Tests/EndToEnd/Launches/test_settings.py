@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 from harness import Processes, Server
-from launch_harness import Programs, Site, running_site
+from launch_harness import Programs, Site, running_site, tidy
 from platform_harness import Platform
 from test_remote_commands import Laptop
 
@@ -26,6 +26,13 @@ x-megam: {{names: false}}
 def platform(server: Server, programs: Programs, module_processes: Processes) -> Iterator[Platform]:
     with running_site(server, programs, module_processes, agents=1, engines=1, lease=60) as site, Platform(site) as made:
         yield made
+
+
+@pytest.fixture(autouse=True)
+def without_leftovers(platform: Platform) -> Iterator[None]:
+    """The variants of a test use one name."""
+    with tidy(platform.site):
+        yield
 
 
 def laptop(way: str, platform: Platform, processes: Processes) -> Laptop:

@@ -75,7 +75,7 @@ def finish(page: Client, deployment: dict[str, Any]) -> None:
 @pytest.mark.long("launches")
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_no_value_changes_unless_a_step_says_so(platform: Platform, processes: Processes, seed: int) -> None:  # noqa: F811
-    site, page, name = platform.site, platform.admin, platform.site.name("mixed")
+    site, page, name = platform.site, platform.admin, platform.site.name(f"mixed{seed}")
     laptops = {way: laptop(way, platform, processes) for way in ("direct", "gateway")}
     dice, model, steps = random.Random(seed), Model(), []
     laptops["direct"].write(project(name, 0, {}))

@@ -194,18 +194,18 @@ def test_each_method_of_an_agent_serves_only_the_callers_of_its_row(scene: Scene
         "/megam.Agent/Logs": ({"gateway", "analytics"}, field(f"{scene.shop}.web.0")),
         "/megam.Collection/Collect": ({"analytics"}, field("another node")),
         "/megam.Feedback/Subscribe": (PROGRAMS, field(scene.shop)),
-        "/megam.Files/Read": ({"gateway", "w1"}, field(digest)),
-        "/megam.Files/Write": ({"gateway"}, b""),
-        "/megam.Files/Verify": ({"gateway", "w1"}, field(digest)),
+        "/megam.Files/Read": ({"engine", "gateway", "w1"}, field(digest)),
+        "/megam.Files/Write": ({"engine", "gateway"}, b""),
+        "/megam.Files/Verify": ({"engine", "gateway", "w1"}, field(digest)),
         "/megam.Files/Keep": ({"w1", "w2"}, field(digest)),
         "/megam.Commands/Start": ({"gateway"}, b""),
         "/megam.Commands/Input": ({"gateway"}, b""),
-        "/megam.Images/LookUp": ({"gateway"}, b""),
+        "/megam.Images/LookUp": ({"engine", "gateway"}, b""),
         "/megam.Volumes/Control": ({"engine", "gateway"}, b""),
         "/megam.Volumes/Share": ({"w1", "w2"}, b""),
-        "/megam.Images/Build": ({"gateway"}, b""),
+        "/megam.Images/Build": ({"engine", "gateway"}, b""),
         "/megam.Door/Requests": ({"gateway"}, b""),
-        "/megam.Ways/Check": ({"gateway"}, b""),
+        "/megam.Ways/Check": ({"engine", "gateway"}, b""),
     }
     served = {path for file in (ROOT / "Sources").rglob("*.swift") for path in re.findall(r'"(/megam\.\w+/\w+)"', file.read_text())}
     # Only a gulpd from its package serves the errands.
@@ -237,7 +237,7 @@ def test_a_component_gets_only_the_feedback_of_its_own_assembly(scene: Scene) ->
 def test_only_voters_keep_the_files_of_other_nodes(scene: Scene) -> None:
     shop, blog = scene.bundles(scene.w1), scene.bundles(scene.w2)
     assert len(shop) == len(blog) == 1 and shop != blog and scene.bundles(scene.v1) == shop | blog
-    assert scene.admitted_calls(scene.agent_ports["w1"], "/megam.Files/Read", field(*shop)) == ROOTS | {"gateway", "w1"}
+    assert scene.admitted_calls(scene.agent_ports["w1"], "/megam.Files/Read", field(*shop)) == ROOTS | {"engine", "gateway", "w1"}
 
 
 def test_the_queues_serve_only_the_runs_of_their_assembly(scene: Scene) -> None:

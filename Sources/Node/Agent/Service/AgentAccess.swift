@@ -37,19 +37,20 @@ enum AgentAccess {
         AgentMethod.logs: [.program(.gateway), .program(.analytics)],
         AgentMethod.collect: [.program(.analytics)],
         AgentMethod.feedback: [.program(.engine), .program(.gateway), .program(.analytics), .componentForItsAssembly],
-        BundleTransfer.Method.read.rawValue: [.program(.gateway), .workerForItsBundle],
-        BundleTransfer.Method.write.rawValue: [.program(.gateway)],
-        BundleTransfer.Method.verify.rawValue: [.program(.gateway), .workerForItsBundle],
+        // The engine carries out deployments, so it sends files, looks images up, orders builds and tests the ways.
+        BundleTransfer.Method.read.rawValue: [.program(.gateway), .program(.engine), .workerForItsBundle],
+        BundleTransfer.Method.write.rawValue: [.program(.gateway), .program(.engine)],
+        BundleTransfer.Method.verify.rawValue: [.program(.gateway), .program(.engine), .workerForItsBundle],
         BundleTransfer.Method.keep.rawValue: [.anyWorker],
-        ImageLookup.method: [.program(.gateway)],
+        ImageLookup.method: [.program(.gateway), .program(.engine)],
         StoreErrand.method: [.program(.gateway)],
         RequestLog.method: [.program(.gateway)],
-        NodeCheck.method: [.program(.gateway)],
+        NodeCheck.method: [.program(.gateway), .program(.engine)],
         // The engine orders the moves of a drain with data.
         VolumeLink.Method.control.rawValue: [.program(.gateway), .program(.engine)],
         // The service checks that a move or an assignment allows the call.
         VolumeLink.Method.share.rawValue: [.anyWorker],
-        BuildOrder.method: [.program(.gateway)],
+        BuildOrder.method: [.program(.gateway), .program(.engine)],
         CommandMethod.start: [.program(.gateway)],
         CommandMethod.input: [.program(.gateway)],
     ]

@@ -26,7 +26,7 @@ extension LaunchStore {
                 changes, of: name, organisation: organisation, namesOthers: rights?.providers == nil)
             return DeploymentPlan(organisation: organisation, plan: nil, notes: notes)
         }
-        try await requireEngine(with: .deployments, for: "a deployment")
+        try await requireDeployingPrograms()
         let earlier = try await storedDeployments(of: name, in: organisation).first { !$0.hasEnded }
         var answer = try await preview(order, of: name, in: organisation, replacing: current, behind: earlier).answer
         answer.waitsFor = earlier?.number
@@ -67,6 +67,12 @@ extension LaunchStore {
         return SettingsChanged(deployment: result.deployment, notes: result.notes)
     }
 
+    /// An agent of release 0.4 refuses the engine's calls for files, images and probes.
+    private func requireDeployingPrograms() async throws {
+        try await requireEngine(with: .deployments, for: "a deployment")
+        try await requireAgents(with: .buildControl, for: "a deployment")
+    }
+
     /// Reads an assembly; nil if the name is free. Throws if another organisation has it.
     private func launch(named name: String, in organisation: String) async throws -> Assembly? {
         guard let assembly = Assembly(name, in: try await inventory(Assembly.ranges(name))) else { return nil }
@@ -89,7 +95,7 @@ extension LaunchStore {
         let stored = try await storedDeployments(of: nil, in: organisation)
         let own = stored.filter { $0.assembly == name }
         if let known = own.first(where: { $0.token == token }) { return (known, known.notes ?? []) }
-        try await requireEngine(with: .deployments, for: "a deployment")
+        try await requireDeployingPrograms()
         try DeploymentLimits.requireRoom(for: name, among: stored)
         let current = try await launch(named: name, in: organisation)
         let earlier = own.first { !$0.hasEnded }
