@@ -124,10 +124,9 @@ def test_a_setting_queues_behind_an_open_deployment_and_a_text_does_not(platform
 
 
 @long
-def test_a_deployment_warns_of_a_missing_door_and_of_lost_settings(platform: Platform) -> None:
+def test_a_deployment_warns_of_lost_settings(platform: Platform) -> None:
     admin, name = platform.admin, platform.site.name("warned")
-    routed = deploy(admin, text=file(ports=["http"], routes=[f"{name}.localhost"]), name=name)
-    assert "no door is up" in str(routed.end("succeeded")["warnings"]) and routed.steps[-1] == "check unknown"
+    deploy(admin, text=file(), name=name).end("succeeded")
     settings = {"set": [{"name": each, "value": "1"} for each in "XY"]}
     failed = deploy(admin, text=file(command="exit 3", ready_after="5s"), name=name, settings=settings)
     for said in failed.end("failed")["warnings"], failed.texts:

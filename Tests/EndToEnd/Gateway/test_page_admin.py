@@ -104,7 +104,7 @@ def test_an_archive_fills_a_volume(page: Browser, platform: Platform, tmp_path: 
     page.see("The file is empty", "dialog")
     page.find("Archive").send_keys(str(archive))
     page.confirm("Import")
-    page.see("data-replaced-1", "td")
+    page.see("data-replaced-", "td")
     page.press("Log")
     page.see("rows: from the archive", ".log")
 

@@ -179,6 +179,27 @@ def test_a_deployment_keeps_a_count_and_an_update_does_not(platform: Platform, p
 
 
 @pytest.mark.long("launches")
+def test_a_first_release_that_never_listens_fails_and_its_fix_goes_on(server: Server, programs: Programs, processes: Processes) -> None:
+    with running_site(server, programs, processes, agents=1, engines=1, lease=30) as site:
+        megam = Project(processes.directory / site.name("deaf"), MEGAM_ENDPOINTS=site.store.endpoints)
+        web: dict[str, Any] = echo("web", [{"host": "shop.localhost", "tls": "off"}])
+        del web["name"]
+        deaf = web | {"command": "sleep", "arguments": ["600"], "update": {"healthy-within": "3s"}}
+        megam.write({"megam.yaml": json.dumps({"components": {"web": deaf}})})
+        assert "does not listen at the port of its route" in megam("deploy", expect=3).err
+        megam.write({"megam.yaml": json.dumps({"components": {"web": web}})})
+        fixed = megam("deploy --json").json
+        assert "no door is up" in str(fixed["warnings"]) and fixed["steps"][-1]["state"] == "unknown"
+
+
+@pytest.mark.long("launches")
+def test_a_first_release_that_ends_just_after_it_is_ready_is_no_success(platform: Platform, processes: Processes) -> None:
+    megam = project(platform, processes.directory, "brief", "store")
+    megam.write({"megam.yaml": "components: {web: {command: [sh, -c, 'sleep 6; exit 3'], ready-after: 5s, restart: never}}"})
+    assert "code 3" in megam("deploy", expect=3).err
+
+
+@pytest.mark.long("launches")
 def test_it_prints_an_address_that_serves_and_open_hands_it_to_the_desktop(server: Server, programs: Programs, processes: Processes) -> None:
     with site_with_doors(server, programs, processes, ["n1"], agents=1, engines=1, lease=30) as doors:
         site = doors[0].agent.site

@@ -20,6 +20,7 @@ struct DeploymentRun {
     private let journal: DeploymentJournal
     private let store: LaunchStore
     private var writer: RevisionWriter
+    private var starts = StartWatcher()
     /// nil until the stored log is read.
     private var keptTranscript: DeploymentTranscript?
     /// The failure of the last attempt. It counts only if the planner asks for another, and so not after a revision.
@@ -110,10 +111,21 @@ struct DeploymentRun {
             try await end(as: .failed, failure, in: situation, &transcript)
             return .stop
         case .wait(let reason):
+            if let assembly = situation.assembly,
+                let late = try await starts.look(at: assembly, in: store, &transcript),
+                deployment.revision == 1
+            {
+                // The engine has no deadline for a launch, and the next deployment may be its fix.
+                verdict = .end(.failed, late)
+                return .after(.zero)
+            }
             try await note(reason, in: deployment, &transcript)
             try await waitForChange(after: situation.revision, request: deployment.request)
             return .after(.milliseconds(100))
         case .check:
+            if let rest = DeploymentPlanner.proofLeft(of: deployment, situation.assembly, now: .now) {
+                return .after(.milliseconds(rest))
+            }
             return try await check(deployment, in: situation, &transcript)
         case .cancelUpdate:
             try await cancelUpdate(deployment, &transcript)
@@ -179,14 +191,14 @@ struct DeploymentRun {
         try await journal.update { $0.reason = reason }
     }
 
-    /// The limit lets the planner see that the deployment's time is over.
+    /// The limit lets the planner see that the deployment's time is over, and `starts` look again.
     private func waitForChange(after revision: Int64, request: String?) async throws {
         let id = journal.id
         var ranges: [KeyRange] = [
             .prefix(Keys.assembly(id.assembly)), .prefix(Keys.deployments(of: id.assembly, in: id.organisation)),
         ]
         if let request { ranges.append(.key(Keys.request(request))) }
-        try await store.client.waitForChange(in: ranges, after: revision, atMost: .seconds(30))
+        try await store.client.waitForChange(in: ranges, after: revision, atMost: PreparationNews.pause)
     }
 
     private mutating func check(

@@ -66,6 +66,17 @@ package enum DeploymentPlanner {
         return action
     }
 
+    /// Returns the milliseconds for which a launch must still run before it counts; nil for none.
+    ///
+    /// The runs of an update have passed a trial already.
+    package static func proofLeft(of deployment: Deployment, _ assembly: Assembly?, now: Timestamp) -> Int64? {
+        guard deployment.revision == 1, let assembly, let since = assembly.record?.since else { return nil }
+        let proof = assembly.specification.proofMilliseconds
+        let rest = since.milliseconds + proof - now.milliseconds
+        // A longer rest comes from the clock of an earlier leader.
+        return rest > 0 && rest <= proof ? rest : nil
+    }
+
     /// Judges a test of the visitors' ways. A broken way gets some time, because the doors follow a revision with a delay.
     package static func judge(_ check: VisitorCheck, of deployment: Deployment, facts: DeploymentFacts, now: Timestamp)
         -> Action

@@ -52,6 +52,9 @@ public struct Assembly: Sendable {
 }
 
 extension AssemblySpecification {
+    /// How long to keep watching a launch that runs, because a component may end right after its `ready-after`.
+    package var proofMilliseconds: Int64 { min(components.map(\.readyAfterMilliseconds).max() ?? 0, 5_000) }
+
     /// Returns the policy that chooses a component's count.
     public func scalingPolicy(of component: String) -> Policy? {
         policies?.first { $0.scale != nil && $0.components.first == component }

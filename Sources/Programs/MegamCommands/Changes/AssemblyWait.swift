@@ -132,14 +132,12 @@ struct AssemblyWait: Sendable {
         }
     }
 
-    /// How long to keep watching a running assembly, because a component may end right after its ready-after.
     private func proofTime() async throws -> Duration {
         guard case .running = goal else { return .zero }
         var specification: AssemblySpecification?
         do { specification = try await session.cluster.specification(of: name) } catch let error where error.isNotFound
         {}
-        let longest = specification?.components.map(\.readyAfterMilliseconds).max() ?? 0
-        return min(.milliseconds(longest), .seconds(5))
+        return .milliseconds(specification?.proofMilliseconds ?? 0)
     }
 
     /// Whether it does not run any longer before that time is over.

@@ -19,7 +19,12 @@ extension LaunchStore: Cluster {
     }
 
     public func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
-        let waiting = try await waitingSettings(of: file, organisation: organisation)
+        let waiting: SettingOrder
+        do { waiting = try await waitingSettings(of: file, organisation: organisation) } catch {
+            // A wrong file has its own exit code, also while the store cannot be reached.
+            _ = try file.source.load(name: file.name, inputs: file.inputs)
+            throw error
+        }
         var loaded = try file.source.load(name: file.name, inputs: file.inputs, waiting: waiting)
         if file.hasOwnMachines { loaded.specification.reserveMachines() }
         loaded.warnings.forEach(warn)

@@ -1,7 +1,7 @@
 import LaunchModel
 import Testing
 
-@testable import MegamCommands
+@testable import Operations
 
 @Suite struct PreparationNewsTests {
     private let web = InstanceID(assembly: "shop", component: "web", index: 0)
