@@ -79,7 +79,10 @@ private struct Project {
     }
 
     private static func open(_ text: String, _ files: [String: [UInt8]]) throws -> SourceFile {
-        let entries = files.map { BundleEntry(path: $0.key, content: .file($0.value, isExecutable: false)) }
+        var entries = files.map { BundleEntry(path: $0.key, content: .file($0.value, isExecutable: false)) }
+        for path in files.keys where path.contains("/") {
+            entries.append(BundleEntry(path: String(path.prefix { $0 != "/" }), content: .folder))
+        }
         return try SourceFile(Array(text.utf8), at: "compose.yaml", in: FileTree(entries))
     }
 }
