@@ -230,7 +230,7 @@ def deploy_the_second_release(person: Person, visitor: Visitor, folder: Path) ->
     person.look("assembly")
 
 
-def add_a_server(person: Person, laptop: Laptop, new: LocalMachine) -> None:
+def add_a_server(person: Person, new: LocalMachine) -> None:
     page = person.page
     page.go("#/nodes")
     page.press("Add a server…")
@@ -250,8 +250,8 @@ def add_a_server(person: Person, laptop: Laptop, new: LocalMachine) -> None:
     page.see("2 of 2 up")
     page.wait(lambda: page.text("tbody").count(" in use") >= 3, "the first node's use")
     person.look("nodes")
-    # Only this check uses megam. The line must not have made a voter, which gets all keys.
-    assert laptop.json("nodes")["security"]["admitted"][new.name] == "worker"
+    # The line must not have made a voter, which gets all keys.
+    assert page.run("return import('/base/api.js').then(api => api.get('nodes'))")["security"]["admitted"][new.name] == "worker"
 
     page.press(new.name, f"Retire… {new.name}", "Retire")
     person.await_text(f"{new.name} is retired", "dialog")
@@ -281,7 +281,7 @@ def test_the_journey_in_a_browser(internet: Internet, laptop: Laptop, bucket: st
         deploy_the_first_release(person, visitor, tmp_path)
         change_settings(person)
         deploy_the_second_release(person, visitor, tmp_path)
-        add_a_server(person, laptop, berta)
+        add_a_server(person, berta)
         page.go("#/")
         page.see("guestbook", "td")
         person.look("overview")

@@ -97,6 +97,7 @@ def test_a_colleague_without_the_env_file_changes_no_value(nodes: Nodes, process
     colleague.write(files | {"edition": "2"})
     said = colleague("deploy")
     assert "LEVEL" in said.err and "correct-horse" not in said.text
+    assert "build.context" in said.err and "image-id" not in said.err.partition("deployment 2")[0]
     assert inside(colleague, "echo $LEVEL $(cat /edition); test $API_TOKEN = correct-horse-battery") == "debug 2"
 
 

@@ -224,7 +224,8 @@ def test_a_limited_key_keeps_its_limits(platform: Platform) -> None:
     assert {each["assembly"] for each in reader.items("/v2/deployments")} == {name}
 
     with paused(platform.site):
-        own, other = deploy(updater, text=file("d"), name=name), deploy(admin, text=file("e"), name=name)
+        own = deploy(updater, text=file("d"), name=name)
+        other = deploy(admin, name=name, settings={"set": [{"name": "WORD", "value": "e"}]})
         assert launcher.post(f"{other.path}/cancel").status_code == 403
         for each in admin.items("/v2/keys"):
             if each["name"] == "update":

@@ -184,7 +184,7 @@ def test_a_first_release_that_never_listens_fails_and_its_fix_goes_on(server: Se
         megam = Project(processes.directory / site.name("deaf"), MEGAM_ENDPOINTS=site.store.endpoints)
         web: dict[str, Any] = echo("web", [{"host": "shop.localhost", "tls": "off"}])
         del web["name"]
-        deaf = web | {"command": "sleep", "arguments": ["600"], "update": {"healthy-within": "3s"}}
+        deaf = {"command": "sleep 600", "ports": web["ports"], "routes": web["routes"], "update": {"healthy-within": "3s"}}
         megam.write({"megam.yaml": json.dumps({"components": {"web": deaf}})})
         assert "does not listen at the port of its route" in megam("deploy", expect=3).err
         megam.write({"megam.yaml": json.dumps({"components": {"web": web}})})

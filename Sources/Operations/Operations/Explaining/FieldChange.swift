@@ -26,6 +26,17 @@ public struct FieldChange: Codable, Hashable, Sendable {
         return changes.isEmpty ? between(old.settingFields, new.settingFields, in: "settings") : changes
     }
 
+    /// Returns the differences of a plan. An image that is still to be built is not listed as removed.
+    static func beforeBuilds(_ old: AssemblySpecification, _ new: AssemblySpecification) -> [FieldChange] {
+        let all = between(old, new)
+        let results = new.components.filter { $0.pendingBuild != nil }.flatMap {
+            ["components.\($0.name).image-id", "components.\($0.name).build.architecture"]
+        }
+        let others = all.filter { $0.new != nil || !results.contains($0.field) }
+        // A build for a newer base image changes nothing else.
+        return others.isEmpty ? all : others
+    }
+
     /// Returns the names of the fields for which a run must be replaced.
     static func reasons(toReplace old: ComponentSpecification, by new: ComponentSpecification) -> [String] {
         var old = old

@@ -82,7 +82,7 @@ extension LaunchStore {
             goal = draft.specification
             plan.revision = assembly.specification.revisionNumber
             plan.changed = !draft.specification.hasContent(of: assembly.specification)
-            plan.changes = FieldChange.between(assembly.specification, draft.specification)
+            plan.changes = FieldChange.beforeBuilds(assembly.specification, draft.specification)
             if plan.changed { plan.warnings = draft.warnings + assembly.warnings(about: draft.specification) }
             plan.unknownImages = draft.failedLookups.isEmpty ? nil : draft.failedLookups.map(\.image)
             plan.warnings += draft.pinWarnings + newSecrets.warnings

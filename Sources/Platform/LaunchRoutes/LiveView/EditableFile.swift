@@ -46,7 +46,7 @@ public struct EditableFile: Codable, Sendable {
                 "counts or policies may differ from this file; a policy stays unless you edit it here; "
                     + "a deployment keeps a scaled count even if you edit it here, so scale again to change it")
         }
-        let others = file.otherFiles
+        let others = file.otherFiles.map { $0 == "." ? "the project's folder" : $0 }
         if !others.isEmpty {
             let names = others.prefix(5).joined(separator: ", ") + (others.count > 5 ? " …" : "")
             notes.append("these files are kept with it: \(names); to change them, upload an archive")

@@ -33,7 +33,7 @@ function subjectOf({ name, component, components }) {
 /** @param {Assembly} assembly @param {Variable[]} all */
 function variableTable(assembly, all) {
   return table(all, each => `${subjectOf(each)} ${each.origin}`, {
-    "Name.lead": each => [h("code", {}, each.name), aside(each.components.length ? `for ${each.components.join(", ")}` : "not used")],
+    "Name.variable": each => [h("code", {}, each.name), aside(each.components.length ? `for ${each.components.join(", ")}` : "not used")],
     Value: each => [
       each.value === undefined ? h("span.quiet", {}, each.storedSecret ? `the secret ${each.storedSecret}` : "(secret)")
         : h("code.brief", { title: each.value }, each.value),

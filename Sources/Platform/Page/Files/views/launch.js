@@ -40,7 +40,7 @@ export function updateView({ signal, name }) {
       help("updates", "", "About updates")]),
     loaded(start, "the file", ({ assembly, file, proposal }) => may("operator", assembly.organisation)
       ? [
-        (file.reason ? [file.reason] : file.notes).map(note => h("p.need.busy", {}, note)),
+        !proposal.draft.base64 && (file.reason ? [file.reason] : file.notes).map(note => h("p.need.busy", {}, note)),
         file.plan && h("details", {}, h("summary", {}, "The CAMP plan"), h("pre.sheet.padded", {}, file.plan)),
         proposal.draw(),
       ]
