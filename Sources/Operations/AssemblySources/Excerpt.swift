@@ -48,6 +48,8 @@ extension Excerpt.Template {
 final class ExcerptRecorder: Sendable {
     fileprivate let template = Mutex(Excerpt.Template(root: ""))
     fileprivate let packed = Mutex<[String: PackedBundle]>([:])
+    /// Warnings about packed files. The machine that gets the excerpt cannot see those.
+    fileprivate let advice = Mutex<Set<String>>([])
     fileprivate let bundles = Mutex<[String: FileBundle]>([:])
     fileprivate let compose = Mutex<ComposeExcerpt?>(nil)
 
@@ -112,7 +114,7 @@ extension SourceFile {
         return try Excerpt.Reading(
             excerpt: excerpt, name: loaded?.specification.name ?? name ?? outline().name ?? "",
             bundles: recorder.packed.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value),
-            warnings: loaded?.warnings ?? [])
+            warnings: loaded?.warnings ?? recorder.advice.withLock { $0.sorted() })
     }
 
     func excerpt(recordedBy recorder: ExcerptRecorder) -> Excerpt {
@@ -150,6 +152,12 @@ extension SourceFile {
         if received == nil {
             bundle = try files.pack(path)
             recorder?.packed.withLock { $0[path] = files.bundles.first { $0.bundle == bundle } }
+            if let recorder, let advice = files.advice(on: bundle) {
+                let paths = FileRequest(key: path).paths.joined(separator: ", ")
+                recorder.advice.withLock {
+                    _ = $0.insert("the files of \(paths == "." ? "the project" : paths): \(advice)")
+                }
+            }
         } else if let known = received?.bundles[path] {
             bundle = known
         } else {

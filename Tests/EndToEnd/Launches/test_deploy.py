@@ -133,6 +133,7 @@ def test_ctrl_c_leaves_and_the_deployment_goes_on(platform: Platform, processes:
         waiting.send_signal(signal.SIGINT)
         assert waiting.wait(60) == 130
         assert f"megam deployments cancel {megam.name} 1" in log.read_text()
+        assert f"deployment 1 of {megam.name} is under way" in megam("ps", expect=1).err
         assert megam("up -d --input word=Next --json").json["number"] == 2
     finally:
         engine.thaw()
@@ -171,11 +172,21 @@ def test_a_deployment_keeps_a_count_and_an_update_does_not(platform: Platform, p
     megam = project(platform, processes.directory, "counts", "gateway")
     megam.write({"megam.yaml": SHOP})
     megam("deploy")
-    megam(f"scale {megam.name} web=2 --wait")
+    megam("scale web=2 --wait")
     assert "megam scale" in megam("deploy --input word=Welcome").err
     assert megam("show --json").json["counts"] == {"web": 2}
     megam(f"update megam.yaml --name {megam.name} --wait")
     assert megam("show --json").json["counts"] == {"web": 1}
+    assert f"using {megam.name}," in megam("rollback --wait").err
+    assert len(megam("history --json").json) == 5 and "runs as wanted" in megam("why").out
+
+
+def test_a_plan_warns_of_a_packed_env_file_and_of_a_new_name(platform: Platform, processes: Processes) -> None:
+    megam = project(platform, processes.directory, "warned", "gateway")
+    megam.write({"compose.yaml": "services: {web: {build: ., env_file: .env}}", "Dockerfile": "FROM scratch\n"})
+    assert "give --name" in megam("deploy --plan", expect=2).err
+    megam.write({".env": "API_TOKEN=correct-horse-battery\n"})
+    assert re.search(r"holds \.env.*\.dockerignore", megam("deploy --plan", expect=None).err)
 
 
 @pytest.mark.long("launches")

@@ -68,6 +68,7 @@ def test_a_limited_key_deploys_its_assembly_and_does_nothing_else(platform: Plat
     key = Client(platform.url, platform.admin.ok("POST", "/v2/keys", json={"name": "all", "assemblies": [own]})["secret"])
     request = platform.admin.items("/v2/requests", assembly=other)[0]["id"]
     bodies = {"/v2/logs/stream": {"subject": other}, "/v2/plan": upload(other), "/v2/assemblies": upload(f"{other}-2")}
+    bodies |= dict.fromkeys(["/v2/deployments", "/v2/deployments/plan"], upload(other))
     admitted = set()
     for path, operations in key.get("/v2/openapi.json").json()["paths"].items():
         filled = path.replace("{name}", other).replace("{id}", request if "requests" in path else f"{other}.web.0")
@@ -77,7 +78,8 @@ def test_a_limited_key_deploys_its_assembly_and_does_nothing_else(platform: Plat
                 if answer.status_code not in (403, 404):
                     admitted.add(f"{method} {path}")
     open_to_all = {"GET /v2/authority", "GET /v2/health", "GET /v2/openapi.json", "POST /v2/session"}
-    assert admitted == open_to_all | {"GET /v2/session", "GET /v2/engine", "GET /v2/assemblies", "POST /v2/bundles", "PUT /v2/uploads/{id}"}
+    lists = {"GET /v2/assemblies", "GET /v2/deployments"}
+    assert admitted == open_to_all | lists | {"GET /v2/session", "GET /v2/engine", "POST /v2/bundles", "PUT /v2/uploads/{id}"}
 
 
 def limited_key(platform: Platform, person: Client, *assemblies: str) -> Client:

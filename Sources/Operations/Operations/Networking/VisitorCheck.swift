@@ -63,7 +63,8 @@ extension VisitorCheck {
             faults.prefix(Self.mostFindings).map { Explanation.Finding(.notReachable, $0.cause) }
         }
         self.init(
-            state: assembly.record?.state, broken: findings(ofInstances + (isShutOut ? ofDoors : [])),
+            state: assembly.record?.state,
+            broken: findings(ofInstances + (isShutOut ? ofDoors : [])).map { $0.namingInsidePort(in: assembly) },
             warnings: findings(isShutOut ? [] : ofDoors),
             untested: answers.filter { $0.value.check == nil }.keys.sorted())
         broken += (routes?.targets ?? []).compactMap { Self.finding(ofEmpty: $0, in: assembly) }.prefix(
@@ -111,5 +112,17 @@ extension VisitorCheck {
 extension Inventory {
     fileprivate var liveDoors: [String] {
         nodes.filter { presences[$0.key] != nil && admissions.checked($0.value.value, of: $0.key).isDoor }.keys.sorted()
+    }
+}
+
+extension Explanation.Finding {
+    /// A probe knows only the number that the agent has chosen on the node. A person has written the one in the container.
+    fileprivate func namingInsidePort(in assembly: Assembly) -> Self {
+        guard let component = instance.flatMap({ assembly.specification.component($0.component) }) else { return self }
+        let numbers = Set((component.routes ?? []).compactMap { component.port(of: $0)?.inside }).sorted()
+        guard !numbers.isEmpty else { return self }
+        var named = self
+        named.text += " (its routes lead to port \(numbers.map(String.init).joined(separator: ", ")) in the container)"
+        return named
     }
 }

@@ -41,10 +41,12 @@ extension Launches {
         let intent = try await readIntent(request, call)
         let grant = intent.grant
         return try await perform(grant, secrets: intent.secrets) { store in
-            try await forbidding {
+            var planned: DeploymentPlan = try await forbidding {
                 try await store.planDeployment(
                     intent.order, of: grant.name, in: grant.organisation, rights: call.caller.deploymentRights)
             }
+            planned.plan?.warnings += intent.reading?.warnings ?? []
+            return planned
         }
     }
 

@@ -82,7 +82,18 @@ struct DeployOptions: ParsableArguments {
         order.resetInputs = resetInput.isEmpty ? nil : resetInput
         order.ownMachines = ownMachines ? true : nil
 
-        let planned = try await session.cluster.planDeployment(order, of: reading.name, organisation: organisation)
+        let planned: DeploymentPlan
+        do {
+            planned = try await session.cluster.planDeployment(order, of: reading.name, organisation: organisation)
+        } catch {
+            // A checkout may have another folder's name, or lack the `.env` that names the project.
+            if name == nil, noted == nil, CommandFailure(known: error)?.status == .usage,
+                await session.lacksAssembly(reading.name)
+            {
+                session.inform("\(reading.name) would be a new assembly; to update one with another name, give --name")
+            }
+            throw error
+        }
         try show(planned, of: reading, in: session)
         if onlyPlans { return }
 

@@ -19,7 +19,7 @@ struct OpenCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         let assembly = try session.assembly(named: name)
-        let addresses: [String] = try await session.cluster.show(assembly).addresses ?? []
+        let addresses: [String] = try await session.showProject(named: assembly).addresses ?? []
         guard let url = addresses.first(where: Self.isForBrowser) else {
             throw CommandFailure(
                 .failed, "\(assembly) has no web address; megam routes add \(assembly).COMPONENT HOST gives it one")

@@ -1,5 +1,6 @@
 import ArgumentParser
 import AssemblySources
+import Deployments
 import Foundation
 import LaunchModel
 import Operations
@@ -37,6 +38,22 @@ extension Session {
         try ProjectFolder.assemblyName(given: given, environment: environment)
     }
 
+    /// Describes that assembly. It does not exist during its first build, so the error names an open deployment.
+    func showProject(named given: String?) async throws -> AssemblyDetail {
+        let name = try assembly(named: given)
+        do { return try await cluster.show(name) } catch let error where error.isNotFound {
+            guard let open = try? await cluster.deployments(of: name, organisation: nil).last(where: { !$0.hasEnded })
+            else { throw error }
+            throw CommandFailure(.failed, "\(name) is not launched yet; \(open.title) is under way, and \(open.waysOn)")
+        }
+    }
+
+    /// Returns the name for a command that changes the assembly, and says so if the folder has chosen it.
+    func announcedAssembly(named given: String?) async throws -> String {
+        if let given { return given }
+        return try await announcedSubject(named: nil)
+    }
+
     /// Returns the full name of an assembly, a component or an instance.
     ///
     /// In a project's folder, `web` stands for the project's component, unless an assembly has that name.
@@ -58,7 +75,7 @@ extension Session {
     }
 
     /// After any other failure the name keeps its meaning, and the command itself reports that failure.
-    private func lacksAssembly(_ name: String) async -> Bool {
+    func lacksAssembly(_ name: String) async -> Bool {
         do {
             _ = try await cluster.specification(of: name)
             return false

@@ -11,7 +11,7 @@ struct PsCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         guard name != nil || ProjectFolder.exists else { return try await ListCommand.list(in: session) }
-        let detail = try await session.cluster.show(session.assembly(named: name))
+        let detail = try await session.showProject(named: name)
         try session.print(detail.instances) { detail.instancesText(within: session.console.width) }
     }
 }

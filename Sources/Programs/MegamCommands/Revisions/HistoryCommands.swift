@@ -7,12 +7,15 @@ struct HistoryCommand: StoreCommand {
         commandName: "history", abstract: "List the revisions of an assembly, and what each changed.",
         discussion: CommandStatus.help)
 
-    @Argument(help: "The assembly.")
-    var name: String
+    @Argument(help: "The assembly (default: that of the project in this folder).")
+    var name: String?
 
     @OptionGroup var global: GlobalOptions
 
+    func validate() throws { try ProjectFolder.validate(given: name) }
+
     func run(in session: Session) async throws {
+        let name = try session.assembly(named: name)
         let entries = try await session.cluster.revisions(of: name)
         try session.print(entries) {
             let authors = AuthorColumn(hasVerified: entries.contains { $0.note?.verified == true })
@@ -43,8 +46,8 @@ struct RollbackCommand: StoreCommand {
             \(CommandStatus.help)
             """)
 
-    @Argument(help: "The assembly.")
-    var name: String
+    @Argument(help: "The assembly (default: that of the project in this folder).")
+    var name: String?
 
     @Option(
         help: ArgumentHelp(
@@ -55,7 +58,10 @@ struct RollbackCommand: StoreCommand {
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
+    func validate() throws { try ProjectFolder.validate(given: name) }
+
     func run(in session: Session) async throws {
+        let name = try await session.announcedAssembly(named: name)
         try await session.finish(session.cluster.rollBack(name, to: to), waiting)
     }
 }

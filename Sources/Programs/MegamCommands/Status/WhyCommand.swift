@@ -11,12 +11,15 @@ struct WhyCommand: StoreCommand {
             \(CommandStatus.help)
             """)
 
-    @Argument(help: "The assembly.")
-    var name: String
+    @Argument(help: "The assembly (default: that of the project in this folder).")
+    var name: String?
 
     @OptionGroup var global: GlobalOptions
 
+    func validate() throws { try ProjectFolder.validate(given: name) }
+
     func run(in session: Session) async throws {
+        let name = try session.assembly(named: name)
         let explanation = try await session.cluster.why(name, probesLoopback: session.isStoreLocal)
         try session.print(explanation) {
             explanation.findings.isEmpty
