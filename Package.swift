@@ -457,7 +457,7 @@ addWing(
             "MachineBoot",
             imports: """
                 Certificates CloudModel Digests EtcdClient GRPC HostPort LaunchModel Logging NIOCore NIOPosix
-                Release Trust WebClient
+                Release Trust Waiting WebClient
                 """,
             embedding: ["boot", "found", "hostkey", "join", "links", "setup"].map { "Files/\($0).sh" }),
         .library(

@@ -5,6 +5,7 @@ import HostPort
 import NIOCore
 import NIOPosix
 import Synchronization
+import Waiting
 
 /// Serves the packages of a folder by plain HTTP, and no other file. They are no secret, and their reader has their digests.
 final class PackageServer: RPCLoopService, Sendable {
@@ -51,8 +52,8 @@ final class PackageServer: RPCLoopService, Sendable {
         if (try? await server.listen(host: host, port: standardPort)) != nil { return standardPort }
         let port = try await server.listen(host: host, port: 0).port ?? 0
         Task.detached {
-            while (try? await Task.sleep(for: .seconds(5))) != nil {
-                if (try? await server.listen(host: host, port: standardPort)) != nil { return }
+            try await poll(every: .seconds(5), pausingFirst: true) {
+                (try? await server.listen(host: host, port: standardPort)) != nil
             }
         }
         return port

@@ -20,7 +20,7 @@ final class Variables {
     private let shell: (String) -> String?
     /// The kept values of the names that `.env` lacks.
     private var kept: [String: String]
-    /// Those of them that were read.
+    /// The kept values that were read.
     private(set) var keptInUse: [String: String] = [:]
     /// The values of `.env`, each with the variables that it names.
     private var dotenv: [String: (value: String, names: [String])] = [:]

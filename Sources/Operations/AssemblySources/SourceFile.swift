@@ -40,7 +40,7 @@ public struct SourceFile: Sendable {
     var unreadable: [String: String] = [:]
     /// The settings that ``load(name:inputs:)`` merges into the file.
     var settings = SettingValues()
-    /// What a reading as the next revision does with the earlier settings.
+    /// The changes that a reading as the next revision makes to the earlier settings.
     public var settingOrder = SettingOrder()
     /// See `ComposeFile.Surroundings.lacksValues`.
     var lacksValues = false
