@@ -125,7 +125,7 @@ def test_a_deployment_outlasts_its_tab_and_is_cancelled(page: Browser, platform:
     deploy(page, "Update", "rolling out")
     page.driver.get(platform.url)
     page.press("Deployment 1 of stuck")
-    page.see("not in zone moon", ".log")
+    page.see("moon", ".need")
     page.confirm("Cancel deployment…", "Cancel deployment")
     page.see("Roll out: interrupted", ".steps")
     assert "zone" in page.download("Download")

@@ -147,8 +147,12 @@ package enum DeploymentPlanner {
         case .queued, .working:
             // The engine sets a time for the next attempt only while it cannot go on.
             let isStuck = assembly.record?.isRolloutStuck == true && assembly.record?.revision == revision
-            guard request.retryAt != nil || isStuck, let text = request.reason else { return .wait(nil) }
+            guard let text = request.reason else { return .wait(nil) }
             let reason = Deployment.Reason(.rollout, text, cause: cause)
+            guard request.retryAt != nil || isStuck else {
+                // The engine still waits for a node, so the deployment only says why.
+                return .wait(cause?.isForLackOfNode == true ? reason : nil)
+            }
             return facts.hasSuccessor ? givingWay(reason) : .wait(reason)
         }
     }
