@@ -115,7 +115,7 @@ export class Proposal {
     const { edits } = this;
     const { plan, notes, waitsFor } = await this.loadPlan();
     if (!plan && !waitsFor) throw new Problem({ detail: "The gateway has sent no plan. Try again." });
-    const name = plan?.name ?? (this.draft.name.trim() || this.source.check.value?.name);
+    const name = plan?.name ?? (this.draft.name.trim() || this.source.check.value?.name || "");
     const exists = plan ? plan.revision : rowOf(name);
     if (exists && !this.current) {
       throw new Problem({ detail: `${name} exists already. Give this one another name, or open ${name} and press Update.` });
@@ -172,7 +172,7 @@ export class Proposal {
       !current && choice("Machines", "machines", [["shared", "Shared with others"], ["own", "One from a pool for each component"]],
         bind(draft, "machines", edited)),
       drawInputs(draft, check, current, edited),
-      envFileField(draft, edited, "Its lines become settings, which later versions keep. A failed deployment may lose them, and says so.")));
+      envFileField(draft, edited, "Its lines become settings, which later versions keep. A failed deployment may lose them.")));
   }
 
   draw() {

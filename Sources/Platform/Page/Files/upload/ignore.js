@@ -52,7 +52,8 @@ function follow({ names }, path) {
   const skipStars = () => places.forEach(place => names[place] === null && places.add(place + 1));
   skipStars();
   for (const name of path) {
-    places = new Set([...places].flatMap(place => names[place] === null ? [place] : matchesName(names[place] ?? "", name) ? [place + 1] : []));
+    places = new Set([...places].flatMap(place =>
+      names[place] === null ? [place] : matchesName(names[place] ?? "", name) ? [place + 1] : []));
     skipStars();
     if (places.has(names.length)) return "matches";
   }
