@@ -15,6 +15,8 @@ extension BuildQueue {
         while true {
             let answer = await answer(order)
             if answer.imageId != nil || answer.failure != nil { return answer }
+            // A caller that lacks lines is answered at once, and without a pause it would keep the build from ending.
+            try? await Task.sleep(for: .milliseconds(5))
         }
     }
 }
