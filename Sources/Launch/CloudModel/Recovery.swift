@@ -79,6 +79,15 @@ package struct OffsiteStatus: Record {
     package var missingFiles: Int?
     /// Whether launches and updates get backups without asking; nil if release 0.4 has set the bucket, which means no.
     package var isAutomatic: Bool?
+    /// The interval of the drills, of the assemblies and of the cluster's own backup; nil if none run unasked.
+    package var drillSeconds: Int?
+    /// These drills skip an assembly with more data; nil for the default.
+    package var drillBytes: Int64?
+    /// The number of drills of the cluster's own backup that were asked for, and how many of these have ended; nil for 0.
+    package var drillsAsked: Int?
+    package var drillsAnswered: Int?
+    /// The last drill of the cluster's own backup.
+    package var drill: TrialSummary?
 
     package init(to: String, everySeconds: Int) {
         self.to = to

@@ -119,8 +119,15 @@ public struct Capability: Hashable, Sendable {
     public static let deployments = Capability(name: "deployments", program: .engine)
     /// The agent heeds ``BuildOrder/seenLines`` and ``BuildOrder/isCancelled``. Release 0.4 lacks this too.
     public static let buildControl = Capability(name: "build-control", program: .agent)
+    /// The engine drives trials, and keeps their copies from production. Release 0.4 lacks this too.
+    public static let trialCopiesInEngine = Capability(name: "trial-copies", program: .engine)
+    /// The agent measures its backups, and lets a copy's node read the original's. Release 0.4 lacks this too.
+    public static let trialCopies = Capability(name: "trial-copies", program: .agent)
+    /// The agent can isolate a copy. Only an agent that is root in a secure cluster, with a packet filter that works, lists this.
+    public static let trialWalls = Capability(name: "trial-walls", program: .agent)
 
     private static let all = [
+        trialCopies, trialCopiesInEngine,
         deployments, buildControl,
         archives, archivesInEngine, forwards, probes,
         primaries, primariesInEngine,

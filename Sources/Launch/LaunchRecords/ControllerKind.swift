@@ -1,7 +1,7 @@
 /// A loop of the platform that works in the background. An incident opens when one keeps failing.
 package enum ControllerKind: String, Codable, Sendable, CaseIterable {
     // The leading engine's
-    case placement, policies, rollout, pools, clusters, certificates, incidents, subnets, deployments
+    case placement, policies, rollout, pools, clusters, certificates, incidents, subnets, deployments, trials
     case volumeMoves = "volume-moves"
     case routePasswords = "route-passwords"
     case publicAddress = "public-address"
@@ -11,6 +11,7 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
     case storeUploads = "store-uploads"
     case doorStatus = "door-status"
     case metadataFilter = "metadata-filter"
+    case trialWalls = "trial-walls"
     // A gateway's
     case accounts, sealing, audit, checkpoints
     case sshKeys = "ssh-keys"
@@ -32,10 +33,10 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
     package var program: Program? {
         switch self {
         case .placement, .policies, .rollout, .pools, .clusters, .certificates, .incidents, .volumeMoves,
-            .routePasswords, .publicAddress, .subnets, .deployments:
+            .routePasswords, .publicAddress, .subnets, .deployments, .trials:
             .engine
         case .maintenance, .names, .credentials, .queues, .bundles, .images, .containers, .offsiteBackups,
-            .storeUploads, .doorStatus, .metadataFilter, .firewall:
+            .storeUploads, .doorStatus, .metadataFilter, .firewall, .trialWalls:
             .agent
         case .accounts, .sealing, .audit, .checkpoints, .sshKeys, .gatewayRecord, .gatewayHosts, .gatewayCertificate:
             .gateway
@@ -58,6 +59,7 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
         case .publicAddress: "store the doors' addresses"
         case .subnets: "give each node a subnet for its containers"
         case .deployments: "go on with a deployment"
+        case .trials: "go on with a drill or a rehearsal"
         case .maintenance: "follow the orders to upgrade or reboot"
         case .names: "install the names"
         case .credentials: "renew the credentials of a component"
@@ -69,6 +71,7 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
         case .storeUploads: "upload the store's backups"
         case .doorStatus: "report the door's status"
         case .metadataFilter: "close the cloud's metadata addresses"
+        case .trialWalls: "isolate the trial copies"
         case .firewall: "keep its rules in the machine's firewall"
         case .accounts: "keep the accounts current"
         case .sealing: "seal the database's secrets"

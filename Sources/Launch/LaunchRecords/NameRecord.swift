@@ -71,6 +71,8 @@ public struct NameRecord: Record {
     public var nodes: [String: String]?
     /// Components that share no network reach each other's declared ports all the same; nil for false.
     public var crossesNetworks: Bool?
+    /// Set for a trial copy: the assembly under whose name its components are known too.
+    public var original: String?
 
     public init(organisation: String, components: [Component], hosts: [String] = []) {
         self.organisation = organisation

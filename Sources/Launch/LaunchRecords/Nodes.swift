@@ -39,6 +39,8 @@ public struct NodeRecord: Record {
     package var failingControllers: [ControllerFailure]?
     /// The ways that its probes find broken; nil while all is well, and from release 0.4.
     package var ways: WayReport?
+    /// Its observations of the trials that it runs, by their ids; nil for none.
+    package var trials: [String: TrialSighting]?
 
     public init(
         name: String, address: String, agentAddress: String, zone: String? = nil, labels: [String: String] = [:],

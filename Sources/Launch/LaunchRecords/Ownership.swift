@@ -4,6 +4,8 @@ public struct Ownership: Record {
     public static let standard = "default"
 
     public var organisation: String
+    /// Set if the assembly is a trial copy.
+    public var trial: TrialMark?
 
     public init(organisation: String) { self.organisation = organisation }
 

@@ -50,6 +50,8 @@ public struct VolumeRecord: Record {
     /// nil if its component has never had `backup` on this node.
     public var backups: BackupStatus?
     public var copyOf: Original?
+    /// In a trial copy, the files that were restored into it, counted before any run.
+    public var restored: FolderSize?
 
     public init(since: Timestamp, token: Int64, bytes: Int64? = nil) {
         self.since = since
@@ -114,6 +116,8 @@ public struct BackupStatus: Record {
     public var retryAt: Timestamp?
     /// The number of failures since the last due time.
     public var failures = 0
+    /// The sizes at the newest backup; nil if an earlier release has made it.
+    public var measure: BackupMeasure?
 
     public init(repository: String, since: Timestamp) {
         self.repository = repository
@@ -185,7 +189,7 @@ public struct VolumeSeed: Record {
         /// Set for a restore. The node then asks the repository for the newest backup, and ``snapshot`` is only the
         /// newest that the store knows, if it knows any.
         public var newest: Newest?
-        /// For a shared volume's snapshot: the instance that has saved it, and the place of its repository.
+        /// For the snapshot of a shared volume, or for a trial copy: the instance that has saved it, and the place of its repository.
         public var saver: InstanceID?
         public var backup: BackupSpecification?
         public var replay: Replay?
@@ -204,6 +208,8 @@ public struct VolumeSeed: Record {
     public var backup: BackupSpecification?
     /// See ``MoveOrder/groupSince``. A shared volume with a later token has its content.
     public var groupSince: Int64?
+    /// In a trial copy, the disk space that the instance's data takes.
+    public var neededBytes: Int64?
 
     public init(_ sources: [Source], backup: BackupSpecification? = nil) {
         self.sources = sources

@@ -63,7 +63,7 @@ public struct RefusalCause: Codable, Hashable, Sendable {
         case cloud, pool, machine, cluster
         case host, route, certificate, registry
         case incident, channel, zone
-        case deployment, setting
+        case deployment, setting, trial
         case sshKey = "ssh-key"
         case catalogueEntry = "catalogue-entry"
         case other

@@ -15,7 +15,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case secret
         /// The records that the hosts of an assembly's TOSCA scripts exchange.
         case lifecycle
-        /// Requests, incidents and their messages.
+        /// Requests, trials, incidents and their messages.
         case requests
         /// CAMP's plans and their contents.
         case plans
@@ -61,11 +61,13 @@ package struct Scope: Hashable, Sendable, Codable {
         case ("megam", "deployments", _), ("megam", "deployment-orders", _), ("megam", "deployment-logs", _),
             ("megam", "waiting-settings", _):
             self.init(.assembly, String(rest.prefix { $0 != "/" }))
+        case ("megam", "trial-revisions", let assembly): self.init(.assembly, assembly)
         case ("megam", "secrets", let assembly) where parts.count == 4,
             ("app", let assembly, "secrets") where parts.count == 4:
             self.init(.secret, "\(assembly)/\(rest)")
         case ("app", let assembly, "lifecycle") where parts.count == 4: self.init(.lifecycle, assembly)
-        case ("megam", "requests", _), ("megam", "incidents", "records"), ("megam", "incidents", "outbox"):
+        case ("megam", "requests", _), ("megam", "incidents", "records"), ("megam", "incidents", "outbox"),
+            ("megam", "trials", _):
             self.init(.requests)
         case ("megam", "incidents", "channels"): self.init(.cloud)
         case ("megam", "analytics", _): self.init(.analytics)
@@ -80,7 +82,7 @@ package struct Scope: Hashable, Sendable, Codable {
 
     /// States, like events and requests, quote commands and the last lines of logs.
     private static let sealedRecords: Set<Substring> = [
-        "spec", "revisions", "sources", "former-secrets", "camp", "state",
+        "spec", "revisions", "sources", "former-secrets", "camp", "state", "drill",
     ]
 
     /// A user who may read all of these ranges gets the scope's key. Nil if no right of the store gives it.

@@ -34,6 +34,8 @@ package struct VolumeCall: Record {
     package var organisation: String?
     /// Whether the repository is the one in the cluster's bucket, and not on the node's disk.
     package var isOffsite: Bool?
+    /// The instance of a trial copy that restores from ``instance``'s repository. Such a call can only read.
+    package var reader: InstanceID?
     package var volume: String?
     package var name = ""
     package var offset = 0

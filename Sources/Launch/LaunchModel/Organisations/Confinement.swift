@@ -52,3 +52,8 @@ package struct Confinement: Hashable, Sendable {
         servesByOtherUsers = hasUserOfNode || granted.allows(.root) || granted.allows(.privileged)
     }
 }
+
+extension Permissions {
+    /// The part that a trial copy gets. Every other permission passes its isolation.
+    public var ofTrialCopy: Permissions { allows(.containerEngine) ? [.containerEngine] : [] }
+}

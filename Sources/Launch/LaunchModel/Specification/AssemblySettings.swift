@@ -6,6 +6,10 @@ public struct AssemblySettings: Record {
     public var variables: [VariableSetting]?
     /// Sorted by component; nil for none.
     public var backups: [BackupSetting]?
+    /// Each deployment is rehearsed on a copy first; nil for false.
+    public var rehearses: Bool?
+    /// nil leaves the drills to the cluster, without a command.
+    public var drill: DrillSetting?
 
     public init(variables: [VariableSetting]? = nil, backups: [BackupSetting]? = nil) {
         self.variables = variables
@@ -59,5 +63,33 @@ public struct BackupSetting: Record {
     public init(component: String, isEnabled: Bool) {
         self.component = component
         self.isEnabled = isEnabled
+    }
+}
+
+/// A person's choices for the drills of an assembly.
+public struct DrillSetting: Record {
+    /// false ends the weekly drills.
+    public var isEnabled: Bool
+    public var command: DrillCommand?
+
+    public init(isEnabled: Bool = true, command: DrillCommand? = nil) {
+        self.isEnabled = isEnabled
+        self.command = command
+    }
+}
+
+/// A command that runs in a drill's copy after its health checks have passed, and must end with 0.
+public struct DrillCommand: Record {
+    /// nil if the assembly has one component.
+    public var component: String?
+    /// The program and its arguments.
+    public var words: [String]
+
+    /// The limit of the words together.
+    public static let maximumBytes = 8 << 10
+
+    public init(component: String?, words: [String]) {
+        self.component = component
+        self.words = words
     }
 }

@@ -11,6 +11,8 @@ package enum KeyKind: Int, CaseIterable, Sendable {
     case network, subnet, names, routes
     // Deployments
     case deployment, deploymentOrder, deploymentLog, waitingSettings
+    // Trials
+    case trial, trialRevision, drill
     // The cluster
     case request, ticket, rules, registries, engineCandidate, engineStatus, analytics, analyticsAlive
     // Host names and certificates
@@ -90,13 +92,14 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .revision: Row("/megam/assemblies/NAME/revisions/N", "AssemblySpecification", by: .user, .engine)
         case .source: Row("/megam/assemblies/NAME/sources/N", "KeptFile", by: .user)
         case .steering: Row("/megam/assemblies/NAME/steering", "Steering", by: .engine)
-        case .wanted: Row("/megam/assemblies/NAME/wanted", "Wanted", by: .user)
+        case .wanted: Row("/megam/assemblies/NAME/wanted", "Wanted", by: .user, .engine)
         case .state: Row("/megam/assemblies/NAME/state", "AssemblyRecord", by: .engine)
         case .event: Row("/megam/assemblies/NAME/events/SEQUENCE", "AssemblyEvent", by: .engine, workers: .ofAssembly)
-        case .ownership: Row("/megam/assemblies/NAME/organisation", "Ownership", by: .user, workers: .ofAssembly)
+        case .ownership:
+            Row("/megam/assemblies/NAME/organisation", "Ownership", by: .user, .engine, workers: .ofAssembly)
         case .plan: Row("/megam/assemblies/NAME/camp", nil, by: .user)
         case .formerSecrets: Row("/megam/assemblies/NAME/former-secrets", "FormerSecrets", by: .user, .engine)
-        case .secret: Row("/megam/secrets/NAME/SECRET", "SecretRecord", by: .user, workers: .ofAssembly)
+        case .secret: Row("/megam/secrets/NAME/SECRET", "SecretRecord", by: .user, .engine, workers: .ofAssembly)
         // Workers read this prefix in every release, and no assembly can have that name.
         case .network: Row("/megam/names/_network", "NetworkSettings", by: .user, workers: .all)
         case .subnet: Row("/megam/names/_subnets/NODE", "ContainerSubnet", by: .engine, workers: .all)
@@ -108,6 +111,10 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .deploymentLog:
             Row("/megam/deployment-logs/ORGANISATION/NAME/N/SEQUENCE", "DeploymentLogPiece", by: .engine)
         case .waitingSettings: Row("/megam/waiting-settings/ORGANISATION/NAME", "WaitingSettings", by: .user)
+
+        case .trial: Row("/megam/trials/ID", "Trial", by: .user, .engine)
+        case .trialRevision: Row("/megam/trial-revisions/NAME/ID", "AssemblySpecification", by: .engine)
+        case .drill: Row("/megam/assemblies/NAME/drill", "DrillStatus", by: .engine)
 
         case .request: Row("/megam/requests/ID", "Request", by: .user, .engine)
         case .ticket: Row("/megam/tickets/HASH", nil, by: .user)

@@ -57,6 +57,9 @@ public struct SettingChanges: Record {
     /// The components whose backups follow the file again.
     public var unsetBackups: [String]?
     public var backups: [BackupSetting]?
+    /// nil leaves each of these as it is.
+    public var rehearses: Bool?
+    public var drill: DrillSetting?
 
     public init(unset: [Name]? = nil, envFile: Import? = nil, set: [Value]? = nil) {
         self.unset = unset

@@ -52,6 +52,8 @@ public struct SettingList: Codable, Sendable {
     /// Sorted by name.
     public var variables: [Variable] = []
     public var backups: [BackupSetting] = []
+    public var rehearses: Bool?
+    public var drill: DrillSetting?
 
     public init(name: String, revision: Int?) {
         self.name = name

@@ -56,6 +56,12 @@ public struct Deployment: Record {
             /// Merges the source with the settings, and plans the result.
             case read
             case build
+            /// Starts the present revision on a copy with data.
+            case copy
+            /// Updates the copy to the new revision.
+            case rehearsal
+            /// Tries the present revision on the copy's migrated data.
+            case rollbackTest = "rollback-test"
             /// Lasts from the writing of the revision to the end of its request.
             case rollout
             /// Tests the ways of the visitors.
@@ -98,6 +104,8 @@ public struct Deployment: Record {
             /// The launch or the update was refused. ``Deployment/Reason/refusal`` says why.
             case refused
             case buildFailed = "build-failed"
+            /// The rehearsal has failed or could not run, and nothing was changed. ``Deployment/rehearsal`` says why.
+            case rehearsal
             /// The engine cannot go on with the revision, or has given it up. ``Deployment/Reason/cause`` says why.
             case rollout
             /// The revision runs, and visitors cannot reach it.
@@ -123,6 +131,17 @@ public struct Deployment: Record {
             self.refusal = refusal
             self.cause = cause
         }
+    }
+
+    /// The trial that the new revision must pass before it is written.
+    public struct Rehearsal: Record {
+        public var trial: TrialID
+        /// nil until the trial has ended.
+        public var result: TrialSummary?
+        /// The name of the failed copy that `--keep` has left.
+        public var keptCopy: String?
+
+        public init(trial: TrialID) { self.trial = trial }
     }
 
     /// A person's order to end a deployment.
@@ -159,6 +178,7 @@ public struct Deployment: Record {
     public var steps: [Step] = []
     public var endedAt: Timestamp?
     public var reason: Reason?
+    public var rehearsal: Rehearsal?
     /// The revision that it has written, or the one that had its content already.
     public var revision: Int?
     /// false if the assembly had this content already.

@@ -20,6 +20,10 @@ public struct DeploymentOrder: Record {
     public var revision: RevisionOrder
     /// nil unless a limited key has given the order.
     public var rights: Rights?
+    /// Whether it is rehearsed on a copy first; nil lets the assembly's settings decide.
+    public var rehearses: Bool?
+    /// The copy of a failed rehearsal stays for a while; nil for false.
+    public var keepsFailedCopy: Bool?
 
     public init(_ revision: RevisionOrder, rights: Rights? = nil) {
         self.revision = revision

@@ -19,6 +19,11 @@ extension InstanceID: CustomSchema {
     public static var placeholder: Self { InstanceID(assembly: "shop", component: "web", index: 0) }
 }
 
+extension TrialID: CustomSchema {
+    public static var schema: JSONSchema { .string() }
+    public static var placeholder: Self { TrialID(bits: 1) }
+}
+
 extension JSONTree: CustomSchema {
     package static var schema: JSONSchema { .any }
     package static var placeholder: Self { .null }

@@ -65,7 +65,8 @@ import Trust
             Scope(.assembly, "shop"): [
                 Keys.specification("shop"), Keys.revision("shop", 2), Keys.source("shop", 2), Keys.state("shop"),
                 Keys.formerSecrets("shop"), Keys.waitingSettings(of: "shop", in: "red"), deployment.key,
-                deployment.orderKey, deployment.logKey(piece: 0),
+                deployment.orderKey, deployment.logKey(piece: 0), Keys.drill("shop"),
+                TrialID(bits: 7).revisionKey(of: "shop"),
             ],
             Scope(.events, "shop"): [Keys.event("shop", 1)],
             Scope(.secret, "shop/db"): [secret.valueKey, secret.recordKey],
@@ -73,6 +74,7 @@ import Trust
             Scope(.analytics): ["/megam/analytics/record", "/megam/analytics/alive"],
             Scope(.requests): [
                 Keys.request("1f"), "/megam/incidents/records/7", "/megam/incidents/outbox/red/mail/7-1",
+                TrialID(bits: 7).key,
             ],
             Scope(.cloud): [
                 "/megam/upkeep/recovery", "/megam/cloud/credentials/aws", "/megam/cloud/clusters/test",

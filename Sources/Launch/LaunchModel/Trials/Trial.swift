@@ -1,0 +1,116 @@
+/// An order to copy an assembly with those that it binds, and its progress. docs/decisions/132-trial-copies.md has the reasons.
+///
+/// A later release may add cases to its enumerations, which this one reads as `other`.
+public struct Trial: Record {
+    public enum Purpose: String, Codable, Sendable, CaseIterable {
+        case drill
+        /// The copy is updated to the specification at ``TrialID/revisionKey(of:)``.
+        case rehearsal
+        case other
+
+        public init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
+    }
+
+    public enum Phase: String, Codable, Sendable, CaseIterable {
+        /// It has no node yet.
+        case queued
+        /// The copies are being launched, restored and started.
+        case starting
+        /// The person's command runs.
+        case checking
+        case updating
+        /// The old revision is being tried on the migrated data.
+        case rollingBack = "rolling-back"
+        case other
+
+        public init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
+    }
+
+    /// One assembly that it copies.
+    public struct Copy: Record {
+        public var original: String
+        /// The original's organisation, which owns the copy too.
+        public var organisation: String
+        /// The launch and the revision of the original that are copied.
+        public var launch: Int64
+        public var revision: Int
+        /// The share of that organisation's quota that the copy takes.
+        public var usage: Usage
+        /// The measures of the backups that it restores, by the copy's ``VolumeRecord/ID``; nil for none.
+        public var measures: [String: BackupMeasure]?
+        /// It is set in the transaction that launches the copy.
+        public var isLaunched = false
+
+        public init(original: String, organisation: String, launch: Int64, revision: Int, usage: Usage) {
+            self.original = original
+            self.organisation = organisation
+            self.launch = launch
+            self.revision = revision
+            self.usage = usage
+        }
+    }
+
+    public var id: TrialID
+    public var purpose: Purpose
+    public var organisation: String
+    public var assembly: String
+    /// The launch of the assembly that it is about.
+    public var launch: Int64
+    /// The revision that a rehearsal starts from; nil for the present one.
+    public var revision: Int?
+    public var time: Timestamp
+    /// `user@host`, or the email of a login; nil for a weekly drill.
+    public var by: String?
+    /// A drill's command; nil for that of the assembly's settings, if they have one.
+    public var command: DrillCommand?
+    /// The number of the deployment that it rehearses.
+    public var deployment: Int?
+    /// The copies of a failed trial stay for ``TrialLimits/keptMilliseconds``; nil for false.
+    public var keepsFailed: Bool?
+    /// A person or the deployment wants it ended, and its copies removed; nil for false.
+    public var isCancelled: Bool?
+
+    // The engine writes the remaining fields.
+
+    public var phase = Phase.queued
+    /// When the phase began.
+    public var since: Timestamp
+    /// When it got its node.
+    public var startedAt: Timestamp?
+    public var node: String?
+    /// The providers first, and the assembly itself last.
+    public var copies: [Copy] = []
+    /// The copies have their stored secrets; nil for false.
+    public var hasSecrets: Bool?
+    /// Since when an instance has been failing without a break, and since when all have been running.
+    public var failingSince: Timestamp?
+    public var runningSince: Timestamp?
+    /// The copy's revision that has the rehearsed specification.
+    public var updatedRevision: Int?
+    /// The findings so far. Its outcome means nothing.
+    public var findings: TrialSummary?
+    /// It has ended.
+    public var result: TrialSummary?
+    /// When nothing of its copies was left.
+    public var removedAt: Timestamp?
+
+    public init(
+        _ id: TrialID, _ purpose: Purpose, of assembly: String, in organisation: String, launch: Int64, time: Timestamp,
+        by: String?
+    ) {
+        self.id = id
+        self.purpose = purpose
+        self.organisation = organisation
+        self.assembly = assembly
+        self.launch = launch
+        self.time = time
+        self.by = by
+        since = time
+    }
+
+    /// The name of the assembly's own copy.
+    public var copyName: String { id.name(ofCopyOf: assembly) }
+
+    /// Whether its copies count against their node's capacity and their organisations' quotas.
+    public var holdsCapacity: Bool { node != nil && removedAt == nil }
+}
