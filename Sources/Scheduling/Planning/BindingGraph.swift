@@ -2,9 +2,9 @@ import LaunchModel
 
 /// Knows which assemblies bind components of which others, so that a change of one gives its partners a round.
 struct BindingGraph: Sendable {
-    /// By client.
+    /// By client, as its components name them.
     private(set) var bindings: [String: Set<ForeignComponent>] = [:]
-    /// By the assembly that they bind.
+    /// By the assembly to which their bindings lead.
     private(set) var clients: [String: Set<String>] = [:]
 
     /// Takes an assembly's present bindings, and returns its present and former partners.
@@ -13,8 +13,11 @@ struct BindingGraph: Sendable {
         let assigned = (assembly?.assignments ?? [:]).values.flatMap(\.values).compactMap(\.value?.component.binds)
         let wanted = (assembly?.specification?.value?.components ?? []).compactMap(\.binds)
         let present = Set((wanted + assigned).joined().compactMap(\.foreign))
-        let providers = Set(present.map(\.assembly))
-        let all = providers.union((bindings[name] ?? []).map(\.assembly))
+        func assemblies(of targets: Set<ForeignComponent>) -> Set<String> {
+            Set(targets.compactMap { $0.resolved(for: name)?.assembly })
+        }
+        let providers = assemblies(of: present)
+        let all = providers.union(assemblies(of: bindings[name] ?? []))
         bindings[name] = present.isEmpty ? nil : present
         for provider in all { clients.set(provider, name, isPresent: providers.contains(provider)) }
         return all.union(clients[name] ?? [])

@@ -31,7 +31,8 @@ struct Ledger: Sendable {
         if tenants[node] != nil, !placement.knows(node) { unknownNodes.insert(node) } else { unknownNodes.remove(node) }
     }
 
-    /// Returns the usage of each assembly of an organisation.
+    /// Returns the usage of each assembly of an organisation. It leaves out trial copies, so that production never
+    /// waits for them.
     func usage(of organisation: String) -> [String: Usage] { usage[organisation] ?? [:] }
 
     /// Sets the room that an assembly occupies: that of its assignments and of its steps in flight.
@@ -46,7 +47,7 @@ struct Ledger: Sendable {
         }
         let (old, new) = (claims[name] ?? [], Set(merged.values.flatMap(\.values)))
         if let former = organisations.removeValue(forKey: name) { usage.set(former, name, to: nil) }
-        if !new.isEmpty {
+        if !new.isEmpty, TrialID(ofAssembly: name) == nil {
             let organisation = view?.organisation ?? Ownership.standard
             organisations[name] = organisation
             let machines = Usage(machines: Int64(Set(new.compactMap(\.machine)).count))

@@ -191,6 +191,7 @@ extension Cause {
         case agentCannotRestart = "agent-cannot-restart"
         case noPlaceInTime = "no-place-in-time"
         case placedWithOthers = "placed-with-others"
+        case unmarkedCopy = "unmarked-copy"
 
         // An organisation's rules. `name` is the permission, and `capacity` the quota.
         case permissionMissing = "permission-missing"
@@ -221,6 +222,7 @@ extension Cause {
         case noContainerEngine = "no-container-engine"
         case servesNoNames = "serves-no-names"
         case enforcesNoLimits = "enforces-no-limits"
+        case isolatesNoCopies = "isolates-no-copies"
         case wrongArchitecture = "wrong-architecture"
         case diskFull = "disk-full"
         case notEnoughCpu = "not-enough-cpu"

@@ -235,6 +235,8 @@ extension Cause {
         case .agentCannotRestart: "a policy cannot restart \(subject)"
         case .noPlaceInTime: "\(who) has no place after \(duration)\(because)"
         case .placedWithOthers: "a launch places all instances or none, and \(reason)"
+        case .unmarkedCopy:
+            "the name \(named) is reserved for trial copies, and this is none; launch it under a name without \"--trial-\""
 
         // An organisation's rules
         case .permissionMissing: "\(qualifiedField) needs the permission \(named), which \(owner) lacks"
@@ -262,6 +264,8 @@ extension Cause {
         case .notOwnMachine: "\(be) not its own machine"
         case .cannotRunAsUser: "cannot run it as user \(detail ?? "")"
         case .oldAgent: "\(have) an older gulpd"
+        case .isolatesNoCopies:
+            "cannot isolate a trial copy, for which gulpd needs a secure cluster, root, nftables and root's container engine"
         case .enforcesNoLimits: "cannot enforce the limits of a process, for which gulpd 0.3 needs root and cgroup v2"
         case .servesNoNames: "cannot give it names, for which gulpd needs root and nftables"
         case .noContainerEngine: "\(have) no container engine"

@@ -47,7 +47,7 @@ package struct LossForecaster: Sendable {
             nodes: nodes.sorted(), voters: voters.count, votersLeft: left,
             keepsQuorum: voters.isEmpty || left > voters.count / 2, keepsEngine: !engines.isSubset(of: nodes),
             keepsDoor: doors.isEmpty || !doors.allSatisfy(nodes.contains))
-        let holdings = player.holdings(on: nodes).filter { !$0.isScheduled }
+        let holdings = player.holdings(on: nodes).filter { !$0.isScheduled && $0.instance.trial == nil }
         let standstill =
             !forecast.keepsQuorum
             ? Cause.quorumLost(count: left, total: voters.count) : forecast.keepsEngine ? nil : Cause.noEngine

@@ -25,11 +25,16 @@ struct Allowance {
         self.assembly = assembly
         organisation = view.assemblies[assembly]?.organisation ?? Ownership.standard
         let stored = view.rules[organisation]
-        permissions = view.admissions.isEnforced ? stored?.value?.permissions ?? [] : nil
+        let isCopy = TrialID(ofAssembly: assembly) != nil
+        let granted: Permissions = stored?.value?.permissions ?? []
+        let allowed = isCopy ? granted.ofTrialCopy : granted
+        permissions = view.admissions.isEnforced ? allowed : nil
         logins = view.registries[organisation]?.value
         rulesUnchanged = .init(key: Keys.rules(of: organisation), modRevision: stored?.modRevision ?? 0)
-        quota = stored?.value?.quota ?? Quota()
-        complaint = stored?.complaint
+        // The trial's admission has charged its copies to the quota.
+        let limiting = isCopy ? nil : stored
+        quota = limiting?.value?.quota ?? Quota()
+        complaint = limiting?.complaint
         guard isLimited else { return }
         used = ledger.usage(of: organisation).values.reduce(Usage(), +)
         for claim in ledger.claims[assembly] ?? [] {

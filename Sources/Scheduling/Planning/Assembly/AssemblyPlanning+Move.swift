@@ -31,7 +31,8 @@ extension AssemblyPlanning {
 
     /// Returns why an instance must leave its node, if it must.
     func departure(of holding: Holding) -> Departure? {
-        guard !holding.hasEnded else { return nil }
+        // A copy never leaves its node. Its trial ends instead.
+        guard !holding.hasEnded, !isCopy else { return nil }
         if let order = goal.wanted.moveOrder(for: holding) { return .ordered(order) }
         guard nodes.alive.contains(holding.node) || goal.wanted.state == .stopped else { return nil }
         if remedy(for: holding)?.replace == true { return .remedy }

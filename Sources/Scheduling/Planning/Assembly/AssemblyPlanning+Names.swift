@@ -56,7 +56,9 @@ extension AssemblyPlanning {
             return names
         }
         let hosts = Set(held.compactMap { nodes.address($0.node) }).sorted()
-        var record = NameRecord(organisation: allowance.organisation, components: components, hosts: hosts)
+        let scope = TrialID(ofAssembly: name)?.nameScope ?? allowance.organisation
+        var record = NameRecord(organisation: scope, components: components, hosts: hosts)
+        record.original = view.mark(asCopy: name)?.original
         let lost = nodes.lost.intersection(draft.formerNodes.union(held.map(\.node)))
         let lostHosts = Set(lost.compactMap(nodes.address))
         record.lostHosts = lostHosts.isEmpty ? nil : lostHosts.sorted()

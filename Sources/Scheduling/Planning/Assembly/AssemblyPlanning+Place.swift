@@ -111,7 +111,13 @@ extension AssemblyPlanning {
         -> Result<String, Placement.Refusal>
     {
         if let refusal = refusalByRules(instance, component) { return .failure(Placement.Refusal(refusal)) }
-        let only = only ?? networkNode(of: instance)
+        var only = only ?? networkNode(of: instance)
+        if isCopy {
+            guard let mark = view.mark(asCopy: name) else {
+                return .failure(Placement.Refusal(Cause.unmarkedCopy(name: name)))
+            }
+            only = mark.node
+        }
         var taken = Set(view.assignments[instance]?.map(\.key) ?? [])
         if let leaving { taken.insert(leaving) }
         let found = placement.place(instance, component, in: goal.specification, only: only, excluding: taken)
@@ -154,6 +160,7 @@ extension AssemblyPlanning {
         if let order = seedOrder(for: instance, component), order.node == node || order.seed?.replay != nil {
             new.assignment.seed = order.seed
         }
+        if isCopy { new.assignment.seed = seed(ofCopy: instance, component) }
         roster.add(new)
         placement.occupy(new.claim)
         return new

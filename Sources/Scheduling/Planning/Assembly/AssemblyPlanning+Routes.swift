@@ -10,7 +10,8 @@ extension AssemblyPlanning {
     /// Writes the routes if they differ from the published ones. They are the step's first edit, so that a run leaves
     /// them no later than its assignment says that it is withdrawn.
     mutating func publishRoutes() {
-        let targets = goal.specification.components.flatMap(targets(of:))
+        let routed: [ComponentSpecification] = isCopy ? [] : goal.specification.components
+        let targets = routed.flatMap(targets(of:))
         var edit = Edit(nil)
         if targets.isEmpty {
             guard view.routes != nil else { return }

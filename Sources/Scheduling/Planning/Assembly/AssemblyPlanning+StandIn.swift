@@ -50,6 +50,7 @@ extension AssemblyPlanning {
         else { return nil }
         if case .success = placement.place(id, component.standIn, only: old.node) { return old.node }
         guard !component.hasVolumes else { return nil }
+        guard !isCopy else { return nil }
         return try? placement.place(id, component.standIn, in: goal.specification).get()
     }
 

@@ -71,10 +71,11 @@ struct Partners {
     }
 
     private mutating func link(
-        of name: String, to target: ForeignComponent, in cluster: ClusterView, _ graph: BindingGraph, _ nodes: NodesNow,
-        _ configuration: Planner.Configuration
+        of name: String, to binding: ForeignComponent, in cluster: ClusterView, _ graph: BindingGraph,
+        _ nodes: NodesNow, _ configuration: Planner.Configuration
     ) -> Link {
-        guard let provider = cluster.checkedAssembly(target.assembly),
+        guard let target = cluster.target(of: binding, for: name),
+            let provider = cluster.checkedAssembly(target.assembly),
             let specification = provider.specification?.value,
             let component = target.granted(by: specification, of: provider.organisation, to: organisation)
         else { return .unknown }
@@ -91,6 +92,7 @@ struct Partners {
             guard let password = client.password else { return .unusableSecret }
             login = ["CLIENT_NAME": client.name, "CLIENT_PASSWORD": password]
         }
+        if TrialID(ofAssembly: name) != nil, provider.mayReadArchive { return .waiting }
         var endpoints = Directory.endpoints(
             of: target.component, in: Roster(provider, alive: nodes.alive), nodes: nodes)
         guard let first = endpoints.instances.first else { return .waiting }
@@ -100,7 +102,7 @@ struct Partners {
         endpoints = endpoints.cut(to: Directory.maximumBindingBytes / 2) { $0.json.count }
 
         let isOwn = provider.organisation == organisation
-        let terms = Terms(component: component, name: target.description, login: login, isTrusted: isOwn)
+        let terms = Terms(component: component, name: binding.description, login: login, isTrusted: isOwn)
         guard let plain = terms.variables(from: endpoints),
             let named = terms.variables(from: isOwn ? endpoints.byName(of: component, target) : endpoints)
         else { return .waiting }
@@ -152,23 +154,38 @@ extension Endpoints {
 }
 
 extension ClusterView {
+    /// Returns the component to which a client's binding leads. Between copies the marks must agree with the names.
+    fileprivate func target(of binding: ForeignComponent, for client: String) -> ForeignComponent? {
+        guard let found = binding.resolved(for: client) else { return nil }
+        guard TrialID(ofAssembly: client) != nil else { return found }
+        let original = assemblies[found.assembly]?.mark(asCopy: found.assembly)?.original
+        return original == binding.assembly && assemblies[client]?.mark(asCopy: client) != nil ? found : nil
+    }
+
     /// Returns the assemblies that bind each component of a provider and may do so, the oldest binding first.
     fileprivate func clients(of name: String, _ graph: BindingGraph) -> [String: [Partners.Client]] {
         guard let names = graph.clients[name], let provider = assemblies[name],
             let specification = provider.specification?.value
         else { return [:] }
         func secret(_ client: String, _ target: ForeignComponent) -> StoreEntry<SecretRecord>? {
-            SecretID(assembly: client, name: target.description).flatMap { bindingSecrets[$0] }
+            let secretName = TrialID(ofAssembly: client).map { target.secretName(in: $0) } ?? target.description
+            return SecretID(assembly: client, name: secretName).flatMap { bindingSecrets[$0] }
+        }
+        func bindings(of client: String) -> [ForeignComponent] {
+            let all: Set<ForeignComponent> = graph.bindings[client] ?? []
+            return all.filter { self.target(of: $0, for: client)?.assembly == name }.sorted()
         }
         // A binding's secret is as old as the binding, so a new client never takes the place of one that is served.
         func age(_ client: String) -> (Int64, String) {
-            let own = (graph.bindings[client] ?? []).filter { $0.assembly == name }
+            let own = bindings(of: client)
             return (own.compactMap { secret(client, $0)?.createRevision }.min() ?? .max, client)
         }
         var found: [String: [Partners.Client]] = [:]
         for client in names.sorted(by: { age($0) < age($1) }) where assemblies[client]?.specification != nil {
             let organisation = assemblies[client]?.organisation ?? ""
-            for target in (graph.bindings[client] ?? []).sorted() where target.assembly == name {
+            // The restored data knows a copy by the name of its original.
+            let known = assemblies[client]?.mark(asCopy: client)?.original ?? client
+            for target in bindings(of: client) {
                 guard target.granted(by: specification, of: provider.organisation, to: organisation) != nil,
                     found[target.component]?.last?.assembly != client
                 else { continue }
@@ -178,7 +195,7 @@ extension ClusterView {
                 found[target.component, default: []].append(
                     Partners.Client(
                         assembly: client, organisation: organisation,
-                        name: organisation == provider.organisation ? client : "\(organisation)_\(client)",
+                        name: organisation == provider.organisation ? known : "\(organisation)_\(known)",
                         password: password.flatMap { Offer.isPassword($0) ? $0 : nil }))
             }
         }

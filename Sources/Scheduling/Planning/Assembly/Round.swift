@@ -79,6 +79,9 @@ struct Round {
         if let complaint = specification?.value?.complaint(named: name) {
             return Cause.invalidSpecification(detail: complaint.description)
         }
+        if TrialID(ofAssembly: name) != nil, draft.view.mark(asCopy: name) == nil {
+            return Cause.unmarkedCopy(name: name)
+        }
         guard let wanted = draft.view.wanted else { return Cause.missingWanted(name: name) }
         return wanted.complaint.map { Cause.unreadableWanted(detail: $0) }
     }

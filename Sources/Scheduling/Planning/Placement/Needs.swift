@@ -13,8 +13,10 @@ struct Needs {
     private var architectures: [String] = []
     private var hasNames = false
     private var limitsProcess = false
+    private let isOfCopy: Bool
 
-    init(_ components: [ComponentSpecification]) {
+    init(_ components: [ComponentSpecification], isOfCopy: Bool = false) {
+        self.isOfCopy = isOfCopy
         for component in components {
             resources.add(component.requirements.resources, 1)
             ports += component.fixedPorts
@@ -38,6 +40,7 @@ struct Needs {
 
     /// Returns the first demand that a node does not meet, apart from the ports of other instances.
     func obstacle(at node: NodeRecord, used: Resources) -> Obstacle? {
+        if isOfCopy, !node.has(Capability.trialWalls) { return .isolatesNoCopies }
         if let zone = zones.first(where: { $0 != node.zone }) { return .zone(zone) }
         if let label = labels.first(where: { node.labels[$0.key] != $0.value }) {
             return .label("\(label.key)=\(label.value)")

@@ -21,6 +21,7 @@ enum Obstacle: Sendable, Hashable {
     case hasOldAgent
     case servesNoNames
     case enforcesNoLimits
+    case isolatesNoCopies
     case architecture(String)
     case hasFullDisk
     case cores(free: Int64, of: Int64)
@@ -47,6 +48,7 @@ enum Obstacle: Sendable, Hashable {
         case .hasOldAgent: Cause.oldAgent
         case .servesNoNames: Cause.servesNoNames
         case .enforcesNoLimits: Cause.enforcesNoLimits
+        case .isolatesNoCopies: Cause.isolatesNoCopies
         case .architecture(let needed): Cause.wrongArchitecture(detail: needed)
         case .hasFullDisk: Cause.diskFull
         case .cores(let free, let all): Cause.notEnoughCpu(free: free, capacity: all)

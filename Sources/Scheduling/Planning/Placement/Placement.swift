@@ -129,7 +129,7 @@ public struct Placement: Sendable {
             group += partners + volumePartners(of: component, specification)
             group += networkPartners(of: instance, beside: group, specification)
         }
-        let needs = Needs(group)
+        let needs = Needs(group, isOfCopy: instance.trial != nil)
         let reservation = Reservation(of: instance, component)
         func obstacle(at node: Node) -> Obstacle? {
             guard node.isAlive, let record = node.record else { return node.isAlive ? .isUnreadable : .isLost }

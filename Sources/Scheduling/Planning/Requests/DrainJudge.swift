@@ -23,7 +23,9 @@ struct DrainJudge {
             guard let assembly = view.assemblies[name] else { continue }
             for instance in assembly.assignments.keys.sorted() {
                 guard let holding = assembly.holding(of: instance, on: node), !holding.hasEnded else { continue }
-                guard let blocker = blockers[name]?[instance], blocker.kind != .waitsForDoors else {
+                // The drain ends a copy's trial, so the copy goes whatever holds it up.
+                let isCopy = assembly.mark(asCopy: name) != nil
+                guard !isCopy, let blocker = blockers[name]?[instance], blocker.kind != .waitsForDoors else {
                     isMoving = true
                     continue
                 }

@@ -80,10 +80,10 @@ struct Waiting {
         if !instances.isEmpty { used = total }
     }
 
-    /// Whether an assembly is worth a round of the planner. One that is placed and at rest is not.
+    /// Whether an assembly is worth a round of the planner. One that is placed and at rest is not, and no trial copy is.
     static func isPossible(for assembly: AssemblyView, in view: ClusterView) -> Bool {
         guard let specification = assembly.specification?.value, let wanted = assembly.wanted?.value,
-            wanted.state != .destroyed
+            wanted.state != .destroyed, TrialID(ofAssembly: specification.name) == nil
         else { return false }
         let record = assembly.currentRecord
         if record?.state == .destroying || record?.state == .destroyed { return false }

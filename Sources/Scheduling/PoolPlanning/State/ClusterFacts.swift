@@ -49,7 +49,8 @@ package struct ClusterFacts: Sendable {
             nodes[name, default: Node()].record = stored.value.map { view.admissions.checked($0, of: name) }
         }
         for name in view.alive.keys { nodes[name, default: Node()].isAlive = true }
-        for assembly in view.assemblies.values { add(assembly) }
+        // A trial copy keeps no machine. The machine's drain ends its trial.
+        for (name, assembly) in view.assemblies where assembly.mark(asCopy: name) == nil { add(assembly) }
     }
 
     private mutating func add(_ assembly: AssemblyView) {

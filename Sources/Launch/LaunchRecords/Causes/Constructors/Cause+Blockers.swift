@@ -47,6 +47,7 @@ extension Cause {
     package static func placedWithOthers(because reason: Cause?) -> Cause {
         Cause(.placedWithOthers, because: [reason])
     }
+    package static func unmarkedCopy(name: String) -> Cause { Cause(.unmarkedCopy, name: name) }
 
     // MARK: An organisation's rules
 
@@ -131,6 +132,7 @@ extension Cause {
     package static let noContainerEngine = Cause(.noContainerEngine)
     package static let servesNoNames = Cause(.servesNoNames)
     package static let enforcesNoLimits = Cause(.enforcesNoLimits)
+    package static let isolatesNoCopies = Cause(.isolatesNoCopies)
     package static func wrongArchitecture(detail: String?) -> Cause { Cause(.wrongArchitecture, detail: detail) }
     package static let diskFull = Cause(.diskFull)
     package static func notEnoughCpu(free: Int64, capacity: Int64) -> Cause {
