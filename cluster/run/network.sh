@@ -154,14 +154,17 @@ remove_network() {
 }
 
 delete_table() {
-    ! nft list table inet "$1" >/dev/null 2>&1 || nft delete table inet "$1" || report_leftover "the table $1 of nftables"
+    local family
+    for family in inet bridge; do
+        ! nft list table $family "$1" >/dev/null 2>&1 || nft delete table $family "$1" || report_leftover "the table $1 of nftables"
+    done
 }
 
 # An agent leaves its rules in place, because on a server its components outlive it.
 remove_agent_rules() {
     local identity table
     for identity in $(agent_identities); do
-        for table in gulp gulp_names gulp_net gulp_vxlan; do delete_table "${table}_$identity"; done
+        for table in gulp gulp_names gulp_net gulp_vxlan gulp_trial; do delete_table "${table}_$identity"; done
     done
     # All agents of a computer share the route of the names.
     [[ -e $run_dir/m1/agent/names || -e $run_dir/m2/agent/names || -e $run_dir/m3/agent/names ]] || return 0

@@ -120,7 +120,8 @@ public final class Agent: Sendable {
         let usual = try await Parts.all(
             context, walled: walled, commands: commands, volumes: volumes, runtimes: runtimes)
         let ways = Ways(context, beside: usual, tunnel: { network?.report }, disks: { await disks.usage() })
-        let further: [(any AgentPart)?] = [collection, volumes, network, ways]
+        let walls = TrialWalls(context, isolation: isolation, volumes: volumes, beside: usual)
+        let further: [(any AgentPart)?] = [collection, volumes, network, ways, walls]
         let parts = usual + further.compactMap(\.self)
         await isolation?.start()
         let runs = RunSupervisor(
@@ -205,6 +206,11 @@ public final class Agent: Sendable {
                 record.network = network?.report
                 for case let names as NodeNames in parts { record.addresses = names.report }
                 for case let ways as Ways in parts { record.ways = ways.report }
+                for case let walls as TrialWalls in parts {
+                    record.trials = walls.report
+                    record.features?.removeAll { $0 == Capability.trialWalls.name }
+                    if walls.isPossible { record.features?.append(Capability.trialWalls.name) }
+                }
                 let failures = context.controllers.failures
                 record.failingControllers = failures.isEmpty ? nil : failures
             },

@@ -30,6 +30,12 @@ extension ContainerPlan {
         host.extraHosts = Self.joined(hosts, host.extraHosts)
         if isOnBridge { host.extraHosts = Self.joined(host.extraHosts, Self.ownName(of: run, options)) }
         (host.dns, host.dnsSearch, host.dnsOptions) = (options.dns, options.dnsSearch, options.dnsOpt)
+        if run.key.instance.trial != nil {
+            // Without a server of its own, the engine may ask the node's resolver on the container's behalf.
+            host.dns = [TrialContract.nameServer]
+            // When memory runs out, the kernel kills a copy before any of production.
+            host.oomScoreAdj = 1_000
+        }
         // The plan has refused these without their permission. They stay out all the same.
         if isConfined != true {
             host.capAdd = options.capAdd

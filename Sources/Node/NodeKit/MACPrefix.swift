@@ -6,12 +6,15 @@ package struct MACPrefix: Hashable, Codable, Sendable, CustomStringConvertible {
     package static let metadata = MACPrefix(bits: 0x06_676D)
 
     private static let ofOrganisations: UInt32 = 0x0A
+    private static let ofTrials: UInt32 = 0x0E
 
     private let bits: UInt32
 
     private init(bits: UInt32) { self.bits = bits }
 
     package init(_ tag: WallTag) { bits = Self.ofOrganisations << 16 | UInt32(tag.rawValue) }
+
+    package init(trial: TrialID) { bits = Self.ofTrials << 16 | UInt32(trial.tag) }
 
     /// Takes the start of an address such as `0a:12:34:00:00:01`; nil for any other text.
     package init?(of address: String) {

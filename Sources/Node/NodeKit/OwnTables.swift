@@ -19,6 +19,7 @@ package final class OwnTables: Sendable {
     private struct Loaded {
         var script: String
         var stamp: Int
+        var isUrgent: Bool
         /// The number of rules and, once it has been listed, the handle of each `FAMILY NAME`.
         var rules: [String: Int]
         var handles: [String: Int] = [:]
@@ -42,21 +43,27 @@ package final class OwnTables: Sendable {
     /// The number of loads so far. A listing says nothing about the later ones.
     package var stamp: Int { state.withLock { $0.stamp } }
 
+    /// Whether the last script with this stem has left a table.
+    package func has(stem: String) -> Bool { state.withLock { $0.loaded[stem] != nil } }
+
     /// Runs a script as one transaction, in place of the last one with this stem. It blocks.
     ///
-    /// - Parameter stem: a copy of the script stays in the file `STEM.nft`, where a person can read it.
-    package func load(_ script: String, keepingAt stem: String) throws(AgentError) {
+    /// - Parameters:
+    ///   - stem: a copy of the script stays in the file `STEM.nft`, where a person can read it.
+    ///   - isUrgent: it is restored before the others, which may open the ways that it closes.
+    package func load(_ script: String, keepingAt stem: String, isUrgent: Bool = false) throws(AgentError) {
         let wasEmpty = isEmpty
-        try turn.withLock { _ throws(AgentError) in try loadInTurn(script, stem) }
+        try turn.withLock { _ throws(AgentError) in try loadInTurn(script, stem, isUrgent: isUrgent) }
         if wasEmpty { changes.signal() }
     }
 
-    private func loadInTurn(_ script: String, _ stem: String) throws(AgentError) {
+    private func loadInTurn(_ script: String, _ stem: String, isUrgent: Bool) throws(AgentError) {
         try PacketFilter.load(script, keepingAt: stem)
         let rules = Self.countRules(in: script)
         state.withLock { state in
             state.stamp += 1
-            state.loaded[stem] = rules.isEmpty ? nil : Loaded(script: script, stamp: state.stamp, rules: rules)
+            let loaded = Loaded(script: script, stamp: state.stamp, isUrgent: isUrgent, rules: rules)
+            state.loaded[stem] = rules.isEmpty ? nil : loaded
         }
     }
 
@@ -68,7 +75,8 @@ package final class OwnTables: Sendable {
     {
         turn.withLock { _ in
             var (restored, failure) = ([String](), AgentError?.none)
-            for (stem, loaded) in state.withLock({ $0.loaded }) where loaded.stamp <= stamp {
+            let all = state.withLock { $0.loaded }.sorted { $0.value.isUrgent && !$1.value.isUrgent }
+            for (stem, loaded) in all where loaded.stamp <= stamp {
                 let isIntact = loaded.rules.allSatisfy { table, rules in
                     listing[table].map { $0.rules == rules && $0.handle == loaded.handles[table] ?? $0.handle } == true
                 }
@@ -77,7 +85,7 @@ package final class OwnTables: Sendable {
                     continue
                 }
                 do throws(AgentError) {
-                    try loadInTurn(loaded.script, stem)
+                    try loadInTurn(loaded.script, stem, isUrgent: loaded.isUrgent)
                     restored += loaded.rules.keys
                 } catch { failure = error }
             }

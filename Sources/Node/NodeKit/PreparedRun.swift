@@ -45,6 +45,8 @@ package struct PreparedRun: Sendable {
     package var hostNames: [(name: String, address: String)] = []
     /// Set for a container with names on a bridge.
     package var seat: BridgeSeat?
+    /// Set for a trial copy: the MAC address by which its walls know its container.
+    package var macAddress: String?
     /// The file that a process with names sees as /etc/hosts.
     package var hostsFile: String?
     /// The volumes' directories, by name. A new one has mode 0700.
@@ -88,7 +90,8 @@ package struct PreparedRun: Sendable {
 
     /// The start of its container's MAC address.
     package var macPrefix: MACPrefix {
-        limits?.reachesMetadata == true
+        if let trial = key.instance.trial { return MACPrefix(trial: trial) }
+        return limits?.reachesMetadata == true
             ? .metadata : MACPrefix(WallTag(organisation: organisation ?? Ownership.standard))
     }
 

@@ -48,7 +48,10 @@ package final class NetworkPart: AgentPart {
     }
 
     /// Puts a run's ports and user behind the rules. It must come after all else that gives the run a port.
+    ///
+    /// A trial copy is no resident, because its own walls alone judge its packets.
     package func admit(_ run: PreparedRun) async throws {
+        guard run.key.instance.trial == nil else { return }
         let (instance, organisation) = (run.key.instance, run.organisation ?? Ownership.standard)
         let user = try await DispatchQueue.global().result { [isolation] in
             try isolation.userID(of: instance.assembly, organisation: organisation)
@@ -163,7 +166,7 @@ package final class NetworkPart: AgentPart {
     /// Finds the node's own interface, and the instances of an earlier agent.
     private func survey(_ instances: [InstanceID]) async {
         let (state, unknown) = knowledge.withLock { known in
-            (known.state, instances.filter { known.residents[$0] == nil })
+            (known.state, instances.filter { known.residents[$0] == nil && $0.trial == nil })
         }
         let found = try? await DispatchQueue.global().result { [context, isolation] in
             unknown.reduce(into: [InstanceID: Resident]()) { residents, instance in

@@ -59,7 +59,7 @@ echo gulpd gulpd/purge-data boolean false | debconf-set-selections
 ours=$(printf '%s\n' megam-analytics megam-gateway megam gulpd | known)
 # shellcheck disable=SC2086 # It is a list of words.
 [ -z "$ours" ] || apt-get -q -y -o DPkg::Lock::Timeout=300 purge $ours || dpkg --purge $ours
-nft list tables 2>/dev/null | grep '^table inet gulp_' | while read -r _ _ table; do nft delete table inet "$table"; done
+nft list tables 2>/dev/null | grep -E '^table (inet|bridge) gulp_' | while read -r _ family table; do nft delete table "$family" "$table"; done
 undo_setup
 undo_old_setup
 

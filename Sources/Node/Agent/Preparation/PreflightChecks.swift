@@ -1,3 +1,4 @@
+import AgentParts
 import Containers
 import Dispatch
 import LaunchModel
@@ -17,6 +18,8 @@ struct PreflightChecks: Sendable {
     func failure(of order: Preflight, for instance: InstanceID, progress: @escaping PreparedRun.Progress) async
         -> Preflight.Failure?
     {
+        var order = order
+        if instance.trial != nil { order.permissions = order.permissions?.ofTrialCopy }
         do { try await check(order, instance, progress) } catch {
             let detail = Redaction(of: instance, in: context.data).hiding(error.detail, limitBytes: 900)
             if !Task.isCancelled {
@@ -35,6 +38,9 @@ struct PreflightChecks: Sendable {
         let component = order.component
         // Anybody may have written the order.
         if let complaint = component.complaint { throw .init(.node, component.name, detail: complaint.description) }
+        do { try TrialWalls.check(instance, component, among: parts) } catch {
+            throw .init(.node, component.name, detail: error.description)
+        }
         // This comes before the secrets, which the agent reads with its own rights.
         let missing = component.missingPermissions(
             assembly: instance.assembly, organisation: order.organisation, granted: order.permissions ?? [])
@@ -45,7 +51,7 @@ struct PreflightChecks: Sendable {
         do { runtime = try runtimes.of(component.kind) } catch {
             throw .init(.node, component.kind.rawValue, detail: error.description)
         }
-        for secret in component.secrets ?? [] {
+        for secret in component.secretsToRead(for: instance) {
             do { _ = try await secret.read(for: instance.assembly, context.client) } catch is SealedSecret {
                 // The secret exists, and its key comes with the assignment.
                 continue

@@ -13,6 +13,15 @@ struct SealedSecret: Error, CustomStringConvertible {
     var description: String { "\(reason)" }
 }
 
+extension ComponentSpecification {
+    /// Returns its secrets without a trial copy's latch. Only a caller that has passed `TrialWalls.check` may skip that.
+    func secretsToRead(for instance: InstanceID) -> [SecretReference] {
+        let all: [SecretReference] = secrets ?? []
+        guard instance.trial != nil else { return all }
+        return all.filter { $0 != TrialContract.latch(of: instance.assembly) }
+    }
+}
+
 extension SecretReference {
     /// The kernel refuses a variable of twice this size.
     private static let mostBytes = 64 << 10

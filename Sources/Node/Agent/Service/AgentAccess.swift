@@ -18,6 +18,8 @@ enum AgentAccess {
         case workerForItsBundle
         /// A component that runs on this node, for its own assembly.
         case componentForItsAssembly
+        /// The engine, for an instance of a trial copy. It runs a drill's command there.
+        case engineForCopy
     }
 
     /// A fact that the store or the node's runs must confirm.
@@ -50,7 +52,7 @@ enum AgentAccess {
         // The service checks that a move or an assignment allows the call.
         VolumeLink.Method.share.rawValue: [.anyWorker],
         BuildOrder.method: [.program(.gateway)],
-        CommandMethod.start: [.program(.gateway)],
+        CommandMethod.start: [.program(.gateway), .engineForCopy],
         CommandMethod.input: [.program(.gateway)],
     ]
 
@@ -72,6 +74,9 @@ enum AgentAccess {
         case .component(let instance, _, _) where row.contains(.componentForItsAssembly):
             guard let caller, asksOnly(forAssemblyOf: instance, request()) else { return .refused }
             return .allowedIf(.isRunning(caller))
+        case .program(.engine, _) where row.contains(.engineForCopy):
+            let order = try? CommandOrder(json: request())
+            return order?.instance.trial == nil ? .refused : .allowed
         default: return judge(caller, by: row, on: own)
         }
     }

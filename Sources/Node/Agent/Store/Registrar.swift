@@ -380,6 +380,8 @@ extension Wish {
         if let store = assignment.scheduled?.store, lease.clusterID != 0, store != String(lease.clusterID, radix: 16) {
             assignment.scheduled?.isFromSnapshot = true
         }
+        // An engine of release 0.4 gives a copy all permissions of its organisation.
+        if instance.trial != nil { assignment.permissions = assignment.permissions?.ofTrialCopy }
         // Validate the component alone. Its dependencies are the engine's concern.
         let component = assignment.component
         if assignment.instance != instance || component.name != instance.component {

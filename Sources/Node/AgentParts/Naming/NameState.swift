@@ -102,7 +102,10 @@ struct NameState: Record {
             for component in record.components where name != assembly || !own.separates(networks, from: component) {
                 let full = "\(component.name).\(name)"
                 let short = name == assembly ? [component.name] + (component.aliases ?? []) : []
-                let names = (short + [full]).filter { Names.isHostName($0) && seen.insert($0.lowercased()).inserted }
+                // A trial copy's settings still name the components of the originals.
+                let copied: [String] = record.original.map { ["\(component.name).\($0)"] } ?? []
+                let all: [String] = short + [full] + copied
+                let names = all.filter { Names.isHostName($0) && seen.insert($0.lowercased()).inserted }
                 if let address = addresses[full], !names.isEmpty {
                     entries.append(.init(address: address, names: names))
                 }

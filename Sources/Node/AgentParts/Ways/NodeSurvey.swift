@@ -65,7 +65,8 @@ final class NodeSurvey: Sendable {
         sight.tunnel = tunnel().flatMap { $0.settings.privateNetwork == .on ? $0 : nil }
         sight.silentMirrors = names?.report?.silent ?? []
         sight.agentPort = configuration.listenPort
-        let live = context.liveRuns
+        // A trial copy's ways are closed on purpose.
+        let live = context.liveRuns.filter { $0.key.instance.trial == nil }
         sight.hasEngine = engine != nil
         sight.hasContainers = engine != nil && live.contains { $0.kind == .container }
         if !node.isOnLoopback {

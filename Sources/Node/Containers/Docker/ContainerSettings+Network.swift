@@ -31,7 +31,9 @@ extension ContainerSettings {
 
     /// Gives a run's container the addresses by which the packet filter knows it. Without names or walls the engine chooses.
     mutating func connect(_ run: PreparedRun) {
-        if let seat = run.seat {
+        if let fixed = run.macAddress {
+            useBridge(macAddress: fixed, at: run.seat?.address)
+        } else if let seat = run.seat {
             useBridge(macAddress: run.macPrefix.address(ofSeat: seat.number), at: seat.address)
         } else if run.limits != nil {
             useBridge(macAddress: run.macPrefix.randomAddress())

@@ -50,6 +50,7 @@ package struct ContainerSettings: Codable, Sendable {
         var pidMode, ipcMode: String?
         var memorySwap: Int64 = 0
         var cpuShares: Int?
+        var oomScoreAdj: Int?
         var cpuPeriod: Int64 = 0
         var cpuQuota: Int64 = 0
         var portBindings: [String: [[String: String]]] = [:]

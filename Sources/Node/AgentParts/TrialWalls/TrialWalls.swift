@@ -1,0 +1,212 @@
+import AgentCore
+import Controllers
+import Glibc
+import Isolation
+import LaunchModel
+import NodeKit
+import Synchronization
+import Trust
+import Waiting
+
+/// # TrialWalls: the agent's part that keeps trial copies from everything else
+///
+/// ```
+///   each prepared run ──▶ TrialWalls ──▶ TrialMembers ──▶ TrialRules ──▶ the tables gulp_trial_…
+///                             ▲               └──▶ TrialSighting, in the node's record
+///                             └── the sources of refused calls
+/// ```
+///
+/// **Promises.**
+/// - A copy's container starts only while the kernel has been given its walls. The organisations' walls play no part.
+/// - A copy reaches its own trial and its own queues, and with a primary the store.
+/// - Only its own trial and the node's root reach a copy.
+/// - A node without copies keeps no table and no timer.
+///
+/// docs/decisions/132-trial-copies.md gives the reasons.
+package final class TrialWalls: AgentPart {
+    /// The state of the disk and of the kernel.
+    private struct Installed {
+        var saved: TrialMembers
+        /// nil until this agent has loaded one.
+        var script: String?
+        /// Since when each member has had neither an assignment nor a run.
+        var absentSince: [InstanceID: ContinuousClock.Instant] = [:]
+    }
+
+    private static let lookInterval = Duration.seconds(2)
+    /// The container of a one-off command outlives its instance, and its guard waits a minute for its end.
+    private static let afterlife = Duration.seconds(90)
+
+    private let context: NodeContext
+    private let isolation: Isolation
+    private let volumes: NodeVolumes
+    private let messaging: NodeMessaging?
+    /// Held while `nft` runs.
+    private let installed: Mutex<Installed>
+    /// The saved members, for those who must not wait for `nft`.
+    private let walled: Mutex<TrialMembers>
+    private let changes = Wakeup()
+
+    private var table: String { "gulp_trial_\(context.data.identity)" }
+    private static func notePath(_ context: NodeContext) -> String { "\(context.data.path)/trials" }
+
+    /// Returns nil unless gulpd is root in a secure cluster, has containers, and may change the network.
+    package init?(_ context: NodeContext, isolation: Isolation?, volumes: NodeVolumes, beside parts: [any AgentPart]) {
+        guard let isolation, geteuid() == 0, context.configuration.containerEngine != nil, PacketFilter.isUsable else {
+            return nil
+        }
+        self.context = context
+        self.isolation = isolation
+        self.volumes = volumes
+        messaging = parts.compactMap { $0 as? NodeMessaging }.first
+        let saved = (try? readSmallFile(Self.notePath(context))).flatMap { try? TrialMembers(json: $0) }
+        installed = Mutex(Installed(saved: saved ?? TrialMembers()))
+        walled = Mutex(saved ?? TrialMembers())
+    }
+
+    /// Whether this node can isolate a copy now.
+    package var isPossible: Bool { obstacle == nil }
+
+    /// The observations for the node's record; nil without any.
+    package var report: [String: TrialSighting]? {
+        let found = walled.withLock { $0 }.sightings(restoreFaults: volumes.restoreFaults)
+        return found.isEmpty ? nil : found
+    }
+
+    private var obstacle: String? {
+        guard let trust = context.configuration.trust, trust.stage >= .closed else {
+            return "the cluster is not secure yet"
+        }
+        if let gap = isolation.gaps?.first(where: { $0 != IsolationGap.metadata }) { return gap.description }
+        // The containers of another user's engine call out through that user's sockets, and so pass no bridge of the node.
+        let socketPath = (context.configuration.containerEngine ?? "").dropFirst("unix://".count)
+        var status = stat()
+        let isOthers = stat(String(socketPath), &status) == 0 && status.st_uid != 0
+        return isOthers ? "its container engine is not root's" : nil
+    }
+
+    // MARK: Runs
+
+    /// Throws if the instance is a copy's, and this node cannot isolate it.
+    package static func check(_ instance: InstanceID, _ component: ComponentSpecification, among parts: [any AgentPart])
+        throws(AgentError)
+    {
+        guard instance.trial != nil else { return }
+        guard let walls = parts.compactMap({ $0 as? TrialWalls }).first else {
+            throw AgentError(
+                "this node cannot isolate a trial copy; that needs a secure cluster, root, nftables and a container engine"
+            )
+        }
+        try walls.check(component)
+    }
+
+    private func check(_ component: ComponentSpecification) throws(AgentError) {
+        if let obstacle { throw AgentError("this node cannot isolate a trial copy: \(obstacle)") }
+        guard component.kind == .container, component.container?.network == .bridge else {
+            throw AgentError("\(component.name) uses its node's network, so it cannot run in a trial copy")
+        }
+    }
+
+    /// Throws if the instance is a copy's, and the kernel has not been given the walls. A reboot takes them away.
+    static func requireWalls(around instance: InstanceID, _ context: NodeContext) throws(AgentError) {
+        guard instance.trial != nil, !context.tables.has(stem: notePath(context)) else { return }
+        throw AgentError("the walls around \(instance) are not in the node's packet filter; see gulpd's log there")
+    }
+
+    /// Puts a copy's run behind the walls, and closes any other run's ports and address to the copies.
+    ///
+    /// It must come after all that gives the run a port, an address or names.
+    package func admit(_ run: inout PreparedRun) async throws {
+        let prepared = run
+        guard let trial = prepared.key.instance.trial else { return try await exclude(prepared) }
+        try check(prepared.component)
+        defer { changes.signal() }
+        run.macAddress = try await blocking { try self.add(prepared, to: trial) }
+    }
+
+    /// Returns the run's MAC address. It blocks.
+    private func add(_ run: PreparedRun, to trial: TrialID) throws -> String {
+        let instance = run.key.instance
+        var member = TrialMembers.Member(run, macAddress: "")
+        try installed.withLock { state in
+            var members = state.saved
+            var random = SystemRandomNumberGenerator()
+            if let seat = run.seat {
+                member.macAddress = run.macPrefix.address(ofSeat: seat.number)
+            } else {
+                member.macAddress = members.macAddress(for: instance, in: trial, using: &random)
+            }
+            try members.add(member, as: instance)
+            state.absentSince[instance] = nil
+            try install(members, &state)
+        }
+        return member.macAddress
+    }
+
+    private func exclude(_ run: PreparedRun) async throws {
+        let (ports, address) = (run.portsOfNode, run.seat?.address)
+        let known = walled.withLock { $0 }
+        var rest = known
+        rest.giveUp(ports, address)
+        // A fault of the walls must not hold up a run that has nothing to do with them.
+        guard rest != known else { return }
+        try await blocking {
+            try self.installed.withLock { state in
+                var members = state.saved
+                members.giveUp(ports, address)
+                try self.install(members, &state)
+            }
+        }
+    }
+
+    package func amend(_ run: inout PreparedRun) throws(AgentError) {
+        let instance = run.key.instance
+        guard instance.trial != nil else { return }
+        let known: String? = walled.withLock { $0.all[instance]?.macAddress }
+        guard let known, known == run.macAddress else { throw AgentError("the walls around \(instance) are gone") }
+    }
+
+    // MARK: Upkeep
+
+    package func run() async {
+        await context.controllers.loop(.trialWalls, wakeup: changes, retries: .seconds(1) ... .seconds(4)).run {
+            // The tables come first, because there is no set to read without them.
+            guard try await blocking({ try self.keep(refused: []) }) else { return .atChange }
+            let listing = try await NetworkTool.nft("list", "set", "inet", table, TrialRules.refusedSet)
+            let refused = TrialRules.sources(inListing: String(decoding: listing, as: UTF8.self))
+            if !refused.isEmpty { _ = try await blocking { try self.keep(refused: refused) } }
+            return .after(Self.lookInterval, gap: .milliseconds(250))
+        }
+    }
+
+    /// Drops the members that have left, and brings the kernel up to date. Returns whether any member is left. It blocks.
+    private func keep(refused: [String]) throws -> Bool {
+        try installed.withLock { state -> Bool in
+            var members = state.saved
+            guard !members.all.isEmpty else { return false }
+            let (assigned, running, now) = (context.tenants, context.openRuns, ContinuousClock.now)
+            var absentSince: [InstanceID: ContinuousClock.Instant] = [:]
+            for (instance, member) in members.all where assigned[instance] == nil && running[instance] == nil {
+                // Any program of the machine may take its ports now.
+                members.giveUp(member.ports, member.address)
+                absentSince[instance] = state.absentSince[instance] ?? now
+            }
+            state.absentSince = absentSince
+            members.remove(absentSince.filter { now - $0.value >= Self.afterlife }.keys)
+            members.noteRefusals(of: refused)
+            try install(members, &state)
+            return !members.all.isEmpty
+        }
+    }
+
+    /// A run starts only after both steps. So the note has every member that may run, and outlasts the tables.
+    private func install(_ members: TrialMembers, _ state: inout Installed) throws {
+        let path = Self.notePath(context)
+        let script = TrialRules(members: members, servicePorts: messaging?.ports ?? []).script(table: table)
+        if script != state.script { try context.tables.load(script, keepingAt: path, isUrgent: true) }
+        state.script = script
+        if members != state.saved { try replaceFile(path, members.json, isDurable: true) }
+        state.saved = members
+        walled.withLock { $0 = members }
+    }
+}
