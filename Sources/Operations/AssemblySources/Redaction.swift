@@ -14,7 +14,8 @@ public struct Redaction: Sendable {
         """
         action assembly cause component components dependsOn digest directory field fields form formerState from id \
         holder instance instances kind name names network networkOwner node onChange onDisconnect organisation part policy position pull removedJobs \
-        severity source state status stream subject to tone topic when
+        severity source state status stream subject to tone topic when \
+        copyOf keptCopy original outcome phase purpose rollback trial
         """.split(separator: " "))
     /// Users choose the keys within these fields.
     private static let freeFields: Set = [

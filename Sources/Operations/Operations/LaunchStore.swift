@@ -11,6 +11,8 @@ public struct LaunchStore: Sendable {
     package var followedRecords: (@Sendable () async throws -> Inventory)?
     /// Returns the additions to the transaction of a request. It is asked before each attempt, and throws to prevent it.
     package var rider: (@Sendable (_ request: Request, _ id: String) async throws -> Rider)?
+    /// Judges a changed revision that is ready to be written. If it returns true, the call throws ``HeldRevision``.
+    package var holdsBack: (@Sendable (_ next: AssemblySpecification, _ current: AssemblySpecification) -> Bool)?
     /// Gets the logs of the builds.
     package var buildWatch: BuildWatch?
     package let caller: String?

@@ -1,5 +1,6 @@
 import AssemblyFile
 import EtcdClient
+import LaunchModel
 import Refusals
 
 /// Why an operation was not done.
@@ -77,6 +78,16 @@ public struct OperationError: Error, Codable, Hashable, Sendable, CustomStringCo
         OperationError(
             .refused, "the name \(name) is taken in another organisation; use that organisation, or another name",
             cause: RefusalCause(.nameTaken, .assembly, name))
+    }
+
+    /// Throws if the name is that of a trial copy, which only the engine launches and changes.
+    package static func refuseCopy(_ name: String) throws(OperationError) {
+        guard TrialID(ofAssembly: name) != nil else { return }
+        throw OperationError(
+            .refused,
+            "\(name) is the name of a trial copy, which only the cluster makes and changes; "
+                + "name its original, or choose a name that does not end in --trial-ID",
+            cause: RefusalCause(.protected, .trial, name))
     }
 
     /// Returns the error for a wrong value of a field.

@@ -42,7 +42,9 @@ extension Caller {
 
     /// Returns the names of the assemblies that the caller sees, in order.
     func visibleNames(in snapshot: ClusterSnapshot) -> [String] {
-        snapshot.names(in: personScope).filter { keyCovers($0, in: snapshot.organisation(of: $0)) }
+        snapshot.names(in: personScope).filter {
+            keyCovers(snapshot.original(of: $0), in: snapshot.organisation(of: $0))
+        }
     }
 
     /// Keeps the platform's own names to admins, in whichever organisation their secrets are.
@@ -69,9 +71,11 @@ extension Launches {
     func grant(
         _ role: Role, on name: String, to caller: Caller, ifMatch: String? = nil, evenIfDestroyed: Bool = false
     ) async throws -> Grant {
-        let caller = try caller.about(name)
+        var caller = caller
+        if TrialID(ofAssembly: name) == nil { caller = try caller.about(name) }
         if role > .viewer { try caller.requireUnreserved(name) }
         let snapshot = try await snapshot()
+        caller = try caller.about(snapshot.original(of: name))
         var owner = snapshot.organisation(of: name)
         if evenIfDestroyed, Names.complaint(about: name) == nil { owner = snapshot.owner(of: name) ?? "" }
         guard let owner, caller.personMay(.viewer, in: owner) else {

@@ -84,6 +84,16 @@ extension Caller {
         return caller
     }
 
+    /// Returns the caller of a call whose path names an assembly.
+    ///
+    /// A key covers the trial copies of its assemblies, and only the route can find a copy's original. So for a name of
+    /// that form the key passes here, and has no role until the route calls ``about(_:)``.
+    func about(pathName name: String) throws -> Caller {
+        let mayBeCopy = name.contains("--trial-") && limits?.organisations[name] == nil
+        if mayBeCopy { return self }
+        return try about(name)
+    }
+
     /// The organisation that the key names for the call's assembly; nil if the key names no assemblies.
     package var keyOrganisation: String? { assembly.flatMap { limits?.organisations[$0] } }
 

@@ -62,9 +62,11 @@ extension AssemblySpecification {
             }
         }
         for setting in settings.backups ?? [] { merged.apply(setting) }
-        let stored = AssemblySettings(
+        var stored = AssemblySettings(
             variables: variables.isEmpty ? nil : variables,
             backups: settings.backups?.isEmpty == false ? settings.backups : nil)
+        stored.rehearses = settings.rehearses
+        stored.drill = settings.drill
         merged.settings = stored == AssemblySettings() ? nil : stored
         return merged
     }
@@ -137,6 +139,13 @@ extension AssemblySpecification {
         let backups = Set(current.settings?.backups ?? []).symmetricDifference(settings?.backups ?? [])
         for component in Set(backups.map(\.component)).sorted() {
             warnings.append("the setting of the backups of \(component) returns to that of revision \(revisionNumber)")
+        }
+        if current.settings?.rehearses != settings?.rehearses {
+            let state = settings?.rehearses == true ? "on" : "off"
+            warnings.append("rehearsals are \(state) again (megam deployments rehearse)")
+        }
+        if current.settings?.drill != settings?.drill {
+            warnings.append("the setting of the drills returns to that of revision \(revisionNumber)")
         }
         return warnings
     }

@@ -76,6 +76,11 @@ extension LaunchStore {
         guard changes.backups?.isEmpty != false, changes.unsetBackups?.isEmpty != false else {
             throw OperationError.field("backups", "\(name) is not launched; deploy it first")
         }
+        guard changes.rehearses == nil, changes.drill == nil else {
+            let field = changes.drill == nil ? "rehearses" : "drill"
+            throw OperationError.field(field, "\(name) is not launched; deploy it first")
+        }
+        try OperationError.refuseCopy(name)
         var options = GetOptions()
         options.keysOnly = true
         let prefix = Keys.waitingSettings(in: organisation)

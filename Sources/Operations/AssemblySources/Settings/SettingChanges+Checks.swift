@@ -8,6 +8,9 @@ extension SettingChanges {
     private static let nameRule =
         "a variable's name has 1 to 128 letters, digits, underscores and hyphens, and begins with no digit or hyphen"
 
+    static let nameOfRehearsals = "rehearsals"
+    static let nameOfDrills = "drills"
+
     static var excess: OperationError {
         OperationError(
             .tooLarge,
@@ -39,15 +42,18 @@ extension SettingChanges {
         for component in (backups ?? []).map(\.component) + (unsetBackups ?? []) {
             try Self.check(component: component, in: "backups")
         }
+        if let command = drill?.command { try Self.check(command: command) }
         return changes
     }
 
-    /// The names of the variables, and the components whose backups change; sorted. Call it on ``resolved()`` changes.
+    /// The names of the variables and of the other settings that change; sorted. Call it on ``resolved()`` changes.
     public var names: [String] {
         var all: [String] = (unset ?? []).map(\.name)
         all += (self.set ?? []).map(\.name)
         let components: [String] = (backups ?? []).map(\.component) + (unsetBackups ?? [])
         all += components.map { "backups of \($0)" }
+        if rehearses != nil { all.append(Self.nameOfRehearsals) }
+        if drill != nil { all.append(Self.nameOfDrills) }
         return Set(all).sorted()
     }
 
@@ -98,6 +104,22 @@ extension SettingChanges {
         guard value.component != nil else { throw refusal("set", "\(name): a stored secret needs a `component`") }
         guard SecretID(assembly: "any", name: secret) != nil else {
             throw refusal("set", "\(name): \(SecretID.nameRule)")
+        }
+    }
+
+    private static func check(command: DrillCommand) throws {
+        let field = "drill.command"
+        try check(component: command.component, in: field)
+        guard command.words.first?.isEmpty == false else {
+            throw refusal(field, "`words` must begin with a program, such as sh")
+        }
+        guard !command.words.contains(where: { $0.utf8.contains(0) }) else {
+            throw refusal(field, "a word has the character NUL; remove it")
+        }
+        let bytes = command.words.reduce(0) { $0 + $1.utf8.count + 1 }
+        guard bytes <= DrillCommand.maximumBytes else {
+            throw refusal(
+                field, "it is longer than \(DrillCommand.maximumBytes >> 10) KiB; put a script into the image")
         }
     }
 

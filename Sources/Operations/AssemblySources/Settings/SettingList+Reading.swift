@@ -20,6 +20,8 @@ extension SettingList {
         let revision = earlier.specification
         self.init(name: revision.name, revision: revision.revisionNumber)
         backups = revision.settings?.backups ?? []
+        rehearses = revision.settings?.rehearses
+        drill = revision.settings?.drill
         let report = (try? earlier.report()) ?? SettingReport(LoadedAssembly(specification: revision), outline: nil)
         let rows = VariableRows(revision: revision, report: report)
         let all = rows.ofSettings + rows.ofInputs + rows.ofComponents

@@ -36,6 +36,9 @@ struct SettingStep {
     private(set) var unknown: [SettingChanges.Name] = []
     /// The components whose backups a person sets now.
     let changedBackups: Set<String>
+    /// Whether a person sets the drills now, or turns the rehearsals on.
+    let changesDrill: Bool
+    let beginsRehearsals: Bool
 
     /// - Parameter earlier: nil for a launch.
     init(
@@ -46,6 +49,8 @@ struct SettingStep {
         self.kept = kept
         inputs = given
         changedBackups = Set((order.changes.backups ?? []).map(\.component))
+        changesDrill = order.changes.drill != nil
+        beginsRehearsals = order.changes.rehearses == true
         if earlier == nil { changed = Set(settings.variables.map(\.inputName)) }
         var byInput = Dictionary(settings.variables.map { ($0.inputName, $0) }) { first, _ in first }
         for name in names { resetInput(name, setting: byInput.removeValue(forKey: name)) }
@@ -60,6 +65,7 @@ struct SettingStep {
         }
         for component in order.changes.unsetBackups ?? [] { settings.setBackup(nil, of: component) }
         for backup in order.changes.backups ?? [] { settings.setBackup(backup, of: backup.component) }
+        settings.setTrials(by: order.changes)
         try settings.check()
     }
 

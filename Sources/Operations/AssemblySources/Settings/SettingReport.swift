@@ -72,7 +72,24 @@ struct SettingReport {
         for setting in loaded.specification.settings?.backups ?? [] {
             notes += try self.notes(about: setting, isNew: step.changedBackups.contains(setting.component))
         }
+        notes += try drillNotes(isNew: step.changesDrill)
+        if step.beginsRehearsals, let obstacle = loaded.specification.trialObstacle {
+            let text = "each deployment will stop at its rehearsal, because \(obstacle.text)"
+            notes.append(SettingNote(.unused, name: SettingChanges.nameOfRehearsals, text: text))
+        }
         return notes
+    }
+
+    /// Reports a command of the drills that has no component to run in. It refuses a new one.
+    private func drillNotes(isNew: Bool) throws -> [SettingNote] {
+        guard let command = loaded.specification.settings?.drill?.command else { return [] }
+        let names = file.components.map(\.name)
+        let hasPlace: Bool = command.component.map { names.contains($0) } ?? (names.count == 1)
+        if hasPlace { return [] }
+        let lack: String = command.component.map { "the file has no component \($0)" } ?? "it names no component"
+        let text = "the command of the drills cannot run, because \(lack); choose one of \(list(names)) by --component"
+        if isNew { throw OperationError(.invalid, text, cause: .init(.invalid, .setting, SettingChanges.nameOfDrills)) }
+        return [SettingNote(.unused, name: SettingChanges.nameOfDrills, text: text)]
     }
 
     private func notes(about setting: VariableSetting, isNew: Bool) -> [SettingNote] {

@@ -9,12 +9,16 @@ struct SettingValues: Sendable {
     /// By ``LaunchModel/VariableSetting/inputName``. A stored secret has none.
     private(set) var values: [String: String] = [:]
     private(set) var backups: [BackupSetting] = []
+    private(set) var rehearses: Bool?
+    private(set) var drill: DrillSetting?
 
     init() {}
 
     init(of revision: AssemblySpecification) {
         variables = revision.settings?.variables ?? []
         backups = revision.settings?.backups ?? []
+        rehearses = revision.settings?.rehearses
+        drill = revision.settings?.drill
         for setting in variables where setting.storedSecret == nil {
             values[setting.inputName] = revision.inputs[setting.inputName] ?? ""
         }
@@ -22,9 +26,14 @@ struct SettingValues: Sendable {
 
     init(waiting: [SettingChanges.Value]) { for value in waiting { set(value) } }
 
-    var isEmpty: Bool { variables.isEmpty && backups.isEmpty }
+    var isEmpty: Bool { variables.isEmpty && backups.isEmpty && rehearses == nil && drill == nil }
 
-    var stored: AssemblySettings { AssemblySettings(variables: variables, backups: backups) }
+    var stored: AssemblySettings {
+        var settings = AssemblySettings(variables: variables, backups: backups)
+        settings.rehearses = rehearses
+        settings.drill = drill
+        return settings
+    }
 
     /// The values of the settings that name no component.
     var valuesOfAssembly: [String: String] {
@@ -77,6 +86,12 @@ struct SettingValues: Sendable {
         backups.removeAll { $0.component == component }
         if let setting { backups.append(setting) }
         backups.sort { $0.component < $1.component }
+    }
+
+    /// Takes the choices of rehearsals and drills. A default is kept as nil, so that naming it makes no revision.
+    mutating func setTrials(by changes: SettingChanges) {
+        if let isOn = changes.rehearses { rehearses = isOn ? true : nil }
+        if let new = changes.drill { drill = new == DrillSetting() ? nil : new }
     }
 
     /// Throws if the settings pass their limits, or if two would share an input.

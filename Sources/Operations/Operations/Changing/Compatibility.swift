@@ -66,6 +66,9 @@ extension LaunchStore {
         }
         if let field = specification.fieldWithZeroCount { needs.append((field, .schedulesInEngine)) }
         if specification.settings != nil { needs.append(("megam env", .deployments)) }
+        if specification.settings?.rehearses != nil || specification.settings?.drill != nil {
+            needs.append(("the setting of rehearsals or drills", .trialCopiesInEngine))
+        }
         return try await capabilityComplaint(about: needs)
     }
 

@@ -99,6 +99,7 @@ extension LaunchStore {
         async throws -> Moving
     {
         let name = instance.assembly
+        try OperationError.refuseCopy(name)
         while true {
             let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges)
             try assembly.wanted?.refuseDestroyed(name)

@@ -18,6 +18,15 @@ public struct Revised: Codable, Sendable {
     public var warnings: [String] = []
 }
 
+/// A revision that is built, pinned and checked, and that ``LaunchStore/holdsBack`` has kept from being written.
+package struct HeldRevision: Error {
+    package let specification: AssemblySpecification
+    /// The launch and the revision that it would follow.
+    package let launch: Int64
+    package let basis: Int
+    package var warnings: [String]
+}
+
 /// The content that a command wants for the next revision.
 struct RevisionDraft {
     var specification: AssemblySpecification
@@ -53,6 +62,7 @@ extension LaunchStore {
         of name: String, cause: RevisionNote.Cause, prepare: () async throws -> Void = {},
         _ makeDraft: (Assembly) async throws -> RevisionDraft
     ) async throws -> Revised {
+        try OperationError.refuseCopy(name)
         while true {
             let (assembly, inventory) = try await read(name, with: [])
             try assembly.wanted?.refuseDestroyed(name)
@@ -76,6 +86,11 @@ extension LaunchStore {
                 for: draft.specification, organisation: assembly.organisation, replacing: assembly)
             try claim.requireFree()
             try await prepare()
+            if result.changed, holdsBack?(draft.specification, assembly.specification) == true {
+                throw HeldRevision(
+                    specification: draft.specification, launch: assembly.launch, basis: result.revision,
+                    warnings: draft.pinWarnings + draft.warnings)
+            }
             // A destroy that comes in between changes `wanted`.
             let unchanged = Transaction.if(
                 .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),

@@ -51,6 +51,7 @@ extension LaunchStore {
     /// - Parameter organisation: the organisation that must have the assembly's name, or gets it; nil for the one that
     ///   has it, and else `default`.
     public func setSecret(_ id: SecretID, to value: String, organisation: String?) async throws -> ListedSecret {
+        try OperationError.refuseCopy(id.assembly)
         let stored = try await client.get(.key(Keys.specification(id.assembly))).first
         let record = try await storeSecret(id, value, organisation: organisation, replaces: { _ in true })
         var listed = ListedSecret(id, record)

@@ -11,6 +11,7 @@ extension LaunchStore {
         _ specification: AssemblySpecification, source: RevisionSource = RevisionSource(),
         inputsFrom earlier: AssemblySpecification? = nil, prepare: () async throws -> Void = {}
     ) async throws -> Revised {
+        try OperationError.refuseCopy(specification.name)
         var specification = specification
         let current = try await assembly(specification.name)
         let newSecrets = try await resolveGeneratedInputs(
@@ -37,6 +38,31 @@ extension LaunchStore {
             var draft = try await draft(specification, replacing: assembly, keepingBuilds: source.keepsBuilds)
             draft.source = source
             draft.warnings += newSecrets.warnings + (buildWarnings ?? [])
+            // Only a deployment has a rider.
+            if rider == nil, assembly.specification.asksForRehearsal(of: draft.specification),
+                assembly.specification.runsDifferently(in: draft.specification)
+            {
+                draft.warnings.append(
+                    "rehearsals are on, and this update was not rehearsed; only megam deploy does that")
+            }
+            return draft
+        }
+    }
+
+    /// Writes the specification of a ``HeldRevision`` as it is. Nothing is built or looked up, because a tag may have moved.
+    ///
+    /// - Parameter basis: the revision from which it was rehearsed. The call is refused if that is not the current one.
+    package func writeRehearsed(_ next: AssemblySpecification, source: RevisionSource, basis: Int) async throws
+        -> Revised
+    {
+        try await writeRevision(of: next.name, cause: .update) { assembly in
+            guard assembly.specification.revisionNumber == basis else {
+                throw OperationError(
+                    .refused, "\(assembly.name) was changed during the rehearsal; deploy again",
+                    cause: .init(.changed, .assembly, assembly.name))
+            }
+            var draft = RevisionDraft(specification: next)
+            draft.source = source
             return draft
         }
     }

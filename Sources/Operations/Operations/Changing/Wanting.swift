@@ -53,10 +53,16 @@ extension LaunchStore {
 
     /// Destroys an assembly, and its volumes and its keys under `/app/` if that is asked for.
     ///
+    /// A trial copy always loses them, because no later launch could use them.
+    ///
     /// - Parameter evenIfUsed: without it, an assembly that others bind is refused.
-    public func destroy(_ name: String, withVolumes: Bool = false, evenIfUsed: Bool = false) async throws
+    public func destroy(_ name: String, withVolumes isAsked: Bool = false, evenIfUsed: Bool = false) async throws
         -> WantedChange
     {
+        var withVolumes = isAsked
+        if TrialID(ofAssembly: name) != nil, try await inventory([.key(Keys.organisation(name))]).marks[name] != nil {
+            withVolumes = true
+        }
         let clients = evenIfUsed ? [] : try await clients(of: name)
         guard clients.isEmpty else {
             throw OperationError(

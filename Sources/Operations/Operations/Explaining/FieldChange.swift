@@ -22,8 +22,27 @@ public struct FieldChange: Codable, Hashable, Sendable {
         changes += between(old.secretFields, new.secretFields, in: "inputs")
         changes += components + policies
         changes += between(old.outputTerms, new.outputTerms, in: "outputs")
+        changes += trialSettings(old.settings, new.settings)
         // A setting with the file's own value makes a revision too, and nothing else would show why.
         return changes.isEmpty ? between(old.settingFields, new.settingFields, in: "settings") : changes
+    }
+
+    /// Compares the settings of rehearsals and drills. Viewers read the changes, so a command's words are left out.
+    private static func trialSettings(_ old: AssemblySettings?, _ new: AssemblySettings?) -> [FieldChange] {
+        func switches(_ settings: AssemblySettings?) -> [String: String] {
+            let rehearsals = settings?.rehearses == true ? "on" : "off"
+            let drills = settings?.drill?.isEnabled == false ? "off" : "on"
+            return ["rehearsals": rehearsals, "drills": drills]
+        }
+        var changes = between(switches(old), switches(new), in: "settings")
+        let before: DrillCommand? = old?.drill?.command
+        let after: DrillCommand? = new?.drill?.command
+        guard before != after else { return changes }
+        var change = FieldChange(field: "settings.drills.command", old: nil, new: nil)
+        if before != nil { change.old = "a command" }
+        if after != nil { change.new = before == nil ? "a command" : "another command" }
+        changes.append(change)
+        return changes
     }
 
     /// Returns the names of the fields for which a run must be replaced.

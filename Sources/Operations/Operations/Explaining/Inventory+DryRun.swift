@@ -25,7 +25,9 @@ extension Inventory {
             assemblies[name] = assembly
         }
         for (name, organisation) in organisations {
-            assemblies[name, default: .init()].ownership = .init(Ownership(organisation: organisation))
+            var ownership = Ownership(organisation: organisation)
+            ownership.trial = marks[name]
+            assemblies[name, default: .init()].ownership = .init(ownership)
         }
         for (slot, note) in formerAssignments {
             assemblies[slot.instance.assembly, default: .init()].formerAssignments.set(

@@ -25,6 +25,8 @@ public struct OrganisationStatus: Codable, Sendable {
     public var routes: Int?
     /// The assemblies that use a part of the quota, by name.
     public var assemblies: [Share]
+    /// The usage of its trial copies, which give way to its assemblies and are no part of ``usage``; nil without any.
+    public var trials: Usage?
 
     /// - Parameter inventory: it has all assignments, with their reports and their assemblies' organisations.
     init(_ name: String, in inventory: Inventory, _ dryRun: DryRun) {
@@ -51,7 +53,19 @@ extension LaunchStore {
     public func organisation(_ name: String) async throws -> OrganisationStatus {
         try Self.requireOrganisationName(name)
         let inventory = try await usageInventory(of: name)
-        return OrganisationStatus(name, in: inventory, inventory.dryRun)
+        var status = OrganisationStatus(name, in: inventory, inventory.dryRun)
+        status.trials = try await trialUsage(of: name)
+        return status
+    }
+
+    /// Returns the share of an organisation's quota that trial copies take now; nil if it has none.
+    package func trialUsage(of organisation: String) async throws -> Usage? {
+        var total: Usage?
+        for key in try await client.get(.prefix(Keys.trials)).kvs {
+            guard let trial = try? Trial(json: key.value), trial.holdsCapacity else { continue }
+            for copy in trial.copies where copy.organisation == organisation { total = (total ?? Usage()) + copy.usage }
+        }
+        return total
     }
 
     package static func requireOrganisationName(_ name: String) throws(OperationError) {

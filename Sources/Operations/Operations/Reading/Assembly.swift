@@ -6,6 +6,8 @@ public struct Assembly: Sendable {
     public let name: String
     /// nil for `default`.
     public let organisation: String?
+    /// The assembly of which it is a trial copy; nil for an ordinary one.
+    public let copyOf: String?
     let stored: Stored<AssemblySpecification>
     public let wanted: Wanted?
     /// nil until an engine has looked at this launch.
@@ -24,6 +26,7 @@ public struct Assembly: Sendable {
         self.name = name
         self.stored = stored
         organisation = inventory.organisations[name]
+        copyOf = inventory.marks[name]?.original
         wanted = inventory.wanted[name]?.value
         record = inventory.states[name].flatMap { $0.value.launch == stored.createRevision ? $0.value : nil }
         steering = inventory.steerings[name].flatMap { $0.value.launch == stored.createRevision ? $0.value : nil }

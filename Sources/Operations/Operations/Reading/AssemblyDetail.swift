@@ -27,6 +27,8 @@ public struct AssemblyDetail: Codable, Sendable {
     public var name: String
     /// nil for `default`.
     public var organisation: String?
+    /// The assembly of which it is a trial copy; nil for an ordinary one.
+    public var copyOf: String?
     public var launch: Int64
     public var revision: Int
     public var specification: AssemblySpecification
@@ -48,6 +50,7 @@ public struct AssemblyDetail: Codable, Sendable {
     public init(_ assembly: Assembly, _ inventory: Inventory) {
         name = assembly.name
         organisation = assembly.organisation
+        copyOf = assembly.copyOf
         launch = assembly.launch
         revision = assembly.specification.revisionNumber
         specification = assembly.specification

@@ -32,6 +32,8 @@ public struct AssemblySummary: Codable, Hashable, Sendable {
     public var name: String
     /// nil for `default`.
     public var organisation: String?
+    /// The assembly of which it is a trial copy; nil for an ordinary one.
+    public var copyOf: String?
     public var launch: Int64
     public var revision: Int
     public var wanted: Wanted?
@@ -54,6 +56,7 @@ public struct AssemblySummary: Codable, Hashable, Sendable {
         let all = assembly.steered.instances
         name = assembly.name
         organisation = assembly.organisation
+        copyOf = assembly.copyOf
         launch = assembly.launch
         revision = assembly.specification.revisionNumber
         wanted = assembly.wanted

@@ -12,7 +12,10 @@ extension Inventory {
             let binds = stored.value.components.flatMap(\.foreignBindings).contains {
                 $0.assembly == name && $0.granted(by: provider, of: owner, to: organisation) != nil
             }
-            guard binds, wanted[client]?.value.state != .destroyed else { return nil }
+            // A trial copy names this assembly, and binds a copy of it.
+            guard binds, TrialID(ofAssembly: client) == nil, wanted[client]?.value.state != .destroyed else {
+                return nil
+            }
             return organisation == owner ? client : "\(client) (\(organisation))"
         }.sorted()
     }

@@ -32,7 +32,7 @@ extension Inventory {
     package func unsavedVolumes(counting counts: (BackupSpecification) -> Bool = { _ in true }) -> [VolumeRecord.ID] {
         var (used, saved) = (Set<VolumeRecord.ID>(), Set<VolumeRecord.ID>())
         let own = ownBackups
-        for (slot, stored) in assignments {
+        for (slot, stored) in assignments where slot.instance.trial == nil {
             let component = stored.value.component
             let ids = component.volumeIDs(of: slot.instance)
             used.formUnion(ids)

@@ -23,6 +23,8 @@ public struct Inventory: Sendable {
     public var specifications: [String: Stored<AssemblySpecification>] = [:]
     /// By assembly, where one is recorded.
     public var organisations: [String: String] = [:]
+    /// By the name of a trial copy.
+    public var marks: [String: TrialMark] = [:]
     public var wanted: [String: Stored<Wanted>] = [:]
     public var states: [String: Stored<AssemblyRecord>] = [:]
     public var steerings: [String: Stored<Steering>] = [:]
@@ -105,7 +107,10 @@ public struct Inventory: Sendable {
         case .drain(let node): drains[node] = try Drain(json: kv.value)
         case .request(let id): requests[id] = try stored(kv)
         case .engineCandidate: engineCandidates[kv.key] = kv
-        case .ownership(let name): organisations[name] = try Ownership(json: kv.value).organisation
+        case .ownership(let name):
+            let ownership = try Ownership(json: kv.value)
+            organisations[name] = ownership.organisation
+            marks[name] = ownership.trial
         case .rules(let name): rules[name] = try stored(kv)
         case .formerAssignment(let node, let instance):
             formerAssignments[Slot(instance: instance, node: node)] = try FormerAssignment(json: kv.value)
@@ -149,7 +154,9 @@ public struct Inventory: Sendable {
         case .drain(let node): drains[node] = nil
         case .request(let id): requests[id] = nil
         case .engineCandidate: engineCandidates[key] = nil
-        case .ownership(let name): organisations[name] = nil
+        case .ownership(let name):
+            organisations[name] = nil
+            marks[name] = nil
         case .rules(let name): rules[name] = nil
         case .formerAssignment(let node, let instance): formerAssignments[Slot(instance: instance, node: node)] = nil
         case .door(let node): doors[node] = nil

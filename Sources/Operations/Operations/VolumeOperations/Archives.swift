@@ -92,6 +92,7 @@ extension LaunchStore {
         guard VolumeCall.isID(id) else {
             throw OperationError(.invalid, "the id of an import has 8 to 63 lower-case letters, digits and hyphens")
         }
+        try OperationError.refuseCopy(volume.instance.assembly)
         let user = try await user(of: volume)
         let (component, _, inventory) = try await component(of: user)
         let names = component.volumes?.map(\.name) ?? []

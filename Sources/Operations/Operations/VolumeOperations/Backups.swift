@@ -148,6 +148,7 @@ extension LaunchStore {
     package func restore(_ instance: InstanceID, from limit: Timestamp?, to node: String?, mayWait: Bool)
         async throws -> Moving
     {
+        try OperationError.refuseCopy(instance.assembly)
         let deferral = mayWait ? MoveOrder.Deferral(restores: true, upTo: limit) : nil
         let (component, assembly, records) = try await component(of: instance)
         if component.hasArchive { return try await replay(instance, upTo: limit, to: node) }

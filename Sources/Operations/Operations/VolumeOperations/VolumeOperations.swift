@@ -70,6 +70,7 @@ extension LaunchStore {
 
     /// - Parameter mayWait: if no node fits, the order waits for a pool to make one.
     package func moveWithData(_ instance: InstanceID, to node: String?, mayWait: Bool) async throws -> Moving {
+        try OperationError.refuseCopy(instance.assembly)
         if try await assembly(instance.assembly).specification.component(instance.component)?.hasVolumes != true {
             return try await move(instance, to: node)
         }
@@ -99,6 +100,7 @@ extension LaunchStore {
 
     /// Gives up a restore, an import or a move that has not filled the volumes yet.
     public func cancelSeed(of instance: InstanceID) async throws -> Moving {
+        try OperationError.refuseCopy(instance.assembly)
         if let cancelled = try await cancelDeferral(of: instance) { return cancelled }
         let (component, assembly, inventory) = try await component(of: instance)
         let places = component.volumeIDs(of: instance).flatMap(inventory.places)

@@ -44,6 +44,8 @@ public struct AssemblySnapshot: Sendable {
         try entry.memo.value {
             var detail = AssemblyDetail(assembly, snapshot.inventory)
             detail.organisation = snapshot.organisation(of: assembly.name)
+            // Viewers get this answer too. The list of settings has the command, for those who may run one.
+            detail.specification.settings?.drill?.command = nil
             detail.rollbackTo = snapshot.inventory.history(of: assembly).rollbackTarget
             detail.canCancel = assembly.canCancelUpdate ? true : nil
             let events = (snapshot.inventory.events[assembly.name] ?? [:]).sorted { $0.key < $1.key }.map(\.value)

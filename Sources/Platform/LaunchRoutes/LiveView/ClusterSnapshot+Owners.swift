@@ -10,6 +10,9 @@ extension ClusterSnapshot {
         entries[name] == nil ? nil : inventory.organisations[name] ?? Ownership.standard
     }
 
+    /// Returns the assembly of which this is a trial copy, or else the name itself. A limited key is judged by it.
+    func original(of name: String) -> String { records.marks[name]?.original ?? name }
+
     /// Returns the organisation that had a name at a revision of the store, or had it last.
     ///
     /// Only requests tell of a destroyed launch. The result is nil once the engine has dropped them.

@@ -26,7 +26,8 @@ public struct DestroyPreview: Codable, Sendable {
         let lasting =
             volumes.map { "the volume \($0.directory) on \($0.node)" }
             + ["its keys, queues and secrets under \(Keys.application(name))"]
-        if withVolumes || snapshot.inventory.wanted[name]?.value.deletesVolumes == true {
+        let isCopy = snapshot.inventory.marks[name] != nil
+        if withVolumes || isCopy || snapshot.inventory.wanted[name]?.value.deletesVolumes == true {
             deletes += lasting
         } else {
             keeps = lasting

@@ -52,7 +52,9 @@ extension ClusterSnapshot {
     /// Returns the overview of a scope. Only assemblies that have changed are looked at again.
     public func overview(of scope: Scope) -> Overview {
         memo.value("\(scope)") {
-            let standings = names(in: scope).compactMap { name in entries[name]?.memo.value { standing(of: name) } }
+            let listed = names(in: scope).compactMap { name in entries[name]?.memo.value { standing(of: name) } }
+            // A trial copy has a row and counts nowhere, because its failure is the result of a drill or a rehearsal.
+            let standings = listed.filter { $0.row?.summary.copyOf == nil }
             let (rows, own) = (standings.compactMap(\.row), standings.compactMap(\.trouble))
             let troubles = ClusterProblem.ofCluster(inventory, nodes, withRefusals: scope == .everything) + own
             let counts = Overview.Counts(
@@ -62,7 +64,7 @@ extension ClusterSnapshot {
                 nodesUp: nodes.nodes.count(where: \.up))
             return Overview(
                 problems: troubles.filter { $0.severity == .bad } + troubles.filter { $0.severity != .bad },
-                counts: counts, assemblies: rows, nodes: nodes.nodes, recent: recent(among: rows))
+                counts: counts, assemblies: listed.compactMap(\.row), nodes: nodes.nodes, recent: recent(among: rows))
         }
     }
 

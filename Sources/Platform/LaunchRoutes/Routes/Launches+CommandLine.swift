@@ -56,8 +56,9 @@ extension Launches {
 
     /// It reads the store's history, so that a follower misses no state, even of an assembly that is gone by now.
     private func streamProgress(_ call: Call) async throws -> EventFeed {
-        let (name, launch, scope) = (call[Parameters.name], Int64(call[Self.launch]), call.caller.scope)
+        let (name, launch) = (call[Parameters.name], Int64(call[Self.launch]))
         let snapshot = try await snapshot()
+        let scope = try call.caller.about(snapshot.original(of: name)).scope
         guard scope.includes(snapshot.owner(of: name, at: launch)), Names.complaint(about: name) == nil else {
             let others = call.caller.visibleNames(in: snapshot).filter { $0 != name }
             throw LaunchStore.notFound(name, among: others).problem

@@ -51,10 +51,11 @@ extension Launches {
         var known = await view.latest
         // Another gateway may have started the command, and this one may be behind.
         if known?.places(of: name).nodes[input.node] == nil { known = try await snapshot() }
-        guard let known, let owner = known.organisation(of: name), call.caller.may(.viewer, in: owner) else {
+        let caller = try call.caller.about(known?.original(of: name) ?? name)
+        guard let known, let owner = known.organisation(of: name), caller.may(.viewer, in: owner) else {
             throw LaunchStore.notFound(name, among: []).problem
         }
-        try call.caller.require(.operator, in: owner)
+        try caller.require(.operator, in: owner)
         let order = InputOrder(input, assembly: name, by: call.caller.email)
         return try await explainingAgents { try await commands.send(order, in: known.places(of: name)) }
     }

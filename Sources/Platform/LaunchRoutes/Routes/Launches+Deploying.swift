@@ -74,7 +74,7 @@ extension Launches {
 
     private func changeSettings(_ call: Call, _ request: SettingsRequest) async throws -> SettingsChanged {
         let grant = try await grantDeployment(of: call[Parameters.name], in: request.organisation, call)
-        let changes = try await resolve(request.changes)
+        let changes = try await resolve(request.changes, by: call.caller)
         let changed: SettingsChanged = try await perform(grant, secrets: changes.secrets) { store in
             try await forbidding {
                 try await store.submitSettings(
@@ -117,7 +117,13 @@ extension Launches {
             isForFreeName: owner == nil)
     }
 
-    private func resolve(_ changes: SettingChanges) async throws -> SettingChanges {
+    private func resolve(_ changes: SettingChanges, by caller: Caller) async throws -> SettingChanges {
+        // The setting is replaced whole, so a key that cannot read its command must not drop that either.
+        if changes.drill != nil, !caller.keyMayRunCommands {
+            throw Problem.forbidden(
+                "the setting of drills may have a command, and this key lacks the verb exec; "
+                    + "make one that has it with megam keys add")
+        }
         guard changes.json.count <= 2 * DeploymentLimits.orderBytes else {
             throw Problem.invalid("settings", "they are larger than a deployment can be; put large data into files")
         }
@@ -139,7 +145,7 @@ extension Launches {
         var order = RevisionOrder(excerpt: upload.excerpt, inputs: upload.inputs)
         order.resetInputs = request.file.resetInputs
         order.ownMachines = upload.ownMachines
-        if let settings = request.settings { order.settings = try await resolve(settings) }
+        if let settings = request.settings { order.settings = try await resolve(settings, by: call.caller) }
         let secrets = upload.secrets.union(order.settings?.secrets ?? [])
         guard upload.text != nil || upload.base64 != nil else {
             return Intent(grant: grant, order: order, reading: nil, secrets: secrets)
@@ -186,6 +192,9 @@ extension Launches {
 }
 
 extension Caller {
+    /// false for a limited key without the verb `exec`.
+    var keyMayRunCommands: Bool { limits?.verbs?.contains(.exec) ?? true }
+
     /// The limits of the caller's key, for the engine; nil without any.
     var deploymentRights: DeploymentOrder.Rights? {
         guard let limits else { return nil }

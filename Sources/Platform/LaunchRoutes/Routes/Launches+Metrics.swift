@@ -44,7 +44,9 @@ extension MetricsPage {
     }
 
     fileprivate mutating func addAssemblies(of snapshot: ClusterSnapshot) {
-        let rows = snapshot.overview(of: .everything).assemblies.map(\.summary).filter { $0.wanted?.state == .running }
+        let rows = snapshot.overview(of: .everything).assemblies.map(\.summary).filter {
+            $0.wanted?.state == .running && $0.copyOf == nil
+        }
         func labels(_ row: AssemblySummary) -> Labels {
             [("assembly", row.name), ("organisation", row.organisation ?? Ownership.standard)]
         }

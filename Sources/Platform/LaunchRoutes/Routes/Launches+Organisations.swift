@@ -33,7 +33,9 @@ extension Launches {
         try call.caller.require(.viewer, in: name)
         // A member's role proves that it exists, so members need no database for this.
         if call.caller.roles[name] == nil { try await requireOrganisation(name) }
-        return try await snapshot().status(ofOrganisation: name)
+        var status = try await snapshot().status(ofOrganisation: name)
+        status.trials = try await explaining { try await LaunchStore(client: client).trialUsage(of: name) }
+        return status
     }
 
     private func grantPermissions(_ call: Call, _ choice: PermissionChoice) async throws -> OrganisationStatus {

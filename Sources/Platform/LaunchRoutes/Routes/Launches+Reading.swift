@@ -52,7 +52,7 @@ extension Launches {
     /// Lists the assemblies that a caller may see, by name.
     public func assemblies(for caller: Caller) async throws -> [AssemblySummary] {
         try await snapshot().overview(of: caller.personScope).assemblies.map(\.summary)
-            .filter { caller.keyCovers($0.name, in: $0.organisation) }
+            .filter { caller.keyCovers($0.copyOf ?? $0.name, in: $0.organisation) }
     }
 
     /// Lists the names of an organisation's assemblies.

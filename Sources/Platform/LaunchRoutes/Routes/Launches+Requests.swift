@@ -50,7 +50,8 @@ extension Launches {
                     visible = visible.filter { tracked in
                         let name = tracked.value.subject
                         return tracked.value.action != .drain
-                            && call.caller.keyCovers(name, in: current.owner(of: name, at: tracked.position))
+                            && call.caller.keyCovers(
+                                current.original(of: name), in: current.owner(of: name, at: tracked.position))
                     }
                 }
                 return try LaunchStore.request(id, among: visible)

@@ -31,7 +31,11 @@ extension Launches {
         let caller = try call.caller.about(name)
         let snapshot = try await snapshot()
         if let owner = snapshot.organisation(of: name), caller.personMay(.viewer, in: owner) {
-            return try await read(name, as: call.caller) { try await $0.settingList(of: name, organisation: owner) }
+            var list: SettingList = try await read(name, as: call.caller) {
+                try await $0.settingList(of: name, organisation: owner)
+            }
+            if !caller.may(.operator, in: owner) || !caller.keyMayRunCommands { list.drill?.command = nil }
+            return list
         }
         var chosen: String? = call[Self.settingsOwner] ?? caller.keyOrganisation
         if chosen == nil, caller.may(.viewer, in: Ownership.standard) { chosen = Ownership.standard }

@@ -66,7 +66,7 @@ struct Exchange {
             try caller.require(route.access)
             try caller.require(oneOf: route.keyVerbs)
             for (name, value) in captures where name == "name" {
-                caller = try caller.about(Arguments.decode(value, field: name))
+                caller = try caller.about(pathName: Arguments.decode(value, field: name))
             }
         }
         let arguments = try Arguments(

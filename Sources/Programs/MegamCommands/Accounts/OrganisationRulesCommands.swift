@@ -107,6 +107,7 @@ extension OrganisationStatus {
         }
         for share in assemblies { add(share.assembly, share.usage, routes: share.routes, lacks: share.lacks) }
         add("(all)", usage, routes: routes)
+        if let trials { add("(trial copies)", trials, routes: nil) }
         table.add(
             "(quota)", quota.millicores.map(Words.cores) ?? "none", quota.memoryBytes.map(Words.bytes) ?? "none",
             quota.instances.map { "\($0)" } ?? "none", quota.machineLimit.map { "\($0)" } ?? "none",

@@ -21,7 +21,9 @@ struct ListCommand: StoreCommand {
         try session.print(rows) {
             var table = Table("NAME", "STATE", "RUNNING", "AGE", "REVISION", "ORGANISATION", "REASON")
             for row in rows {
-                let reasons = [
+                let origin: String? = row.copyOf.map { "copy of \($0)" }
+                let reasons: [String?] = [
+                    origin,
                     row.unhealthy > 0 ? "\(row.unhealthy) unhealthy" : nil, row.state?.reason, row.state?.rollout,
                     row.completed.map { "\($0) completed" },
                 ]
