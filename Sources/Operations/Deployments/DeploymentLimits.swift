@@ -21,7 +21,7 @@ public enum DeploymentLimits {
     public static let bytesPerOrganisation = 32 << 20
     public static let bytesPerCluster = 128 << 20
 
-    /// A deployment fails if its revision is not written this long after its start.
+    /// A deployment fails if its revision is not written this long after its start, or after that of its rehearsal.
     public static let buildMilliseconds: Int64 = 3 * 3_600_000
     /// A deployment stops waiting for its revision after this time. The engine works on.
     public static let rolloutMilliseconds: Int64 = 3 * 3_600_000

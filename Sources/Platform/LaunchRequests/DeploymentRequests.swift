@@ -11,8 +11,12 @@ public struct DeployRequest: Codable, Sendable, Exemplified {
     public var settings: SettingChanges?
     /// A random text of at most 64 bytes, which makes it safe to send the request again.
     public var token: String?
+    /// Whether the update is tried on a copy with data first; nil lets the assembly's settings decide.
+    public var rehearse: Bool?
+    /// The copy of a failed rehearsal stays for a while.
+    public var keep: Bool?
 
-    private enum CodingKeys: CodingKey { case settings, token }
+    private enum CodingKeys: CodingKey { case settings, token, rehearse, keep }
 
     public init(_ file: NextFile, settings: SettingChanges? = nil, token: String? = nil) {
         self.file = file
@@ -24,6 +28,8 @@ public struct DeployRequest: Codable, Sendable, Exemplified {
         let fields = try decoder.container(keyedBy: CodingKeys.self)
         settings = try fields.decodeIfPresent(SettingChanges.self, forKey: .settings)
         token = try fields.decodeIfPresent(String.self, forKey: .token)
+        rehearse = try fields.decodeIfPresent(Bool.self, forKey: .rehearse)
+        keep = try fields.decodeIfPresent(Bool.self, forKey: .keep)
         file = try NextFile(from: decoder)
     }
 
@@ -32,6 +38,8 @@ public struct DeployRequest: Codable, Sendable, Exemplified {
         var fields = encoder.container(keyedBy: CodingKeys.self)
         try fields.encodeIfPresent(settings, forKey: .settings)
         try fields.encodeIfPresent(token, forKey: .token)
+        try fields.encodeIfPresent(rehearse, forKey: .rehearse)
+        try fields.encodeIfPresent(keep, forKey: .keep)
     }
 
     /// Describes the source for the deployment's record.

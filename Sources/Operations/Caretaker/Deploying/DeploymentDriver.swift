@@ -12,6 +12,7 @@ import Waiting
 /// ```
 ///   the records ──▶ DeploymentDriver ──▶ a DeploymentRun for each assembly ──▶ DeploymentPlanner: the next step
 ///                          │                    ├─▶ RevisionWriter ──▶ Operations: launch, update
+///                          │                    ├─▶ RehearsalFollower: the trial before the revision
 ///                          ▼                    └─▶ DeploymentJournal: the record and the log
 ///                   DeploymentRetention
 /// ```

@@ -33,6 +33,8 @@ struct DeploymentJournal: Sendable {
         let stored = try await readOpenRecord()
         var deployment = stored.value
         guard deployment.cancellation == nil, deployment.revision == nil else { throw Outdated() }
+        // A lost answer may have hidden from the writer that it has ordered a rehearsal.
+        if let rehearsal = deployment.rehearsal, rehearsal.result?.hasPassed != true { throw Outdated() }
         deployment.revision = request.revision
         deployment.changed = true
         deployment.request = requestID
@@ -40,6 +42,48 @@ struct DeploymentJournal: Sendable {
         let isUnchanged = Transaction.Compare.modRevision(.key(id.key), .equal, stored.modRevision)
         return LaunchStore.Rider(
             compares: [leading.condition, isUnchanged], operations: deployment.operations(replacing: stored))
+    }
+
+    /// Stores a trial with the revision that it rehearses, and notes it in the record. So a deployment has at most one.
+    func beginRehearsal(of held: HeldRevision, keepsFailed: Bool, warnings: [String]) async throws {
+        let stored = try await readOpenRecord()
+        var deployment = stored.value
+        guard deployment.cancellation == nil, deployment.revision == nil, deployment.rehearsal == nil else {
+            throw Outdated()
+        }
+        var trial = Trial(
+            TrialID.random(), .rehearsal, of: id.assembly, in: id.organisation, launch: held.launch, time: .now,
+            by: deployment.by)
+        trial.revision = held.basis
+        trial.deployment = id.number
+        trial.keepsFailed = keepsFailed ? true : nil
+        var rehearsal = Deployment.Rehearsal(trial: trial.id)
+        rehearsal.revision = held.basis
+        deployment.rehearsal = rehearsal
+        deployment.warnings = warnings.isEmpty ? nil : warnings
+        deployment.begin(.copy, at: trial.time)
+        let compares: [Transaction.Compare] = [leading.condition, .isAbsent(trial.id.key)]
+        let operations: [Transaction.Operation] = [
+            .put(trial.id.key, trial.json), .put(trial.id.revisionKey(of: id.assembly), held.specification.json),
+        ]
+        let write = deployment.replacing(stored).and(compares).then(operations)
+        guard try await leading.client.commit(write).succeeded else { throw Outdated() }
+    }
+
+    /// Returns the revision that a trial rehearses; nil if it is gone or cannot be read.
+    func readRehearsed(in trial: TrialID) async throws -> AssemblySpecification? {
+        guard let stored = try await leading.client.get(.key(trial.revisionKey(of: id.assembly))).first else {
+            return nil
+        }
+        return try? AssemblySpecification(json: stored.value)
+    }
+
+    /// Orders the end of a trial, unless it has ended.
+    func cancel(_ trial: TrialID) async throws {
+        guard let stored = try await leading.client.get(.key(trial.key)).first,
+            let cancellation = Trial.cancellation(of: stored)
+        else { return }
+        guard try await leading.client.commit(cancellation.and([leading.condition])).succeeded else { throw Outdated() }
     }
 
     /// Returns the order; nil if it is gone or cannot be read.

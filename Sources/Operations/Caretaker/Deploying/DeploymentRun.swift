@@ -75,7 +75,11 @@ struct DeploymentRun {
         else { return nil }
         var ranges = Assembly.ranges(id.assembly)
         if let request = deployment.request { ranges.append(.key(Keys.request(request))) }
-        let inventory = try await store.inventory(ranges)
+        let trialKey: String? = deployment.revision == nil ? deployment.rehearsal?.trial.key : nil
+        if let trialKey { ranges.append(.key(trialKey)) }
+        let (inventory, keys) = try await store.inventoryAndKeys(ranges)
+        let storedTrial: KeyValue? = keys.first { $0.keyText == trialKey }
+        let trial: Trial? = storedTrial.flatMap { try? Trial(json: $0.value) }
         let assembly = Assembly(id.assembly, in: inventory)
         let request = deployment.request.flatMap { inventory.requests[$0] }
         let hasSuccessor = Deployment.all(among: found.kvs).contains { $0.number > id.number && !$0.hasEnded }
@@ -85,9 +89,10 @@ struct DeploymentRun {
         if bound.launch == nil, bound.revision == 1 { bound.launch = request?.createRevision }
         let isOwn = assembly.map { ($0.organisation ?? Ownership.standard) == id.organisation } ?? false
         let launch: Int64? = bound.launch ?? (isOwn ? assembly?.launch : nil)
+        let facts = DeploymentFacts(of: assembly, request: request?.value, hasSuccessor: hasSuccessor, trial: trial)
         return Situation(
-            deployment: deployment, assembly: isOwn && assembly?.launch == launch ? assembly : nil,
-            facts: DeploymentFacts(of: assembly, request: request?.value, hasSuccessor: hasSuccessor), launch: launch,
+            deployment: deployment, assembly: isOwn && assembly?.launch == launch ? assembly : nil, facts: facts,
+            launch: launch,
             revision: found.header.revision)
     }
 
@@ -109,9 +114,20 @@ struct DeploymentRun {
             guard let failure else { return try await attempt(deployment, on: situation.assembly, &transcript) }
             try await end(as: .failed, failure, in: situation, &transcript)
             return .stop
+        case .followRehearsal(let trial, let reason):
+            let followed = try await RehearsalFollower(journal: journal, trial: trial).follow(&transcript)
+            try await note(reason, in: followed, &transcript)
+            let ranges: [KeyRange] = [.key(trial.id.key), .prefix(Keys.events(trial.copyName))]
+            try await waitForChange(after: situation.revision, alsoIn: ranges)
+            return .after(.milliseconds(200))
+        case .concludeRehearsal(let trial, let result):
+            try await RehearsalFollower(journal: journal, trial: trial).conclude(with: result, &transcript)
+            return .after(.zero)
         case .wait(let reason):
             try await note(reason, in: deployment, &transcript)
-            try await waitForChange(after: situation.revision, request: deployment.request)
+            var ranges: [KeyRange] = []
+            if let request = deployment.request { ranges.append(.key(Keys.request(request))) }
+            try await waitForChange(after: situation.revision, alsoIn: ranges)
             return .after(.milliseconds(100))
         case .check:
             return try await check(deployment, in: situation, &transcript)
@@ -180,13 +196,12 @@ struct DeploymentRun {
     }
 
     /// The limit lets the planner see that the deployment's time is over.
-    private func waitForChange(after revision: Int64, request: String?) async throws {
+    private func waitForChange(after revision: Int64, alsoIn others: [KeyRange]) async throws {
         let id = journal.id
-        var ranges: [KeyRange] = [
+        let ranges: [KeyRange] = [
             .prefix(Keys.assembly(id.assembly)), .prefix(Keys.deployments(of: id.assembly, in: id.organisation)),
         ]
-        if let request { ranges.append(.key(Keys.request(request))) }
-        try await store.client.waitForChange(in: ranges, after: revision, atMost: .seconds(30))
+        try await store.client.waitForChange(in: ranges + others, after: revision, atMost: .seconds(30))
     }
 
     private mutating func check(
@@ -259,6 +274,7 @@ struct DeploymentRun {
         as state: Deployment.State, _ given: Deployment.Reason?, in situation: Situation,
         _ transcript: inout DeploymentTranscript
     ) async throws {
+        if let trial = situation.facts.trial { try await journal.cancel(trial.id) }
         var reason: Deployment.Reason?
         if let given { reason = transcript.hidden(reason: given) }
         var addresses: [String]?

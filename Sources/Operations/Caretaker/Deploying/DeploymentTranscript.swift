@@ -83,6 +83,17 @@ struct DeploymentTranscript {
         return shown
     }
 
+    func hidden(result: TrialSummary) -> TrialSummary {
+        var shown = result
+        if var problem = result.problem {
+            problem.text = hidden(problem.text)
+            problem.lastLines = problem.lastLines?.map { hidden($0) }
+            shown.problem = problem
+        }
+        shown.notes = result.notes?.map { hidden($0) }
+        return shown
+    }
+
     func hidden(changes: [FieldChange]) -> [FieldChange] {
         changes.map { (change: FieldChange) -> FieldChange in
             var shown = change

@@ -12,7 +12,7 @@ import Refusals
 /// Turns a deployment's order into a revision, by the same calls as `megam launch` and `megam update`.
 struct RevisionWriter {
     enum Outcome {
-        /// The record has its revision.
+        /// The record has its revision, or its rehearsal.
         case written
         /// A build is under way, or the assembly has changed. The next attempt goes on.
         case pending
@@ -21,6 +21,7 @@ struct RevisionWriter {
 
     /// The order as it was read after one revision.
     private struct Reading {
+        var order: DeploymentOrder
         var loaded: LoadedAssembly
         /// The launch and the revision that it builds on; empty for a launch.
         var basis: [Int64]
@@ -49,8 +50,12 @@ struct RevisionWriter {
             client: journal.leading.client, caller: deployment.by, isVerified: deployment.verified == true)
         store.expectation = Expectation(deployment.assembly, launch: current?.launch)
         do {
-            try await read(on: current, in: store, &transcript)
-            try await write(deployment, on: current, in: store, &transcript)
+            try await read(deployment, on: current, in: store, &transcript)
+            if let rehearsal = deployment.rehearsal {
+                try await write(rehearsed: rehearsal, of: deployment, in: store, &transcript)
+            } else {
+                try await write(deployment, on: current, in: store, &transcript)
+            }
             return .written
         } catch {
             try Task.checkCancellation()
@@ -65,9 +70,10 @@ struct RevisionWriter {
     func stopBuilds() async -> [String] { await builds?.stopBuilds(as: journal.leading.client) ?? [] }
 
     /// Reads the order, unless the last reading still holds. It logs and records what the reading would change.
-    private mutating func read(on current: Assembly?, in store: LaunchStore, _ transcript: inout DeploymentTranscript)
-        async throws
-    {
+    private mutating func read(
+        _ deployment: Deployment, on current: Assembly?, in store: LaunchStore,
+        _ transcript: inout DeploymentTranscript
+    ) async throws {
         let basis: [Int64] = current.map { [$0.launch, Int64($0.specification.revisionNumber)] } ?? []
         if reading?.basis == basis { return }
         let (name, organisation) = (journal.id.assembly, journal.id.organisation)
@@ -83,6 +89,11 @@ struct RevisionWriter {
         }
         transcript.hide(values: order.secrets(of: [loaded.specification]))
         try order.rights?.requireProviders(of: loaded.specification, in: organisation, after: current?.specification)
+        // After a rehearsal only the file is needed. The log has the changes, and a plan would look images up again.
+        guard deployment.rehearsal == nil else {
+            reading = Reading(order: order, loaded: loaded, basis: basis)
+            return
+        }
 
         var changes: [FieldChange] = []
         if let current {
@@ -101,7 +112,7 @@ struct RevisionWriter {
             record.changes = changes.isEmpty ? nil : changes
             record.notes = notes.isEmpty ? nil : notes
         }
-        reading = Reading(loaded: loaded, basis: basis)
+        reading = Reading(order: order, loaded: loaded, basis: basis)
         try await transcript.flush()
     }
 
@@ -118,6 +129,10 @@ struct RevisionWriter {
         var store = reader
         store.buildWatch = watch
         store.rider = { request, id in try await journal.rider(for: request, id: id) }
+        let order = read.order
+        store.holdsBack = { next, earlier in
+            order.wantsRehearsal(of: next, after: earlier) && earlier.runsDifferently(in: next)
+        }
         var warnings = loaded.warnings
         var hasSentFiles = read.hasSentFiles
         var revised: Revised?
@@ -148,22 +163,71 @@ struct RevisionWriter {
         reading?.hasSentFiles = hasSentFiles
         if watch.hasReplies { builds = watch }
         transcript.add(buildsOf: watch)
+        if let held = failure as? HeldRevision {
+            try await beginRehearsal(of: held, order, warnings: warnings + held.warnings, &transcript)
+            return
+        }
         if let failure { throw failure }
-        try await record(revised, warnings: warnings, &transcript)
+        if order.rehearses == true {
+            let reason = current == nil ? "a new assembly has no data yet" : "no component runs differently"
+            transcript.step = .rollout
+            transcript.add("nothing was rehearsed, because \(reason)")
+        }
+        try await record(revised, warnings: warnings, after: [], &transcript)
+    }
+
+    private func beginRehearsal(
+        of held: HeldRevision, _ order: DeploymentOrder, warnings: [String], _ transcript: inout DeploymentTranscript
+    ) async throws {
+        transcript.hide(values: order.secrets(of: [held.specification]))
+        let shown = Self.hidden(warnings, without: [], by: transcript)
+        try await journal.beginRehearsal(of: held, keepsFailed: order.keepsFailedCopy == true, warnings: shown)
+        transcript.step = .copy
+        for warning in shown { transcript.add("warning: \(warning)") }
+        transcript.add("rehearsing: a copy starts revision \(held.basis) on the newest backup, and is then updated")
+    }
+
+    /// Writes the very specification that has passed its rehearsal.
+    private func write(
+        rehearsed rehearsal: Deployment.Rehearsal, of deployment: Deployment, in reader: LaunchStore,
+        _ transcript: inout DeploymentTranscript
+    ) async throws {
+        guard let read = reading else { return }
+        let journal = self.journal
+        guard let next = try await journal.readRehearsed(in: rehearsal.trial), let basis = rehearsal.revision else {
+            throw OperationError(
+                .refused, "the rehearsed revision is not kept any more; deploy again",
+                cause: RefusalCause(.notFound, .trial, rehearsal.trial.description))
+        }
+        transcript.hide(values: read.order.secrets(of: [next]))
+        var store = reader
+        store.rider = { request, id in try await journal.rider(for: request, id: id) }
+        let revised = try await store.writeRehearsed(next, source: read.loaded.source, basis: basis)
+        try await record(revised, warnings: revised.warnings, after: deployment.warnings ?? [], &transcript)
+    }
+
+    /// Returns each warning once, without secrets.
+    private static func hidden(_ warnings: [String], without known: [String], by transcript: DeploymentTranscript)
+        -> [String]
+    {
+        var seen = Set(known)
+        return warnings.map { transcript.hidden($0) }.filter { seen.insert($0).inserted }
     }
 
     /// Completes the record. The revision's transaction has written its number, unless nothing has changed.
     ///
-    /// - Parameter revised: nil after a launch.
-    private func record(_ revised: Revised?, warnings: [String], _ transcript: inout DeploymentTranscript) async throws
-    {
-        var seen: Set<String> = []
-        var shown: [String] = []
-        for warning in warnings where seen.insert(warning).inserted { shown.append(transcript.hidden(warning)) }
+    /// - Parameters:
+    ///   - revised: nil after a launch.
+    ///   - known: the warnings that the record has from its rehearsal.
+    private func record(
+        _ revised: Revised?, warnings: [String], after known: [String], _ transcript: inout DeploymentTranscript
+    ) async throws {
+        let shown = Self.hidden(warnings, without: known, by: transcript)
+        let all = known + shown
         let changes = transcript.hidden(changes: revised?.changes ?? [])
         let number = revised?.revision ?? 1
         try await journal.update { record in
-            record.warnings = shown.isEmpty ? nil : shown
+            record.warnings = all.isEmpty ? nil : all
             record.changes = changes.isEmpty ? nil : changes
             guard let revised, !revised.changed else { return }
             record.revision = revised.revision

@@ -76,6 +76,7 @@ extension Deployment {
         }
         record.warnings = warnings?.prefix(100).map { $0.cut(toBytes: 600) }
         record.notes = notes.map { Array($0.prefix(100)) }
+        record.rehearsal?.result = rehearsal?.result?.shortened
         while record.json.count > DeploymentLimits.recordBytes {
             if !record.halveLongestList() { break }
         }
@@ -94,6 +95,21 @@ extension Deployment {
         notes = notes.map { Array($0.prefix(longest / 2)) }
         warnings = warnings.map { Array($0.prefix(longest / 2)) }
         return true
+    }
+}
+
+extension TrialSummary {
+    /// The summary within about a third of ``DeploymentLimits/recordBytes``. The log has all of it.
+    fileprivate var shortened: TrialSummary {
+        var short = self
+        short.problem?.text = (problem?.text ?? "").cut(toBytes: 1_000)
+        short.problem?.lastLines = nil
+        if let notes { short.notes = notes.prefix(5).map { $0.cut(toBytes: 300) } }
+        if let timings {
+            let longest = timings.sorted { $0.milliseconds > $1.milliseconds }
+            short.timings = Array(longest.prefix(20))
+        }
+        return short
     }
 }
 

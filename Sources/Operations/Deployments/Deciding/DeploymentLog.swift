@@ -32,6 +32,7 @@ package struct DeploymentLog: Sendable {
     package var buildOffsets: [String: Int] = [:]
     /// See ``DeploymentLogPiece/lastEvent``.
     package var lastEvent: Int?
+    package var lastCopyEvent: Int?
     /// The size of the lines that are kept.
     package private(set) var bytes = 0
 
@@ -47,6 +48,7 @@ package struct DeploymentLog: Sendable {
             bytes += size
             buildOffsets = piece.buildOffsets ?? buildOffsets
             lastEvent = piece.lastEvent ?? lastEvent
+            lastCopyEvent = piece.lastCopyEvent ?? lastCopyEvent
         }
     }
 
@@ -86,6 +88,7 @@ package struct DeploymentLog: Sendable {
             guard part.offset == parts.last?.offset else { return piece }
             piece.buildOffsets = buildOffsets.isEmpty ? nil : buildOffsets
             piece.lastEvent = lastEvent
+            piece.lastCopyEvent = lastCopyEvent
             return piece
         }
         return Write(pieces: pieces, dropped: dropped)

@@ -1,5 +1,6 @@
 import LaunchModel
 import Operations
+import Refusals
 
 /// The state of the cluster around one deployment, as of one revision of the store.
 package struct DeploymentFacts: Sendable {
@@ -19,17 +20,19 @@ package struct DeploymentFacts: Sendable {
     var request: Request?
     /// A later deployment of the assembly waits.
     var hasSuccessor = false
+    /// The trial of the deployment's rehearsal; nil without one, and after the engine has dropped it.
+    package var trial: Trial?
 }
 
 extension DeploymentFacts {
-    package init(of assembly: Assembly?, request: Request?, hasSuccessor: Bool) {
+    package init(of assembly: Assembly?, request: Request?, hasSuccessor: Bool, trial: Trial?) {
         let launch: Launch? = assembly.map { found in
             Launch(
                 organisation: found.organisation ?? Ownership.standard, launch: found.launch,
                 revision: found.specification.revisionNumber, wanted: found.wanted?.state ?? .running,
                 record: found.record)
         }
-        self.init(assembly: launch, request: request, hasSuccessor: hasSuccessor)
+        self.init(assembly: launch, request: request, hasSuccessor: hasSuccessor, trial: trial)
     }
 }
 
@@ -37,8 +40,12 @@ extension DeploymentFacts {
 package enum DeploymentPlanner {
     package enum Action: Hashable, Sendable {
         case start
-        /// Reads the order, builds, and writes the revision.
+        /// Reads the order, builds, and writes the revision or orders its rehearsal. After a rehearsal it only writes.
         case attempt
+        /// Follows the open trial of its rehearsal. The reason says why that has not begun.
+        case followRehearsal(Trial, Deployment.Reason?)
+        /// Takes over the result of that trial.
+        case concludeRehearsal(Trial, TrialSummary)
         /// Waits for a change. The reason says why the deployment is blocked.
         case wait(Deployment.Reason?)
         /// Tests the visitors' ways.
@@ -102,12 +109,38 @@ package enum DeploymentPlanner {
         } else if deployment.launch != nil {
             return destroyed(deployment)
         }
-        guard let start = deployment.steps.first?.startedAt else { return .start }
+        guard let first = deployment.steps.first else { return .start }
+        let copying = deployment.steps.first { $0.kind == .copy }
+        let start = (copying ?? first).startedAt
         guard now.milliseconds - start.milliseconds <= DeploymentLimits.buildMilliseconds else {
             let text = "no revision was written within three hours; deploy again"
             return .end(.failed, Deployment.Reason(.timedOut, text))
         }
-        return .attempt
+        guard let rehearsal = deployment.rehearsal else { return .attempt }
+        return rehearsing(rehearsal, of: deployment.assembly, facts, now)
+    }
+
+    /// Only a result that has passed leads to the revision.
+    private static func rehearsing(
+        _ rehearsal: Deployment.Rehearsal, of name: String, _ facts: DeploymentFacts, _ now: Timestamp
+    ) -> Action {
+        if rehearsal.result?.hasPassed == false { return .end(.failed, rehearsal.failure) }
+        guard facts.assembly?.revision == rehearsal.revision else {
+            let text =
+                "\(name) got another revision during the rehearsal, from which nothing was rehearsed; deploy again"
+            return .end(.failed, Deployment.Reason(.refused, text, refusal: RefusalCause(.changed, .assembly, name)))
+        }
+        if rehearsal.result != nil { return .attempt }
+        guard let trial = facts.trial, trial.id == rehearsal.trial else {
+            let text = "the result of the rehearsal is lost, and production is unchanged; deploy again"
+            return .end(.failed, Deployment.Reason(.rehearsal, text))
+        }
+        if let result = trial.result { return .concludeRehearsal(trial, result) }
+        // Every trial is queued for a moment.
+        guard trial.phase == .queued, now.milliseconds - trial.time.milliseconds > 10_000 else {
+            return .followRehearsal(trial, nil)
+        }
+        return .followRehearsal(trial, Deployment.Reason(.other, "other drills or rehearsals must end first"))
     }
 
     /// Whether the assembly is still the one that the deployment was meant for.

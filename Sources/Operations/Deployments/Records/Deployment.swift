@@ -138,7 +138,9 @@ public struct Deployment: Record {
     /// The trial that the new revision must pass before it is written.
     public struct Rehearsal: Record {
         public var trial: TrialID
-        /// nil until the trial has ended.
+        /// The assembly's revision from which the update is rehearsed.
+        public var revision: Int?
+        /// nil until the trial has ended. The last lines of a failed run are only in the log.
         public var result: TrialSummary?
         /// The name of the failed copy that `--keep` has left.
         public var keptCopy: String?

@@ -24,6 +24,8 @@ public struct DeploymentLogPiece: Record {
     public var buildOffsets: [String: Int]?
     /// The sequence number of the assembly's last event that is in the log.
     public var lastEvent: Int?
+    /// The same for the copy on which the deployment is rehearsed.
+    public var lastCopyEvent: Int?
 
     public init(offset: Int, lines: [Line]) {
         self.offset = offset

@@ -8,6 +8,11 @@ extension DeploymentOrder {
     /// Checks the names and the size, and returns the order with its `.env` file turned into settings.
     func checked(for name: String, in organisation: String) throws -> DeploymentOrder {
         try DeploymentID(organisation: organisation, assembly: name, number: 1).requireSound()
+        try OperationError.refuseCopy(name)
+        if keepsFailedCopy == true, rehearses == false {
+            throw OperationError.field(
+                "keep", "it keeps the copy of a rehearsal, which `rehearse` turns off; leave one out")
+        }
         var order = self
         order.revision.settings = try revision.settings?.resolved()
         let (bytes, limit) = (order.json.count, DeploymentLimits.orderBytes)

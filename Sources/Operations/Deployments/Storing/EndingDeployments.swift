@@ -60,13 +60,42 @@ extension LaunchStore {
             deployment.logBytes = log.reduce(0) { $0 + $1.value.count }
             _ = try await client.change(deployment.replacing(stored), mayRepeat: true)
         }
+        try await cancelTrials { $0.purpose == .rehearsal }
     }
 
     /// Deletes the deployments and the waiting settings of an organisation, so that the next one of its name gets none.
+    ///
+    /// It also cancels the organisation's trials.
     package func removeDeployments(of organisation: String) async throws {
+        try await cancelTrials { $0.organisation == organisation }
         let kinds: [KeyKind] = [.deployment, .deploymentOrder, .deploymentLog, .waitingSettings]
         let deletions = kinds.map { Transaction.Operation.delete(.prefix($0.key(organisation))) }
         _ = try await client.change(Transaction().then(deletions), mayRepeat: true)
+    }
+
+    /// Orders the end of the open trials that match. The engine may write one meanwhile, so it reads them until none is left.
+    private func cancelTrials(where matches: (Trial) -> Bool) async throws {
+        while true {
+            var cancellations: [Transaction] = []
+            for key in try await client.get(.prefix(Keys.trials)).kvs {
+                guard let trial = try? Trial(json: key.value), matches(trial) else { continue }
+                if let cancellation = Trial.cancellation(of: key) { cancellations.append(cancellation) }
+            }
+            if cancellations.isEmpty { return }
+            for cancellation in cancellations { _ = try await client.change(cancellation, mayRepeat: true) }
+        }
+    }
+}
+
+extension Trial {
+    /// Returns the transaction that cancels a stored trial; nil if that has ended, is cancelled, or cannot be read.
+    package static func cancellation(of key: KeyValue) -> Transaction? {
+        guard var trial = try? Trial(json: key.value), trial.result == nil, trial.isCancelled != true else {
+            return nil
+        }
+        trial.isCancelled = true
+        return Transaction.if(.modRevision(.key(key.keyText), .equal, key.modRevision))
+            .then(.put(key.keyText, trial.json(keepingUnknownFieldsOf: key.value)))
     }
 }
 

@@ -16,14 +16,14 @@ extension LaunchStore {
     /// Foresees a deployment, and writes nothing. The answer has no secret inputs.
     ///
     /// - Throws: the errors of a launch or an update. Refusals by the organisation's rules stay in the plan.
-    public func planDeployment(
-        _ given: RevisionOrder, of name: String, in organisation: String, rights: DeploymentOrder.Rights? = nil
-    ) async throws -> DeploymentPlan {
-        let order = try DeploymentOrder(given, rights: rights).checked(for: name, in: organisation)
+    public func planDeployment(_ given: DeploymentOrder, of name: String, in organisation: String) async throws
+        -> DeploymentPlan
+    {
+        let order = try given.checked(for: name, in: organisation)
         let current = try await launch(named: name, in: organisation)
         if current == nil, order.revision.excerpt == nil, let changes = order.revision.settings {
             let notes = try await previewWaiting(
-                changes, of: name, organisation: organisation, namesOthers: rights?.providers == nil)
+                changes, of: name, organisation: organisation, namesOthers: order.rights?.providers == nil)
             return DeploymentPlan(organisation: organisation, plan: nil, notes: notes)
         }
         try await requireEngine(with: .deployments, for: "a deployment")
@@ -156,6 +156,7 @@ extension LaunchStore {
                 .notFound, "there is no assembly \(name); give a file to launch it",
                 cause: RefusalCause(.notFound, .assembly, name))
         }
+        if order.rehearses == true { try await requireEngine(with: .trialCopiesInEngine, for: "a rehearsal") }
         // Behind an open deployment, the engine alone knows whether this one will be a launch.
         if current != nil || earlier == nil { try order.rights?.requireVerb(launching: current == nil, name) }
         let loaded: LoadedAssembly
@@ -175,6 +176,13 @@ extension LaunchStore {
             var result = try await foresee(loaded.specification, source: loaded.source, organisation: organisation)
             if let obstacle = result.obstacle { throw obstacle }
             result.plan.warnings = loaded.warnings + result.plan.warnings
+            if result.plan.changed, let running = current?.specification,
+                order.wantsRehearsal(of: loaded.specification, after: running),
+                let obstacle = running.trialObstacle ?? loaded.specification.trialObstacle
+            {
+                result.plan.warnings.append(
+                    "\(name) cannot be rehearsed, because \(obstacle.text); megam deploy --no-rehearse goes on without")
+            }
             let answer = DeploymentPlan(organisation: organisation, plan: result.plan, notes: loaded.settingNotes)
             let shown = try redaction.hide(in: answer)
             return Preview(answer: shown, objection: result.objection?.hiding(redaction))

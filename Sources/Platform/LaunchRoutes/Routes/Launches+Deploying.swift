@@ -11,7 +11,7 @@ extension Launches {
     /// A request to deploy, after its file was read.
     private struct Intent {
         let grant: Grant
-        let order: RevisionOrder
+        let order: DeploymentOrder
         /// nil without a file, and for an excerpt, whose sender has passed on the bundles.
         let reading: Excerpt.Reading?
         let secrets: Set<String>
@@ -42,8 +42,7 @@ extension Launches {
         let grant = intent.grant
         return try await perform(grant, secrets: intent.secrets) { store in
             try await forbidding {
-                try await store.planDeployment(
-                    intent.order, of: grant.name, in: grant.organisation, rights: call.caller.deploymentRights)
+                try await store.planDeployment(intent.order, of: grant.name, in: grant.organisation)
             }
         }
     }
@@ -51,7 +50,7 @@ extension Launches {
     private func deploy(_ call: Call, _ request: DeployRequest) async throws -> Deployment {
         let intent = try await readIntent(request, call)
         let (grant, upload) = (intent.grant, request.file.upload)
-        let order = DeploymentOrder(intent.order, rights: call.caller.deploymentRights)
+        let order = intent.order
         let source = Deployment.Source(request.sourceKind, fileName: upload.fileName ?? upload.excerpt?.fileName)
         let bundles = intent.reading?.bundles ?? []
         let deployment: Deployment = try await perform(grant, secrets: intent.secrets) { store in
@@ -142,11 +141,14 @@ extension Launches {
         let grant = try await grantDeployment(of: name, in: upload.organisation, call)
         upload.name = name
 
-        var order = RevisionOrder(excerpt: upload.excerpt, inputs: upload.inputs)
-        order.resetInputs = request.file.resetInputs
-        order.ownMachines = upload.ownMachines
-        if let settings = request.settings { order.settings = try await resolve(settings, by: call.caller) }
-        let secrets = upload.secrets.union(order.settings?.secrets ?? [])
+        var revision = RevisionOrder(excerpt: upload.excerpt, inputs: upload.inputs)
+        revision.resetInputs = request.file.resetInputs
+        revision.ownMachines = upload.ownMachines
+        if let settings = request.settings { revision.settings = try await resolve(settings, by: call.caller) }
+        var order = DeploymentOrder(revision, rights: call.caller.deploymentRights)
+        order.rehearses = request.rehearse
+        order.keepsFailedCopy = request.keep == true ? true : nil
+        let secrets = upload.secrets.union(revision.settings?.secrets ?? [])
         guard upload.text != nil || upload.base64 != nil else {
             return Intent(grant: grant, order: order, reading: nil, secrets: secrets)
         }
@@ -154,7 +156,7 @@ extension Launches {
         let reading: Excerpt.Reading = try await explaining(hiding: redaction) {
             try await readExcerpt(of: upload, for: grant, token: request.token)
         }
-        order.excerpt = reading.excerpt
+        order.revision.excerpt = reading.excerpt
         return Intent(grant: grant, order: order, reading: reading, secrets: secrets)
     }
 

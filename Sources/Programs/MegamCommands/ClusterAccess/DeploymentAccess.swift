@@ -7,13 +7,13 @@ import LaunchModel
 /// An `organisation` of nil means the assembly's own. For a name that is not launched, it means the one that a launch would get.
 public protocol DeploymentAccess: Sendable {
     /// Foresees a deployment, and throws what would refuse it. It sends no bundles, and writes nothing.
-    func planDeployment(_ order: RevisionOrder, of name: String, organisation: String?) async throws -> DeploymentPlan
+    func planDeployment(_ order: DeploymentOrder, of name: String, organisation: String?) async throws -> DeploymentPlan
 
     /// Sends the bundles, and stores the deployment. The cluster carries it out from then on.
     ///
     /// - Parameter reading: the reading whose excerpt the order has.
     func deploy(
-        _ order: RevisionOrder, reading: Excerpt.Reading, organisation: String?, warn: @Sendable (String) -> Void
+        _ order: DeploymentOrder, reading: Excerpt.Reading, organisation: String?, warn: @Sendable (String) -> Void
     ) async throws -> Deployment
 
     /// Lists the deployments of one assembly or of all, the newest first.

@@ -8,19 +8,19 @@ import Waiting
 
 /// Deployments without a gateway.
 extension LaunchStore {
-    public func planDeployment(_ order: RevisionOrder, of name: String, organisation: String?) async throws
+    public func planDeployment(_ order: DeploymentOrder, of name: String, organisation: String?) async throws
         -> DeploymentPlan
     {
         try await planDeployment(order, of: name, in: organisationToDeploy(name, given: organisation))
     }
 
     public func deploy(
-        _ order: RevisionOrder, reading: Excerpt.Reading, organisation: String?, warn: @Sendable (String) -> Void
+        _ order: DeploymentOrder, reading: Excerpt.Reading, organisation: String?, warn: @Sendable (String) -> Void
     ) async throws -> Deployment {
         let owner = try await organisationToDeploy(reading.name, given: organisation)
         let source = Deployment.Source(.folder, fileName: reading.excerpt.fileName)
         return try await submitDeployment(
-            DeploymentOrder(order), of: reading.name, in: owner, source: source, token: nil
+            order, of: reading.name, in: owner, source: source, token: nil
         ) {
             for warning in try await BundleUpload(client).send(reading.bundles) { warn(warning) }
         }

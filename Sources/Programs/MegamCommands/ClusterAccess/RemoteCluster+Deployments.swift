@@ -8,7 +8,8 @@ import Operations
 
 /// Deployments through a gateway.
 extension RemoteCluster {
-    func planDeployment(_ order: RevisionOrder, of name: String, organisation: String?) async throws -> DeploymentPlan {
+    func planDeployment(_ order: DeploymentOrder, of name: String, organisation: String?) async throws -> DeploymentPlan
+    {
         let body = DeployRequest(order, name: name, organisation: organisation, token: nil)
         return try await requiringDeployments { () async throws -> DeploymentPlan in
             try await gateway.send(.post, ["deployments", "plan"], body: body, mayRepeat: true)
@@ -16,7 +17,7 @@ extension RemoteCluster {
     }
 
     func deploy(
-        _ order: RevisionOrder, reading: Excerpt.Reading, organisation: String?, warn: @Sendable (String) -> Void
+        _ order: DeploymentOrder, reading: Excerpt.Reading, organisation: String?, warn: @Sendable (String) -> Void
     ) async throws -> Deployment {
         try await send(reading.bundles, warn)
         let body = DeployRequest(order, name: reading.name, organisation: organisation, token: UUID().uuidString)
@@ -67,10 +68,13 @@ extension RemoteCluster {
 }
 
 extension DeployRequest {
-    fileprivate init(_ order: RevisionOrder, name: String, organisation: String?, token: String?) {
+    fileprivate init(_ whole: DeploymentOrder, name: String, organisation: String?, token: String?) {
+        let order = whole.revision
         var upload = Upload(inputs: order.inputs, name: name, organisation: organisation)
         upload.excerpt = order.excerpt
         upload.ownMachines = order.ownMachines
         self.init(NextFile(upload, resetInputs: order.resetInputs), settings: order.settings, token: token)
+        rehearse = whole.rehearses
+        keep = whole.keepsFailedCopy
     }
 }

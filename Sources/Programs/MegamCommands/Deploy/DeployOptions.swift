@@ -28,6 +28,14 @@ struct DeployOptions: ParsableArguments {
     @Flag(help: "As for megam launch, if the assembly is not launched yet.")
     var ownMachines = false
 
+    @Flag(
+        inversion: .prefixedNo, exclusivity: .exclusive,
+        help: "Try the update on a copy with the newest backup first (default: as megam deployments rehearse has set).")
+    var rehearse: Bool?
+
+    @Flag(help: "Keep the copy of a failed rehearsal for some hours, for megam logs and megam exec.")
+    var keep = false
+
     @Flag(name: .customLong("plan"), help: "Only show what would change.")
     var onlyPlans = false
 
@@ -49,6 +57,7 @@ struct DeployOptions: ParsableArguments {
     func validate() throws {
         try NameOptions.validate(name: name, organisation: organisation)
         if detach, waitTimeout != nil { throw ValidationError("--detach does not wait; leave --wait-timeout out") }
+        if keep, rehearse == false { throw ValidationError("--no-rehearse makes no copy; leave --keep out") }
         try inputs.validate(besides: place)
         guard place == "-" || access(place, F_OK) == 0 else {
             throw ValidationError(
@@ -78,9 +87,11 @@ struct DeployOptions: ParsableArguments {
         guard Names.complaint(about: reading.name) == nil else {
             throw CommandFailure(.usage, "\(source.displayName) has no valid name; give --name NAME")
         }
-        var order = RevisionOrder(excerpt: reading.excerpt, inputs: values.isEmpty ? nil : values)
-        order.resetInputs = resetInput.isEmpty ? nil : resetInput
-        order.ownMachines = ownMachines ? true : nil
+        var order = DeploymentOrder(RevisionOrder(excerpt: reading.excerpt, inputs: values.isEmpty ? nil : values))
+        order.revision.resetInputs = resetInput.isEmpty ? nil : resetInput
+        order.revision.ownMachines = ownMachines ? true : nil
+        order.rehearses = rehearse
+        order.keepsFailedCopy = keep ? true : nil
 
         let planned = try await session.cluster.planDeployment(order, of: reading.name, organisation: organisation)
         try show(planned, of: reading, in: session)

@@ -30,7 +30,8 @@ extension Deployment {
         case .superseded: verb = "was superseded"
         case .queued, .running, .other: verb = "has ended in a way that this release of megam does not know"
         }
-        let isAssemblyError = state == .failed && (reason?.kind == .rollout || reason?.kind == .unreachable)
+        let ofAssembly: [Reason.Kind?] = [.rollout, .unreachable, .rehearsal]
+        let isAssemblyError = state == .failed && ofAssembly.contains(reason?.kind)
         let why: String = reason.map { ": \(printable($0.text))" } ?? ""
         return CommandFailure(isAssemblyError ? .assemblyError : .failed, "\(title) \(verb)\(why)")
     }

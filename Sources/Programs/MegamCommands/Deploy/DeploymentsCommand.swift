@@ -1,10 +1,12 @@
 import ArgumentParser
+import AssemblySources
 import Deployments
 import LaunchModel
 
 struct DeploymentsCommand: ParsableCommand {
     static let configuration = command(
-        "deployments", "List deployments, read the log of one, or cancel it.", [List.self, Show.self, Cancel.self])
+        "deployments", "List deployments, read the log of one, cancel it, or have all rehearsed.",
+        [List.self, Show.self, Cancel.self, Rehearse.self])
 
     struct List: StoreCommand {
         static let configuration = command("list", "List the deployments, the newest first; also the failed ones.")
@@ -95,6 +97,7 @@ struct DeploymentsCommand: ParsableCommand {
                 let took = Words.age(since: step.startedAt, now: step.endedAt ?? .now)
                 fields.append(("step \(step.kind.rawValue)", "\(step.state.rawValue), \(took)"))
             }
+            for finding in deployment.rehearsal?.findings ?? [] { fields.append(("rehearsal", finding)) }
             for address in deployment.addresses ?? [] { fields.append(("address", address)) }
             return Words.fields(fields)
         }
@@ -118,6 +121,37 @@ struct DeploymentsCommand: ParsableCommand {
             await session.announce(text + "\n")
             if deployment.hasEnded { session.warn(deployment.warnings ?? []) }
             session.conclude(deployment)
+        }
+    }
+
+    struct Rehearse: StoreCommand {
+        static let configuration = command(
+            "rehearse", "Set whether each deployment is first tried on a copy with the newest backup.")
+
+        @Argument(
+            help: ArgumentHelp(
+                "The assembly (default: that of the project in this folder), and on or off.", valueName: "word"))
+        var words: [String]
+
+        @Flag(help: "Do not wait for the deployment that stores the setting.")
+        var detach = false
+
+        @OptionGroup var global: GlobalOptions
+
+        private var name: String? { words.count == 2 ? words.first : nil }
+
+        func validate() throws {
+            guard words.count <= 2, words.last == "on" || words.last == "off" else {
+                throw ValidationError("write megam deployments rehearse [NAME] on, or off")
+            }
+            try ProjectFolder.validate(given: name)
+            try DeploymentChoice.validate(name: name, organisation: nil)
+        }
+
+        func run(in session: Session) async throws {
+            var changes = SettingChanges()
+            changes.rehearses = words.last == "on"
+            try await session.apply(changes, to: session.assembly(named: name), organisation: nil, detaches: detach)
         }
     }
 }

@@ -45,26 +45,32 @@ struct SettingChangeOptions: ParsableArguments {
     @Flag(help: "Do not wait for the deployment.")
     var detach = false
 
-    /// Stores the changes, says whom they reach, and waits for their deployment.
     func apply(_ changes: SettingChanges, in session: Session) async throws {
         let name = try session.assembly(named: target.name)
-        var changed = try await session.cluster.changeSettings(changes, of: name, organisation: target.organisation)
+        try await session.apply(changes, to: name, organisation: target.organisation, detaches: detach)
+    }
+}
+
+extension Session {
+    /// Stores changes of settings, says whom they reach, and waits for their deployment.
+    func apply(_ changes: SettingChanges, to name: String, organisation: String?, detaches: Bool) async throws {
+        var changed = try await cluster.changeSettings(changes, of: name, organisation: organisation)
         let names = Set(changes.names)
         for note in changed.notes where names.contains(note.name ?? "") {
             let isWarning = note.kind == .unused || note.kind == .stale
-            if isWarning { session.warn([note.text]) } else { session.progress(printable(note.text)) }
+            if isWarning { warn([note.text]) } else { progress(printable(note.text)) }
         }
-        guard let deployment = changed.deployment else { return session.conclude(changed) }
-        if detach {
-            await session.announce("\(deployment.title) is stored; \(deployment.waysOn)\n")
-            return session.conclude(changed)
+        guard let deployment = changed.deployment else { return conclude(changed) }
+        if detaches {
+            await announce("\(deployment.title) is stored; \(deployment.waysOn)\n")
+            return conclude(changed)
         }
-        let ended = try await session.awaitEnd(of: deployment, limit: nil, hasShownPlan: true)
+        let ended = try await awaitEnd(of: deployment, limit: nil, hasShownPlan: true)
         changed.deployment = ended
         if let failure = ended.failure {
-            session.conclude(changed)
+            conclude(changed)
             throw failure
         }
-        session.report(changed, ended.outcome)
+        report(changed, ended.outcome)
     }
 }
