@@ -115,7 +115,7 @@ class DrillScene(NetworkFleet):
 
 
 @contextlib.contextmanager
-def running_drill_scene(programs: Programs, processes: Processes) -> Iterator[DrillScene]:
+def running_drill_scene(programs: Programs, processes: Processes, kind: type[DrillScene] = DrillScene) -> Iterator[DrillScene]:
     require_containers()
     try:
         hosts = make_hosts(processes, 4)
@@ -124,7 +124,7 @@ def running_drill_scene(programs: Programs, processes: Processes) -> Iterator[Dr
     with contextlib.ExitStack() as cleanup:
         for host in hosts:
             cleanup.callback(host.end)
-        scene = DrillScene(hosts, programs, processes)
+        scene = kind(hosts, programs, processes)
         cleanup.callback(scene.end)
         scene.fill()
         yield scene
