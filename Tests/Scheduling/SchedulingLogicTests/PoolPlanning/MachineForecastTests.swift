@@ -92,6 +92,22 @@ private func container(_ image: String = "nginx") -> ComponentSpecification {
         #expect(site.forecast.assemblies["fits"]?.machines.map(\.zone) == ["a", "b"])
     }
 
+    @Test mutating func aTrialCopyGetsNoMachineAndKeepsNone() {
+        let trial = TrialID(bits: 1)
+        let copy = trial.name(ofCopyOf: "app")
+        var ownership = Ownership(organisation: Ownership.standard)
+        ownership.trial = TrialMark(id: trial, original: "app", node: "n")
+        site.node("n", cores: 0)
+        site.put(Keys.organisation(copy), ownership)
+        for name in ["app", copy] {
+            site.launch(name, pooled())
+            let volume = VolumeRecord.ID(InstanceID(assembly: name, component: "web", index: 0), name: "data")
+            site.put(Keys.volume("n", volume), VolumeRecord(since: Site.now, token: 1))
+        }
+        #expect(site.forecast.assemblies.keys.sorted() == ["app"])
+        #expect(ClusterFacts(site.view)["n"].volumes == ["app.web.0:data"])
+    }
+
     @Test mutating func theFewestMachinesWinAndThenTheSmallest() {
         site.pool("large", cores: 8)
         site.launch("app", pooled(count: 2))
