@@ -37,6 +37,7 @@ PLACES = {
     "assembly/backups.js": {
         "backups list": 'section("Backups"', "backups run": '"Back up"', "backups restore": "Restore…", "volumes cancel": "Give up a restore…",
     },
+    "assembly/drills.js": {"backups drill": "Drill now…", "deployments rehearse": "Rehearse each deployment"},
     "console/console.js": {"exec": "new Command", "run": "oneOff"},
     "views/search.js": {"search": 'head("Logs"'},
     "views/history.js": {"requests": '"Requests"', "audit": "Who did what"},
@@ -48,7 +49,7 @@ PLACES = {
     "views/registries.js": {"registries list": 'getList("registries"', "registries add": "Add a login…", "registries rm": "Remove…"},
     "views/offsite.js": {
         "offsite show": 'get("offsite"', "offsite set": "Set a bucket…", "offsite run": "Back up now", "offsite rm": "Remove the bucket…",
-        "offsite automatic": "Switch automatic backups", "offsite key": "Show the recovery key",
+        "offsite automatic": "Switch automatic backups", "offsite key": "Show the recovery key", "offsite drills": "Set drills…",
     },
     "views/catalogue.js": {
         "catalogue list": 'head("Catalogue"', "catalogue add": '"POST", "catalogue"', "catalogue launch, catalogue get": "Launch…",

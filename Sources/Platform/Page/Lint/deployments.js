@@ -8,7 +8,7 @@
  * @typedef {{organisation: string, assembly: string, number: number, source: {kind: string, fileName?: string, settings?: string[]},
  *   time: string, by?: string, verified?: boolean, cancellation?: object, state: string, steps: DeploymentStep[], endedAt?: string,
  *   reason?: {kind: string, text: string}, revision?: number, changed?: boolean, changes?: Change[], notes?: SettingNote[],
- *   warnings?: string[], addresses?: string[]}} Deployment
+ *   warnings?: string[], addresses?: string[], rehearsal?: Rehearsal}} Deployment
  * @typedef {{organisation?: string, plan?: Plan, notes: SettingNote[], waitsFor?: number}} DeploymentPlan
  * @typedef {{deployment: Deployment, waitsFor?: number, offset: number,
  *   lines: {component?: string, text: string}[], position: number, isComplete: boolean}} DeploymentProgress

@@ -7,7 +7,7 @@
  * @typedef {{name: string, organisation?: string, kind: string, host: string, to?: string[], everySeconds?: number, clusterOnly: boolean,
  *   waiting: number, status: {deliveredAt?: string, failure?: string, dropped: number}}} Channel
  * @typedef {{nodes: number, nodesUp: number, addresses: string[], domain?: string, incidents: Incident[], channels: number,
- *   failingChannels: string[], withoutBackup?: string[], addressProblems?: string[],
+ *   failingChannels: string[], withoutBackup?: string[], addressProblems?: string[], drills?: Drill[],
  *   backups: {instance?: string, time?: string, hasFailed: boolean, isOwn?: boolean, isBehind?: boolean}[],
  *   outlook?: {summary: string, risks: {node: string, text: string}[]}}} ClusterStatus
  * @typedef {{voters: number, votersLeft: number, keepsQuorum: boolean, keepsEngine: boolean, keepsDoor: boolean, deadAddresses: string[],

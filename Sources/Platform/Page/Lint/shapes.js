@@ -49,9 +49,9 @@
  *   volumes?: {name: string}[], ports?: object[], health?: {kind: string, path?: string}, isJob?: boolean, schedule?: object,
  *   runsLifecycle?: boolean}} Component
  * @typedef {{components: Component[], policies?: Policy[], revision?: Note, inputs: Values,
- *   givenInputs?: string[]}} Specification
+ *   givenInputs?: string[], settings?: TrialSettings}} Specification
  * @typedef {{name: string, organisation: string, launch: number, revision: number, wanted?: {state: string}, state?: Progress,
- *   addresses?: string[]}} Summary
+ *   addresses?: string[], copyOf?: string}} Summary
  * @typedef {Summary & {specification: Specification, counts: Record<string, number>, outputs?: Values, instances: Instance[],
  *   rollbackTo?: number, canCancel?: boolean}} Assembly
  * @typedef {Summary & {running: number, completed?: number, instances: number, tone: string, latest?: TimelineEntry}} Row

@@ -29,6 +29,8 @@ export function actionButtons(assembly) {
   const { name, rollbackTo, canCancel } = assembly;
   const isStopped = assembly.wanted?.state === "stopped";
   const start = () => report(order(assembly, "start"), `${name} is starting.`);
+  // Only the cluster changes a trial copy.
+  if (assembly.copyOf) return mayChange(assembly) && [button("Destroy…", () => askDestroy(assembly), { class: "danger" })];
   return mayChange(assembly) && [
     h("a.button.main", { href: assemblyLink(name, "update") }, "Update…"),
     canCancel && button("Cancel update", () => report(order(assembly, "cancel"), "The update is cancelled.")),

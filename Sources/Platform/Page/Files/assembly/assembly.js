@@ -14,6 +14,7 @@ import { dataTables } from "../views/data.js";
 import { isRoutable, routesTab } from "../views/doors.js";
 import { actionButtons, mayChange } from "./actions.js";
 import { backupSection } from "./backups.js";
+import { drillSection } from "./drills.js";
 import { graphsTab } from "./graphs.js";
 import { logTab } from "./log.js";
 import { revisionsTab, timelineTab } from "./past.js";
@@ -26,8 +27,8 @@ const shownAddresses = 3;
 
 /** @param {Visit} visit @returns {(assembly: Assembly) => Content} */
 function dataTab(visit) {
-  const [drawBackups, drawTables] = [backupSection(visit), dataTables(visit)];
-  return assembly => [drawBackups(assembly), drawTables()];
+  const [drawBackups, drawDrills, drawTables] = [backupSection(visit), drillSection(visit), dataTables(visit)];
+  return assembly => [drawBackups(assembly), drawDrills(assembly), drawTables()];
 }
 
 /** @type {[string, string, (visit: Visit) => (assembly: Assembly) => Content][]} */
@@ -59,7 +60,7 @@ function drawAddresses({ name, addresses = [] }) {
 
 /** @param {Assembly} assembly */
 function subtitle(assembly) {
-  const { name, organisation, revision, specification: { revision: note } } = assembly;
+  const { name, organisation, revision, copyOf, specification: { revision: note } } = assembly;
   const summary = rowOf(name);
   return [
     drawAddresses(assembly),
@@ -68,6 +69,7 @@ function subtitle(assembly) {
     summary?.completed ? ` · ${summary.completed} completed` : "",
     ` · revision ${revision}`, note?.by && note.cause !== "failure" && ` by ${who(note)}`, note && `, ${when(note.time)}`,
     organisation !== "default" && ` · ${organisation}`,
+    copyOf && [" · a trial copy of ", link(assemblyLink(copyOf), copyOf)],
   ];
 }
 

@@ -14,6 +14,7 @@ import { differences, drawNotes } from "../parts/plan.js";
 import { deploymentLink, onNewGateway } from "./calls.js";
 import { Following } from "./progress.js";
 import { restoreDraft } from "./proposal.js";
+import { drawRehearsal } from "./rehearsal.js";
 import { drawState, drawStep, sourceOf, timeTaken } from "./words.js";
 
 /** @param {Deployment} deployment */
@@ -27,9 +28,11 @@ function askCancel({ organisation, assembly, number }) {
 function buttons(deployment) {
   const { organisation, assembly, state, endedAt, cancellation, source } = deployment;
   const isLaunched = rowOf(assembly)?.organisation === organisation;
+  const copy = deployment.rehearsal?.keptCopy;
   const form = isLaunched ? assemblyLink(assembly, source.kind === "settings" ? "variables" : "update") : "#/launch";
   return [
     isLaunched && h("a.button.main", { href: assemblyLink(assembly) }, "Show assembly"),
+    copy && rowOf(copy) && h("a.button", { href: assemblyLink(copy) }, "Show the copy"),
     may("operator", organisation) && [
       !endedAt && !cancellation && button("Cancel deployment…", () => askCancel(deployment)),
       state === "failed" && h("a.button", { href: form, onclick: () => restoreDraft(deployment) }, "Deploy again…"),
@@ -80,6 +83,7 @@ export function deploymentView({ signal, name, part, query }) {
         return [
           h("div.stack", {}, drawOutcome(progress, engine.value?.warning),
             steps.length > 0 && h("ol.steps", { "aria-label": "Steps" }, steps.map(step => h("li", {}, drawStep(step))))),
+          drawRehearsal(progress.deployment),
           section("Log",
             h("div.log.latest.deployed", { role: "region", "aria-label": "Deployment log", tabindex: 0 }, h("pre", {}, following.log)),
             following.log && button("Download", download, { class: "slim" })),

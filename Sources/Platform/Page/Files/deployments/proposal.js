@@ -16,6 +16,7 @@ import { askToKeep } from "../views/catalogue.js";
 import { deploymentLink, onNewGateway } from "./calls.js";
 import { DirectChange, needsDirectWay } from "./direct.js";
 import { drawInputs, typedInputs } from "./inputs.js";
+import { isRehearsed, rehearsalBoxes, rehearsalFields } from "./rehearsal.js";
 
 /**
  * Drafts outlast a look at another view and a new login. They may hold secrets, so they stay in memory.
@@ -86,7 +87,8 @@ export class Proposal {
   /** @param {typeof call} send @param {string} address @param {string} [token] */
   async order(send, address, token) {
     const envFile = await envFileOf(this.draft);
-    return this.source.sending(() => onNewGateway(() => send("POST", address, { ...this.body, settings: envFile && { envFile }, token })));
+    const own = { settings: envFile && { envFile }, token, ...rehearsalFields(this.draft, this.current) };
+    return this.source.sending(() => onNewGateway(() => send("POST", address, { ...this.body, ...own })));
   }
 
   /**
@@ -95,8 +97,8 @@ export class Proposal {
    */
   goDirect(error) {
     const problem = Problem.from(error);
-    // Only a deployment carries settings.
-    if (!needsDirectWay(problem) || hasEnvFile(this.draft)) throw error;
+    // Only a deployment carries settings, and is rehearsed.
+    if (!needsDirectWay(problem) || hasEnvFile(this.draft) || isRehearsed(this.draft, this.current)) throw error;
     this.direct = new DirectChange(problem.message);
   }
 
@@ -105,6 +107,7 @@ export class Proposal {
     const { draft } = this;
     // A text that was written from values has no secrets. Only an update puts them back.
     if (this.isWritten && !draft.base64 && draft.fileName === this.file.fileName && !hasEnvFile(draft)) this.direct = new DirectChange();
+    if (this.direct && isRehearsed(draft, this.current)) throw new Problem({ detail: "To rehearse this, drop the assembly's own file." });
     const stored = !this.direct && await this.order(call, "deployments/plan").catch(error => this.goDirect(error));
     return stored || { plan: await this.source.sending(() => call("POST", "plan", this.body)), notes: [] };
   }
@@ -172,6 +175,7 @@ export class Proposal {
       !current && choice("Machines", "machines", [["shared", "Shared with others"], ["own", "One from a pool for each component"]],
         bind(draft, "machines", edited)),
       drawInputs(draft, check, current, edited),
+      current && rehearsalBoxes(draft, current, edited),
       envFileField(draft, edited, "Its lines become settings, which later versions keep. A failed deployment may lose them, and says so.")));
   }
 

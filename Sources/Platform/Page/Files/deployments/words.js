@@ -6,9 +6,15 @@ import { state } from "../parts/layout.js";
 /** @type {Values} */
 const tones = { queued: "busy", running: "busy", succeeded: "good", done: "good", failed: "bad", unknown: "warn" };
 /** @type {Values} */
-const stepTitles = { read: "Read", build: "Build", rollout: "Roll out", check: "Check" };
+const stepTitles = {
+  read: "Read", build: "Build", copy: "Copy", rehearsal: "Rehearse", "rollback-test": "Test the rollback", rollout: "Roll out",
+  check: "Check",
+};
 /** @type {Values} */
-const activities = { read: "reading", build: "building", rollout: "rolling out", check: "checking" };
+const activities = {
+  read: "reading", build: "building", copy: "copying", rehearsal: "rehearsing", "rollback-test": "testing the rollback",
+  rollout: "rolling out", check: "checking",
+};
 
 /** @param {Deployment} deployment */
 export function drawState({ state: name, steps, cancellation, endedAt }) {

@@ -35,6 +35,7 @@ function askSilence({ id, title }) {
 /** @param {Incident} incident */
 function subjectButton({ kind, name = "", organisation }) {
   if (kind === "certificate") return h("a.button", { href: "#/routes" }, "Show routes");
+  if (kind === "drill-failed") return h("a.button", { href: organisation ? assemblyLink(name, "data") : "#/data" }, "Show the drill");
   if (organisation) return rowOf(name) && h("a.button", { href: assemblyLink(name) }, "Show assembly");
   if (["node-lost", "disk-filling", "door-failed"].includes(kind)) return h("a.button", { href: "#/nodes" }, "Show nodes");
   return kind === "pool-blocked" && h("a.button", { href: path`#/pools/${name}` }, "Show pool");

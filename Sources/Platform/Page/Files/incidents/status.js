@@ -1,9 +1,10 @@
-// The cluster in four facts at the top of the first view, and the forecast for the loss of one node.
+// The cluster in a few facts at the top of the first view, and the forecast for the loss of one node.
 
 import { get, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { Resource } from "../base/resource.js";
 import { ago, count } from "../base/words.js";
+import { drillLines } from "../parts/drills.js";
 import { aside, link, loaded, section, state } from "../parts/layout.js";
 
 const shownRows = 3;
@@ -28,6 +29,7 @@ function drawStatus(status) {
   const fact = (/** @type {string} */ title, /** @type {Content} */ content) => h("div", {}, h("dt", {}, title), h("dd", {}, content));
   const open = incidents.map(each =>
     state(each.silencedUntil || each.recoveredAt ? "idle" : "bad", link(path`#/incidents/${each.id}`, each.title)));
+  const drills = (status.drills ?? []).flatMap(each => drillLines(each, `${each.assembly ?? "The cluster"}: `));
   const unsaved = withoutBackup.map(name => state("warn", `${name}: no backup`));
   return h("dl.sheet.padded.status", { "aria-label": "The cluster's status" },
     fact("Incidents", [
@@ -38,6 +40,7 @@ function drawStatus(status) {
     fact("Address", [first(addresses, "No node is a door"), domain && aside(`*.${domain}`)]),
     addressProblems && fact("Network", first(addressProblems.map(text => state("warn", text)), "")),
     fact("Last backups", [first(backups.map(drawBackup), "None are set up"), first(unsaved, "")]),
+    drills.length > 0 && fact("Drills", first(drills, "")),
     fact("If a machine is lost",
       outlook ? state(outlook.risks.length ? "warn" : "good", `The cluster ${outlook.summary}.`) : "Being computed…"));
 }

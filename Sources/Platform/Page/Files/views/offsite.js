@@ -4,12 +4,15 @@ import { change, get } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { Resource } from "../base/resource.js";
 import { isAdmin } from "../base/session.js";
-import { ago, count, plain, span } from "../base/words.js";
+import { ago, bytes, count, plain, span } from "../base/words.js";
 import { ask, confirmLoss, report, reveal, tell } from "../parts/dialog.js";
+import { drillLines } from "../parts/drills.js";
 import { button, choice, field } from "../parts/forms.js";
 import { aside, empty, help, loaded, row, section, state, warning } from "../parts/layout.js";
 
 const intervals = [["900", "15 minutes"], ["3600", "1 hour"], ["21600", "6 hours"], ["86400", "1 day"]];
+const drillIntervals = [["86400", "Each day"], ["604800", "Each week"], ["2592000", "Every 30 days"], ["", "Never"]];
+const usualDrillBytes = 10 * 2 ** 30;
 const shownVolumes = 5;
 
 /**
@@ -53,6 +56,36 @@ export function askBucket(present) {
   });
 }
 
+/** @param {number} seconds */
+const drillInterval = seconds => drillIntervals.find(([each]) => each === String(seconds))?.[1] ?? `Every ${span(seconds * 1000)}`;
+
+/** @param {OffsiteStatus} status */
+function askDrills({ drillSeconds, drillBytes = usualDrillBytes }) {
+  const every = String(drillSeconds ?? "");
+  const isListed = drillIntervals.some(([seconds]) => seconds === every);
+  const options = isListed ? drillIntervals : [[every, drillInterval(Number(every))], ...drillIntervals];
+  ask({
+    title: "Regular drills",
+    body: () => [
+      choice("Restore each backup into a copy", "every", options, { value: every }),
+      field("Up to, in GiB", "size", { required: true, type: "number", min: 0, step: "any", value: drillBytes / 2 ** 30 },
+        "An assembly with more data is skipped."),
+    ],
+    verb: "Save",
+    async submit({ every, size }) {
+      await change("PUT", "offsite/drills", { everySeconds: Number(every) || undefined, upToBytes: Math.round(Number(size) * 2 ** 30) });
+      tell(every ? "The drills are set." : "The regular drills are off.");
+    },
+  });
+}
+
+/** @param {OffsiteStatus} status */
+function drawDrills({ drill, drillSeconds, drillBytes = usualDrillBytes, drillsAsked = 0, drillsAnswered = 0 }) {
+  return h("div", {},
+    drillLines({ last: drill, isRunning: drillsAsked > drillsAnswered }, "The cluster's backup: ").map(line => h("div", {}, line)),
+    aside(drillSeconds ? `Drills: ${drillInterval(drillSeconds).toLowerCase()}, up to ${bytes(drillBytes)}.` : "No drills run unasked."));
+}
+
 export const backUpCluster = () => report(change("POST", "offsite/backup"), "A backup of the cluster is ordered.");
 
 /** @param {string[]} volumes */
@@ -68,6 +101,8 @@ function bucketButtons(status) {
     () => change("DELETE", "offsite"));
   return row(
     button("Back up now", backUpCluster, slim),
+    button("Drill now", () => report(change("POST", "offsite/drill"), "A drill of the cluster's backup is ordered."), slim),
+    button("Set drills…", () => askDrills(status), slim),
     button("Change the bucket…", () => askBucket(status), slim),
     button(`Switch automatic backups ${status.isAutomatic ? "off" : "on"}`, switchAutomatic, { ...slim, key: "automatic" }),
     button("Show the recovery key", () => report(change("POST", "recovery/key").then(answer => revealKey(answer.recoveryKey))), slim),
@@ -90,6 +125,7 @@ function drawOffsite({ status, unsavedVolumes, waitingVolumes, lacksAccounts }) 
         failure && h("div.small.failed", {}, `The last attempt failed on ${node ?? "a voter"}: ${plain(failure)}`),
         aside(`Every ${span(everySeconds * 1000)}. `,
           isAutomatic ? "Volumes get backups at each launch and update." : "Only volumes that ask for it get backups.")),
+      drawDrills(status),
       bucketButtons(status)),
     unsavedVolumes.length > 0
       && warning(`A restore would not bring back ${some(unsavedVolumes)}. Set their backups in the assembly's tab Data.`),

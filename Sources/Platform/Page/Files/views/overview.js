@@ -51,8 +51,8 @@ export function overviewView({ signal, query }) {
 
   /** @param {Row[]} all @param {Row[]} rows */
   const list = (all, rows) => table(rows, row => row.name, {
-    "Name.roomy": ({ name, organisation, addresses: [first, ...others] = [] }) => [
-      link(assemblyLink(name), name), organisation !== "default" && aside(organisation),
+    "Name.roomy": ({ name, organisation, copyOf, addresses: [first, ...others] = [] }) => [
+      link(assemblyLink(name), name), organisation !== "default" && aside(organisation), copyOf && aside(`copy of ${copyOf}`),
       first && h("div.quiet.small.address", {}, webLink(first), others.length > 0 && ` and ${others.length} more`),
     ],
     "State.name": row => state(row.tone, condition(row)),
