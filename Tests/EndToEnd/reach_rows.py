@@ -72,6 +72,7 @@ NO_PLACE = {
     "ContainerOptionsLimit": "hard name soft",
     "ContainerSpecification": "digest imageId networkOwner",
     "DeployRequest": "base64 entry fileName inputs leftOut name organisation resetInputs text token",
+    "DrillCommand": "component words",
     "Excerpt": "content fileName",
     "ExcerptTemplate": "entry existing files folders root",
     "FileBundle": "bytes digest",

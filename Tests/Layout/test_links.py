@@ -48,6 +48,12 @@ def test_the_start_and_the_guides_stay_short() -> None:
     assert 0 < sum(len(page.read_text().split()) for page in MANUAL if page.parent.name in ("start", "guides")) <= 15_000
 
 
+def test_the_guide_to_drills_and_rehearsals_has_at_most_600_words() -> None:
+    text = (ROOT / "docs/guides/drills.md").read_text()
+    assert "megam backups drill" in text and "megam deploy --rehearse" in text
+    assert len(text.split()) <= 600
+
+
 def test_the_code_names_only_pages_that_exist() -> None:
     files = [path for folder in ("Sources", "cluster", "chaos") for path in (ROOT / folder).rglob("*") if path.is_file()]
     texts = [path.read_text(errors="replace") for path in files if path.suffix != ".pyc"]

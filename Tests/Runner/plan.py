@@ -163,4 +163,5 @@ SHARDS = {
     "addresses": Shard([tools("packages"), BUILD], [end_to_end("addresses", workers=2)], minutes=8),
     "status": Shard([tools("system"), BUILD], [end_to_end("status", workers=1)], minutes=30),
     "kernel": Shard(READY_FOR_LONG, [packages("kernel")], minutes=70, is_manual=True),
+    "rehearsals": Shard(READY_FOR_LONG, [end_to_end("rehearsals", workers=1), packages("rehearsals")], minutes=35),
 }

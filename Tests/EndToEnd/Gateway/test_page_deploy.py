@@ -64,6 +64,37 @@ def deploy(page: Browser, verb: str, outcome: str = "succeeded") -> None:
     page.see(outcome, ".head")
 
 
+@pytest.mark.long("rehearsals")
+def test_a_rehearsed_update_shows_its_result_and_the_setting_ticks_the_box(page: Browser, platform: Platform) -> None:
+    """A process is not copied, so its rehearsal and its drill end with that reason."""
+    launch(platform, script("shop", "exec sleep 600"))
+    page.go("#/assemblies/shop/update")
+    page.see("Rehearse first")
+    page.fill("File", script("shop", "exec sleep 700"))
+    page.press("Rehearse first")
+    deploy(page, "Update", "failed")
+    page.see("Not made; production is unchanged")
+    page.see("Copy: failed", ".steps")
+    assert page.barriers() == []
+    assert platform.admin.ok("GET", "/v2/assemblies/shop")["revision"] == 1
+
+    platform.admin.ok("POST", "/v2/settings/shop", json={"changes": {"rehearses": True}})
+    page.go("#/assemblies/shop/data")
+    page.see("Each deployment is rehearsed on a copy first.")
+    page.press("Drill now…", "Start the drill")
+    page.see("is a process", "dialog")
+    page.confirm("Cancel")
+    page.press("Set drills and rehearsals…")
+    assert page.find("Rehearse each deployment").is_selected()
+    page.fill("Command", "test -s rows")
+    page.confirm("Save")
+    page.see("succeeded", ".head")
+    settings = platform.admin.ok("GET", "/v2/settings/shop")
+    assert (settings["rehearses"], settings["drill"]["command"]["words"]) == (True, ["sh", "-c", "test -s rows"])
+    page.go("#/assemblies/shop/update")
+    assert page.find("Rehearse first").is_selected()
+
+
 def test_a_folder_and_its_next_archive_run_with_the_pasted_values(page: Browser, platform: Platform, tmp_path: Path) -> None:
     """The component needs `app`, although .dockerignore names it. So the page is asked for it, and sends it."""
     files = {"megam.yaml": SHOP, "app/run.sh": RUN, "app/version": "one", f"app/{'é' * 70}/long": "", ".dockerignore": "app\nnode_modules\n"}

@@ -140,6 +140,8 @@ ELSEWHERE = "top.inputs container.imageBuild.args container.imageBuild.inline co
 #: A setting's value is among the inputs. These fields only name things, and no file can put an input into them.
 ELSEWHERE += "".join(f" top.settings.variables.{name}" for name in ("name", "component", "storedSecret", "addedTo", "replacesFileOf"))
 ELSEWHERE += "".join(f" top.settings.backups.{name}" for name in ("component", "schedule", "volumes"))
+#: No file can put an input into a drill's command either. test_rehearsal_orders.py shows who may read it.
+ELSEWHERE += " top.settings.drill.command.component top.settings.drill.command.words"
 
 
 def text_fields(schema: dict[str, Any], known: dict[str, Any], path: str = "") -> Iterator[str]:

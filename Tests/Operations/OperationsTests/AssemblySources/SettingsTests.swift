@@ -241,6 +241,48 @@ private func dotenv(_ text: String) -> [String: [UInt8]] { [".env": Array(text.u
         #expect(project.notes.map(\.kind) == [.overridesBackup])
     }
 
+    @Test func theSettingsOfRehearsalsAndDrillsOutlastTheFile() throws {
+        var project = Project()
+        try project.deploy(shop())
+        let plain = try #require(project.earlier?.specification)
+        var changes = SettingChanges()
+        changes.rehearses = true
+        changes.drill = DrillSetting(command: DrillCommand(component: "web", words: ["count-rows"]))
+        try project.change(changes)
+        try project.update(shop(replicas: 2))
+        #expect(project.list?.rehearses == true)
+        #expect(project.list?.drill == changes.drill)
+
+        let chosen = try #require(project.earlier?.specification)
+        #expect(!plain.asksForRehearsal(of: chosen))
+        #expect(chosen.asksForRehearsal(of: chosen))
+        #expect(!plain.runsDifferently(in: chosen))
+        #expect(plain.settingsTakenBack(from: chosen).count == 2)
+        let shown: [String] = FieldChange.between(plain, chosen).compactMap { $0.new }
+        #expect(shown == ["2", "on", "a command"])
+
+        changes.rehearses = false
+        changes.drill = DrillSetting()
+        try project.change(changes)
+        #expect(project.earlier?.specification.settings == nil)
+    }
+
+    @Test func aDrillsCommandNeedsAProgramAndAComponent() throws {
+        var project = Project()
+        try project.deploy(shop())
+        var changes = SettingChanges()
+        let wrong: [[String]] = [[], [""], ["a\0"], [String(repeating: "a", count: DrillCommand.maximumBytes)]]
+        for words in wrong {
+            changes.drill = DrillSetting(command: DrillCommand(component: "web", words: words))
+            #expect(throws: SourceError.self) { try changes.resolved() }
+        }
+        let components: [String?] = [nil, "cache"]
+        for component in components {
+            changes.drill = DrillSetting(command: DrillCommand(component: component, words: ["true"]))
+            #expect(throws: OperationError.self) { try project.change(changes) }
+        }
+    }
+
     @Test(arguments: ["hunter2=x", "1A", "", "MEGAM_HOST", "a.b"]) func aWrongNameIsRefusedUnquoted(name: String) throws
     {
         let error = try #require(throws: SourceError.self) { try assign([name: "hunter2"]).resolved() }

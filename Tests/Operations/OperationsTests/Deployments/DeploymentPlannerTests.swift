@@ -96,6 +96,7 @@ private struct World {
             own.begin(.rollout, at: start)
             writers.append(own.number)
         case .wait: break
+        case .followRehearsal, .concludeRehearsal: Issue.record("none of these deployments is rehearsed")
         case .check:
             #expect(open?.state == Request.State.done)
             own.end(as: .succeeded, nil, at: start)
