@@ -83,10 +83,12 @@ struct SettingReport {
     /// Reports a command of the drills that has no component to run in. It refuses a new one.
     private func drillNotes(isNew: Bool) throws -> [SettingNote] {
         guard let command = loaded.specification.settings?.drill?.command else { return [] }
-        let names = file.components.map(\.name)
-        let hasPlace: Bool = command.component.map { names.contains($0) } ?? (names.count == 1)
+        // A job with a schedule is not copied.
+        let names: [String] = file.components.filter { $0.schedule == nil }.map(\.name)
+        let only: String? = file.components.count == 1 ? names.first : nil
+        let hasPlace: Bool = (command.component ?? only).map { names.contains($0) } ?? false
         if hasPlace { return [] }
-        let lack: String = command.component.map { "the file has no component \($0)" } ?? "it names no component"
+        let lack: String = command.component.map { "a copy has no component \($0)" } ?? "it names no component"
         let text = "the command of the drills cannot run, because \(lack); choose one of \(list(names)) by --component"
         if isNew { throw OperationError(.invalid, text, cause: .init(.invalid, .setting, SettingChanges.nameOfDrills)) }
         return [SettingNote(.unused, name: SettingChanges.nameOfDrills, text: text)]

@@ -21,7 +21,8 @@ extension Deployment {
         guard result.hasPassed else {
             let isLaunched = trial.copies.last?.isLaunched == true
             let isKept = trial.keepsFailed == true && trial.isCancelled != true && trial.removedAt == nil
-            if result.outcome == .failed, isLaunched, isKept { rehearsal?.keptCopy = trial.copyName }
+            let hasFailed = result.outcome == .failed || result.problem?.kind == .isolation
+            if hasFailed, isLaunched, isKept { rehearsal?.keptCopy = trial.copyName }
             return
         }
         var state = Step.State.done
@@ -74,6 +75,7 @@ extension Deployment.Rehearsal {
             let hours = TrialLimits.keptMilliseconds / 3_600_000
             next = "the copy stays for \(hours) hours: megam logs \(keptCopy), "
             next += "megam exec \(keptCopy).\(component), megam destroy \(keptCopy)"
+            if !hasFailed { next += "; megam deploy --no-rehearse goes on without a rehearsal" }
         } else if hasFailed {
             next = "megam deploy --rehearse --keep leaves the copy for megam logs and megam exec"
         }
