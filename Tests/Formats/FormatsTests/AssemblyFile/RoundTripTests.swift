@@ -215,6 +215,17 @@ private func survey(_ value: Any, into isSet: inout [String: Bool]) {
         }
     }
 
+    @Test func theTrialCopyOfEveryContainerIsSound() throws {
+        var specification = try read(everyField)
+        specification.components.removeAll { $0.container == nil }
+        // A host's network is an obstacle, which the planner finds before it makes a copy.
+        for index in specification.components.indices { specification.components[index].container?.network = .bridge }
+        let copied = specification.trialCopy(in: TrialID(bits: 1), archive: .none)
+        #expect(copied.complaint() == nil && copied.policies == nil)
+        let leaking = copied.components.filter { $0.routes != nil || $0.backup != nil || !$0.fixedPorts.isEmpty }
+        #expect(copied.components.count == 6 && leaking.isEmpty)
+    }
+
     @Test func whatTheClusterHasAddedIsLeftOut() throws {
         var specification = try read(everyField)
         specification.components[1].routes?[0].host = "shop.10-0-0-1.example.net"
