@@ -385,6 +385,7 @@ addWing(
             imports: """
                 AssemblySources Controllers Engine EtcdClient LaunchModel Logging Operations Planning Voters Waiting
                 AdmissionReader AgentCalls Deployments Refusals Shares
+                SecretHiding Trust
                 """),
         .library("Deployments", imports: "AssemblySources EtcdClient LaunchModel Operations Refusals SecretHiding"),
         .library(

@@ -11,6 +11,7 @@
 /// ```
 ///
 /// `State/` holds the engine's copy of the keys under `/megam/` and the steps in flight, and decides nothing.
+/// `Trials/` launches and removes the copies of drills and rehearsals.
 /// `DryRun/` runs the same planner in memory for `megam plan` and `megam why`.
 ///
 /// No list of steps is stored for an update or a drain. Each round derives the next step from the assignments and the

@@ -23,6 +23,17 @@ private let seeds = ProcessInfo.processInfo.environment["GULP_ENGINE_SEEDS"].fla
         #expect(IncidentRun.failure(seed: seed) == nil)
     }
 
+    @Test(arguments: 1...seeds)
+    func everyTrialCopyIsRemovedInTheEndAndNothingElseEverIs(seed: UInt64) {
+        #expect(TrialRun.failure(seed: seed) == nil)
+    }
+
+    @Test func aMistakeInTheRemovalOfCopiesIsCaught() {
+        #expect(TrialRun.failure(planting: nil) == nil)
+        #expect(TrialRun.failure(planting: .destroysOriginal)?.contains("touches /megam/assemblies/") == true)
+        #expect(TrialRun.failure(planting: .skipsSweep)?.contains("is left") == true)
+    }
+
     @Test(arguments: 1...2 * seeds)
     func theForecastOfALossComesTrue(seed: UInt64) {
         #expect(LossRun.failure(seed: seed) == nil)

@@ -85,6 +85,8 @@ public struct Trial: Record {
     /// Since when an instance has been failing without a break, and since when all have been running.
     public var failingSince: Timestamp?
     public var runningSince: Timestamp?
+    /// Since when its node's agent has not been registered.
+    public var absentSince: Timestamp?
     /// The copy's revision that has the rehearsed specification.
     public var updatedRevision: Int?
     /// The findings so far. Its outcome means nothing.

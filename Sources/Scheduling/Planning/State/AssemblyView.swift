@@ -8,6 +8,9 @@ public struct AssemblyView: Sendable, Hashable {
     public var steering: StoreEntry<Steering>?
     package var ownership: StoreEntry<Ownership>?
     package var routes: StoreEntry<PublishedRoutes>?
+    package var drill: StoreEntry<DrillStatus>?
+    /// For a trial copy, the newest event that has an instance's last lines. A rollback replaces the report with them.
+    var loggedEnds: [InstanceID: LoggedEnd] = [:]
     /// Sequence numbers of the events that are kept.
     public var events: Set<Int> = []
     /// The assignments, by instance and node.
@@ -92,8 +95,15 @@ public struct AssemblyView: Sendable, Hashable {
         specification == nil && wanted == nil && record == nil && steering == nil && events.isEmpty
             && assignments.isEmpty && reports.isEmpty && keepers.isEmpty && volumes.isEmpty && volumeOrders.isEmpty
             && requests.isEmpty && preflights.isEmpty && history.notes.isEmpty && ownership == nil
-            && formerAssignments.isEmpty && routes == nil
+            && formerAssignments.isEmpty && routes == nil && drill == nil
     }
+}
+
+/// The last lines of a failed run, as an event has them.
+struct LoggedEnd: Sendable, Hashable {
+    var sequence: Int
+    var time: Timestamp
+    var lines: [String]
 }
 
 extension Dictionary {

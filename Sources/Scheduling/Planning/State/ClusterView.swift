@@ -19,6 +19,10 @@ public struct ClusterView: Sendable {
     /// The drained nodes whose instances take their volumes along.
     package private(set) var drainsWithData: Set<String> = []
     package private(set) var rollout: StoreEntry<Rollout>?
+    package private(set) var trials: [TrialID: StoreEntry<Trial>] = [:]
+    /// The specifications that are being rehearsed.
+    private(set) var trialRevisions: [TrialID: StoreEntry<AssemblySpecification>] = [:]
+    private(set) var offsite: StoreEntry<OffsiteStatus>?
     /// The doors' own reports, by node. ``doorNodes`` says which of them count.
     package private(set) var doors: [String: StoreEntry<DoorStatus>] = [:]
     /// A dry run has none, and waits for no door.
@@ -155,6 +159,10 @@ public struct ClusterView: Sendable {
             if drain?.value?.withData == true { drainsWithData.insert(node) } else { drainsWithData.remove(node) }
             changeNode(node) { if exists { $0.drains.insert(node) } else { $0.drains.remove(node) } }
         case .other(.rollout): rollout = stored()
+        case .other(.offsite): offsite = stored()
+        case .other(.trial): if let id = TrialID(key: key) { trials[id] = stored() }
+        case .other(.trialRevision): if let id = TrialID(key: key) { trialRevisions[id] = stored() }
+        case .other(.drill): changeDrill(at: key, to: stored())
         case .other(.secret):
             guard let id = SecretID(recordKey: key), ForeignComponent(id.name) != nil else { break }
             bindingSecrets[id] = stored()
@@ -183,6 +191,7 @@ public struct ClusterView: Sendable {
         case .steering(let name): changeAssembly(name) { $0.steering = stored() }
         case .event(let name, let sequence):
             changeAssembly(name) { if exists { $0.events.insert(sequence) } else { $0.events.remove(sequence) } }
+            if TrialID(ofAssembly: name) != nil { keepLastLines(of: stored(), sequence, in: name) }
         case .request(let id): changeRequest(id, to: stored())
         case .engineCandidate, .cluster, .refusal, .adoption, .hosts, .cloud, .other: break
         }
@@ -247,6 +256,20 @@ public struct ClusterView: Sendable {
         changes.assemblies.insert(name)
     }
 
+    /// No placement depends on a drill's result, so this marks nothing as changed.
+    private mutating func changeDrill(at key: String, to status: StoreEntry<DrillStatus>?) {
+        guard let name = KeyKind.match(key)?.names.first else { return }
+        assemblies[name, default: AssemblyView()].drill = status
+        if assemblies[name]?.isEmpty == true { assemblies[name] = nil }
+    }
+
+    private mutating func keepLastLines(of stored: StoreEntry<AssemblyEvent>?, _ sequence: Int, in name: String) {
+        guard let event = stored?.value, let instance = event.cause?.instance, let lines = event.cause?.lastLines,
+            !lines.isEmpty, sequence >= assemblies[name]?.loggedEnds[instance]?.sequence ?? 0
+        else { return }
+        assemblies[name]?.loggedEnds[instance] = LoggedEnd(sequence: sequence, time: event.time, lines: lines)
+    }
+
     /// Only an assembly whose routes the door did not serve, before or after, can be waiting for it, or one whose run has
     /// finished its requests.
     private mutating func changeDoor(_ node: String, to status: StoreEntry<DoorStatus>?) {
@@ -294,6 +317,9 @@ public struct ClusterView: Sendable {
         case .state(let name): assemblies[name]?.record?.createRevision
         case .steering(let name): assemblies[name]?.steering?.createRevision
         case .request(let id): openRequests[id]?.createRevision
+        case .ownership(let name): assemblies[name]?.ownership?.createRevision
+        case .other(.trial): TrialID(key: key).flatMap { trials[$0]?.createRevision }
+        case .other(.drill): KeyKind.match(key)?.names.first.flatMap { assemblies[$0]?.drill?.createRevision }
         default: nil
         }
     }

@@ -13,6 +13,7 @@ public struct Step: Sendable, Hashable {
         case incidents
         case node(String)
         case assembly(String)
+        case trial(TrialID)
 
         public var description: String {
             switch self {
@@ -21,6 +22,7 @@ public struct Step: Sendable, Hashable {
             case .incidents: "incidents"
             case .node(let name): "node \(name)"
             case .assembly(let name): name
+            case .trial(let id): "trial \(id)"
             }
         }
     }

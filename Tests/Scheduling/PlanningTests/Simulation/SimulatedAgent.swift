@@ -7,6 +7,8 @@ import LaunchModel
 struct SimulatedAgent {
     static let leaseTime: Int64 = 10_000
     static let margin: Int64 = 2_000
+    /// The content of every backup that is restored into a trial copy.
+    static let restoredSize = FolderSize(files: 100, bytes: 1 << 20)
 
     struct Run: Hashable {
         var token: Int64
@@ -22,6 +24,7 @@ struct SimulatedAgent {
         var healthySince: Int64 = 0
         /// The crashes of this version in a row.
         var failures = 0
+        var startedAt: Int64 = 0
 
         var mustStop: Bool { assignment.component.onDisconnect == .stop }
 
@@ -85,6 +88,8 @@ struct SimulatedAgent {
     }
 
     mutating func addContainerEngine() { record.features?.append(Feature.containers.rawValue) }
+
+    mutating func addTrialWalls() { record.features?.append(Capability.trialWalls.name) }
 
     mutating func cut(at now: Int64) { if link == .up { link = .cut(since: now) } }
 
@@ -289,12 +294,15 @@ struct SimulatedAgent {
             let id = volume.id(for: instance)
             guard volume.isShared ? volumes[id] ?? 0 < token : volumes[id] != token else { continue }
             volumes[id] = token
-            store.put(Keys.volume(name, id), VolumeRecord(since: Timestamp(milliseconds: now), token: token))
+            var opened = VolumeRecord(since: Timestamp(milliseconds: now), token: token)
+            if instance.trial != nil, assignment.seed?.sources.isEmpty == false { opened.restored = Self.restoredSize }
+            store.put(Keys.volume(name, id), opened)
         }
         directories.insert(.init(instance, token: token))
         starts.append((["\(instance)", component.command] + component.arguments).joined(separator: " "))
         let ports = component.ports?.first.map { [$0.name: $0.number ?? 1_000 + starts.count] }
         var run = Run(token: token, assignment: assignment, ports: ports, state: .starting, until: now + 300)
+        run.startedAt = now
         if let last = runs[instance], last.state == .waiting { run.failures = last.failures }
         runs[instance] = run
     }
@@ -312,6 +320,8 @@ struct SimulatedAgent {
             if (run.assignment.seed != nil && run.state == .running) || run.isUnhealthy {
                 report.startedAt = report.since
             }
+            if instance.trial != nil { report.startedAt = Timestamp(milliseconds: run.startedAt) }
+            if about.component.restoresIntoCopies { report.outputs[SelfReport.restorableUntil] = "1" }
             if run.state == .failed {
                 (report.reason, report.hasFailedForGood) = ("it broke", about.component.restart.when == .never)
                 report.lastEnd = .init(time: Timestamp(milliseconds: run.until), text: "exit code 1")

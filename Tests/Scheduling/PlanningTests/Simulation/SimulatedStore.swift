@@ -99,7 +99,7 @@ struct SimulatedStore {
         switch span {
         case .key(let key): entries[key] == nil ? [] : [key]
         case .assembly(let name): keys(Keys.assembly(name))
-        case .application(let name): keys(Keys.application(name))
+        case .application(let name): keys(Keys.application(name)) + keys(Keys.secretRecords(name))
         case .bindings(let name): keys(Keys.bindings(name))
         case .events(let name, let range):
             keys(Keys.events(name)).filter {

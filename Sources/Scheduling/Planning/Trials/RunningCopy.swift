@@ -1,0 +1,130 @@
+import LaunchModel
+
+/// A launched copy, with its node's observations.
+struct RunningCopy {
+    /// A sign that the copy will not run.
+    struct Trouble {
+        /// nil if it is about the whole copy.
+        var instance: InstanceID?
+        /// It has the copy's name, and may quote a secret.
+        var text: String
+        var lastLines: [String]?
+        /// How long it must last to count.
+        var patienceMilliseconds: Int64
+    }
+
+    /// The node needs a few seconds to report a call that its walls have refused.
+    static let shortestPatienceMilliseconds: Int64 = 10_000
+    private static let unhealthyMilliseconds: Int64 = 60_000
+    /// A registry or a bucket may be unreachable for a while.
+    private static let waitingMilliseconds: Int64 = 300_000
+    private static let mostFailures = 3
+
+    let name: String
+    let record: Trial.Copy
+    let view: AssemblyView
+    let specification: AssemblySpecification
+    let sighting: TrialSighting
+
+    var holdings: [Holding] { view.assignments.keys.sorted().flatMap(view.holdings) }
+
+    /// Whether its present revision reads the original's archive.
+    var isRestoring: Bool { specification.components.contains(where: \.hasArchive) }
+
+    /// The record; nil unless it is about the present revision.
+    var state: AssemblyRecord? {
+        guard let current = view.currentRecord, current.revision ?? 1 == specification.revisionNumber else {
+            return nil
+        }
+        return current
+    }
+
+    var isSettled: Bool { state?.settledRevision == specification.revisionNumber }
+    var isRunning: Bool { isSettled && state?.state == .running }
+
+    /// The reason for which the engine has rolled the last update back, if it has.
+    var failedUpdate: Cause? {
+        guard let note = specification.revision, note.cause == .failure else { return nil }
+        return note.failureCause ?? Cause(text: "the update has failed")
+    }
+
+    var troubles: [Trouble] {
+        let found = holdings.compactMap { trouble(of: $0) }
+        guard found.isEmpty, let state, state.state == .preerror || state.state == .posterror else { return found }
+        let text = Cause.of(state.reason, stored: state.cause)?.fact ?? "it cannot run"
+        return [
+            Trouble(instance: nil, text: text, lastLines: nil, patienceMilliseconds: Self.shortestPatienceMilliseconds)
+        ]
+    }
+
+    /// Returns the end of the log of an instance's last failed run, if that has ended after a time.
+    func lastLines(of instance: InstanceID, since time: Timestamp) -> [String]? {
+        let logged = view.loggedEnds[instance]
+        let fromEvent: [String]? = logged.flatMap { $0.time >= time ? $0.lines : nil }
+        return view.holdings(of: instance).last?.latest?.lastEnd?.lastLines ?? fromEvent
+    }
+
+    /// Whether a component has a health check, of its own or of its image.
+    func hasCheck(_ component: ComponentSpecification) -> Bool {
+        guard component.count > 0 else { return false }
+        let first = InstanceID(assembly: name, component: component.name, index: 0)
+        return component.health != nil || sighting.imageChecks?.contains(first) == true
+    }
+
+    /// Whether a health check depends on each component that has restored data. Without such data, any check counts.
+    func isChecked(as content: AssemblySpecification) -> Bool {
+        let checked = content.components.filter { hasCheck($0) }
+        let seeded = Set((view.ownership?.value?.trial?.seeds ?? [:]).keys.compactMap { InstanceID($0)?.component })
+        for component in content.components where seeded.contains(component.name) {
+            let sharers = Set(content.volumeGroup(of: component).map(\.name) + [component.name])
+            let isCovered = checked.contains { sharers.contains($0.name) || $0.prerequisites.contains(component.name) }
+            if !isCovered { return false }
+        }
+        return !checked.isEmpty
+    }
+
+    /// The volumes that were filled from backups, each once, under the instance that had saved it.
+    var restoredVolumes: [DrillVerdict.Volume] {
+        guard let mark = view.ownership?.value?.trial else { return [] }
+        var found: [DrillVerdict.Volume] = []
+        for (key, seed) in (mark.seeds ?? [:]).inOrder {
+            guard let instance = InstanceID(key), let component = specification.component(instance.component) else {
+                continue
+            }
+            for source in seed.sources {
+                guard let saver = source.saver, saver.component == instance.component, saver.index == instance.index
+                else { continue }
+                let id = component.volumeID(source.volume, of: instance)
+                let restored = view.volumes[id]?[mark.node]?.value?.restored
+                found.append(
+                    DrillVerdict.Volume(
+                        saver: saver, name: source.volume, restored: restored, measure: record.measures?[id.description]
+                    ))
+            }
+        }
+        return found
+    }
+
+    private func trouble(of holding: Holding) -> Trouble? {
+        guard let report = holding.report, !holding.isSatisfied else { return nil }
+        let detail: String = report.reason ?? report.lastEnd?.text ?? "it gives no reason"
+        let text: String
+        var patience = Self.shortestPatienceMilliseconds
+        if report.state == .failed {
+            text = "has failed: \(detail)"
+        } else if report.failures ?? 0 >= Self.mostFailures {
+            text = "keeps crashing: \(report.lastEnd?.text ?? detail)"
+        } else if let answer = report.unhealthy {
+            text = "is unhealthy: \(answer)"
+            patience = Self.unhealthyMilliseconds
+        } else if report.state == .waiting {
+            text = "does not start: \(detail)"
+            patience = Self.waitingMilliseconds
+        } else {
+            return nil
+        }
+        return Trouble(
+            instance: holding.instance, text: "\(holding.instance) \(text)", lastLines: report.lastEnd?.lastLines,
+            patienceMilliseconds: patience)
+    }
+}

@@ -1,0 +1,131 @@
+import LaunchModel
+
+/// The capacity and the quota that production leaves to trials.
+///
+/// Copies declare no resources, so the ordinary planner never sees them. This type keeps their account instead.
+struct TrialRoom {
+    /// The answer to a trial that wants a node.
+    enum Answer {
+        case node(String)
+        /// It fits as soon as other trials have ended.
+        case later
+        case refused(String)
+    }
+
+    private let view: ClusterView
+    /// The trials that hold capacity, the oldest first.
+    private let holders: [Trial]
+    /// The claims of all assemblies but copies, by node and by organisation.
+    private var onNodes: [String: Usage] = [:]
+    private var inOrganisations: [String: Usage] = [:]
+
+    init(_ view: ClusterView, trials: [Trial]) {
+        self.view = view
+        holders = trials.filter(\.holdsCapacity).sorted { ($0.startedAt ?? $0.time) < ($1.startedAt ?? $1.time) }
+        guard trials.contains(where: { $0.removedAt == nil }) else { return }
+        for (name, assembly) in view.assemblies where TrialID(ofAssembly: name) == nil {
+            for holding in assembly.assignments.keys.flatMap(assembly.holdings) where !holding.isCompleted {
+                let usage = Usage(ofInstance: holding.component.requirements.resources)
+                onNodes[holding.node, default: Usage()] += usage
+                inOrganisations[assembly.organisation, default: Usage()] += usage
+            }
+        }
+    }
+
+    /// Finds a node for a queued trial.
+    func admit(_ trial: Trial, _ scope: TrialScope) -> Answer {
+        let answer = place(trial, scope, beside: holders)
+        if case .node = answer { return isWithinLimits(trial) ? answer : .later }
+        guard !holders.isEmpty else { return answer }
+        let alone = place(trial, scope, beside: [])
+        if case .node = alone { return .later }
+        return alone
+    }
+
+    /// Returns why a trial must give its capacity back; nil if it may stay. Older trials come first.
+    func reasonToGiveWay(for trial: Trial) -> String? {
+        guard let node = trial.node else { return nil }
+        guard let record = view.nodes[node]?.value else { return "its node \(node) is gone" }
+        if view.drains.contains(node) { return "its node \(node) is being drained" }
+        if record.fullDisk != nil { return "the disk of its node \(node) is full" }
+        let older = Array(holders.prefix(while: { $0.id != trial.id }))
+        let own = Self.sum(trial.copies)
+        let total = usage(on: node, beside: older) + own
+        let lacksCores = own.millicores > 0 && total.millicores > record.capacity.millicores
+        let lacksMemory = own.memoryBytes > 0 && total.memoryBytes > record.capacity.memoryBytes
+        if lacksCores || lacksMemory { return "production needs the capacity of \(node)" }
+        return lackOfQuota(for: trial.copies, of: trial.organisation, beside: older)
+    }
+
+    private func isWithinLimits(_ trial: Trial) -> Bool {
+        let working = holders.filter(\.isWorking)
+        let own = working.filter { $0.organisation == trial.organisation }
+        if trial.isWeekly, working.contains(where: \.isWeekly) { return false }
+        return working.count < TrialLimits.working && own.count < TrialLimits.workingPerOrganisation
+    }
+
+    private func place(_ trial: Trial, _ scope: TrialScope, beside others: [Trial]) -> Answer {
+        let copies = scope.parts.map(\.record)
+        if let lack = lackOfQuota(for: copies, of: trial.organisation, beside: others) { return .refused(lack) }
+        // `Needs` adds the components' resources up, and a copy has none. So one of them stands for all.
+        var components = scope.components
+        if !components.isEmpty { components[0].requirements.resources = Self.sum(copies).asResources }
+        let needs = Needs(components, isOfCopy: true)
+        let original = view.assemblies[trial.assembly]?.assignments.values.flatMap(\.keys) ?? []
+        let occupied = Set(original)
+        var best: (rank: (Int, Int64), node: String)?
+        var obstacles: [(node: String, obstacle: Obstacle)] = []
+        for (name, stored) in view.nodes.inOrder where view.alive[name] != nil {
+            guard let record = stored.value.map({ view.admissions.checked($0, of: name) }) else { continue }
+            let used = usage(on: name, beside: others).asResources
+            if let found = obstacle(at: record, named: name) ?? needs.obstacle(at: record, used: used) {
+                obstacles.append((name, found))
+                continue
+            }
+            // The walls tell a node's trials apart by their tags.
+            guard !others.contains(where: { $0.node == name && $0.id.tag == trial.id.tag }) else { continue }
+            let free = max(0, record.capacity.memoryBytes) - used.memoryBytes
+            let rank: (Int, Int64) = (occupied.contains(name) ? 0 : 1, free)
+            if let known = best, known.rank >= rank { continue }
+            best = (rank, name)
+        }
+        if let best { return .node(best.node) }
+        let first = InstanceID(assembly: trial.assembly, component: components.first?.name ?? "", index: 0)
+        let groups = Placement.Refusal(first, obstacles, isPinned: false).cause.causes ?? []
+        let facts: [String] = groups.map { "\($0.count ?? 1) \($0.fact)" }
+        return .refused(
+            obstacles.isEmpty ? "no node is up" : "no node takes the copy: " + facts.joined(separator: ", "))
+    }
+
+    private func obstacle(at record: NodeRecord, named name: String) -> Obstacle? {
+        if !view.admissions.admits(name) { return .isNotAdmitted }
+        if view.drains.contains(name) { return .isDraining }
+        if record.reservation != nil { return .isReserved }
+        return record.fullDisk == nil && record.fillingDisk == nil ? nil : .hasFullDisk
+    }
+
+    private func usage(on node: String, beside others: [Trial]) -> Usage {
+        let copies: [Trial.Copy] = others.filter { $0.node == node }.flatMap(\.copies)
+        return (onNodes[node] ?? Usage()) + Self.sum(copies)
+    }
+
+    /// - Parameter reader: the organisation that reads the text, and must not learn another one's figures.
+    private func lackOfQuota(for copies: [Trial.Copy], of reader: String, beside others: [Trial]) -> String? {
+        for organisation in Set(copies.map(\.organisation)).sorted() {
+            guard let stored = view.rules[organisation] else { continue }
+            guard let quota = stored.value?.quota else { return "the rules of \(organisation) cannot be read" }
+            let held = Self.sum(others.flatMap(\.copies).filter { $0.organisation == organisation })
+            let more = Self.sum(copies.filter { $0.organisation == organisation })
+            let used = (inOrganisations[organisation] ?? Usage()) + held
+            guard let cause = quota.refusal(of: more, beside: used, organisation: organisation) else { continue }
+            return organisation == reader ? cause.fact : "the quota of \(organisation) has no capacity for its copy"
+        }
+        return nil
+    }
+
+    private static func sum(_ copies: [Trial.Copy]) -> Usage { copies.reduce(Usage()) { $0 + $1.usage } }
+}
+
+extension Usage {
+    fileprivate var asResources: Resources { Resources(millicores: millicores, memoryBytes: memoryBytes) }
+}
