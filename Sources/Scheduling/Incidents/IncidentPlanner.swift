@@ -124,7 +124,7 @@ package struct IncidentPlanner: Sendable {
             && incident.told.values.contains { incident.needsReminder(after: $0, at: now.wall) }
         // These causes change only with a new attempt or a moved instance. The others count seconds and restarts.
         let steady: [Incident.Kind] = [
-            .jobFailed, .backupFailed, .nodeLost, .controllerFailing, .wayBroken, .networkBroken,
+            .jobFailed, .backupFailed, .drillFailed, .nodeLost, .controllerFailing, .wayBroken, .networkBroken,
         ]
         let isSteady = steady.contains(symptom.finding.kind)
         if isWorse || isReminded || isSteady {

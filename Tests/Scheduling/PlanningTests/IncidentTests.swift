@@ -53,6 +53,22 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         LossForecaster(cluster.store.readAll(), around, engines: ["e"], at: at(time))
     }
 
+    @Test mutating func aFailedDrillIsAnIncidentUntilAnotherVerdict() throws {
+        _ = try launchDatabase { _ in }
+        func summary(_ outcome: TrialSummary.Outcome) -> TrialSummary {
+            TrialSummary(outcome, startedAt: at(0), endedAt: at(0))
+        }
+        cluster.store.put(Keys.drill("a"), DrillStatus(last: summary(.noRoom), verdict: summary(.failed)))
+        #expect(symptoms() == ["drill-failed a immediate"])
+        cluster.store.put(Keys.drill("a"), DrillStatus(last: summary(.restored), verdict: summary(.restored)))
+        #expect(symptoms() == [])
+        var offsite = OffsiteStatus(to: "s3:https://s3.test/bucket", everySeconds: 3_600)
+        offsite.time = at(0)
+        offsite.drill = summary(.failed)
+        around.offsite = offsite
+        #expect(symptoms() == ["drill-failed - immediate"])
+    }
+
     @Test mutating func aBackupIsOverdueAnHourAfterItsTimeUnlessItRuns() throws {
         _ = try launchDatabase { _ in }
         #expect(symptoms(at: 4 * hour) == [] && symptoms(at: 4 * hour + 1) == ["backup-overdue a slow"])

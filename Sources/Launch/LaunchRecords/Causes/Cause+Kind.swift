@@ -328,6 +328,7 @@ extension Cause {
         case ownBackupBehind = "own-backup-behind"
         case reportsFault = "reports-fault"
         case controllerFailing = "controller-failing"
+        case drillFailed = "drill-failed"
         case diskFilling = "disk-filling"
         case storeNearQuota = "store-near-quota"
         case noSpareVoter = "no-spare-voter"

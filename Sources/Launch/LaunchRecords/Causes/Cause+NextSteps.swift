@@ -121,6 +121,7 @@ extension Cause {
                 NextStep(
                     .readProgramLog, node: names?.first, name: ControllerKind(rawValue: name ?? "")?.program?.rawValue)
             ]
+        case .drillFailed: [NextStep(.drillAgain, assembly: name)]
         case .diskFilling: [NextStep(.freeDisk, node: node), NextStep(.limitRevisions)]
         case .storeNearQuota: [NextStep(.reclaimStore)]
         case .noSpareVoter: [NextStep(.listNodes)]

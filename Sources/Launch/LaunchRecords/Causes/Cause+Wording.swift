@@ -382,6 +382,7 @@ extension Cause {
         case .ownBackupBehind: "the backups of \(who) reach only up to \(when)"
         case .reportsFault: "\(who) reports a fault\(details)"
         case .controllerFailing: controllerFailure
+        case .drillFailed: "the drill of \(name ?? "the cluster's backup") has failed\(details)"
         case .diskFilling: "\(place) is running out of \(named) at \(detail ?? "")"
         case .storeNearQuota:
             "the store uses \((used ?? 0) >> 20) of \((capacity ?? 0) >> 20) MiB, and takes no writes when it is full"

@@ -48,6 +48,7 @@ public struct NextStep: Record {
         case limitRevisions = "limit-revisions"
         case explain
         case backUpCluster = "back-up-cluster"
+        case drillAgain = "drill-again"
         case reclaimStore = "reclaim-store"
         case checkCloud = "check-cloud"
         case openTunnelPort = "open-tunnel-port"
@@ -169,6 +170,8 @@ public struct NextStep: Record {
         case .limitRevisions: "`keep-revisions: 10` in an assembly's file lets the nodes delete older images and files"
         case .explain: "megam why \(assembly) has all findings"
         case .backUpCluster: "fix the cause, and try again with megam offsite run"
+        case .drillAgain:
+            "fix the cause, make a new backup, and run megam backups drill \(self.assembly ?? "--cluster")"
         case .reclaimStore: "megam store reclaim drops its history and frees the space"
         case .checkCloud: "megam clouds check \(name) tries the credentials"
         case .openTunnelPort:

@@ -16,6 +16,7 @@ package struct Incident: Record {
         case jobFailed = "job-failed"
         case backupFailed = "backup-failed"
         case backupOverdue = "backup-overdue"
+        case drillFailed = "drill-failed"
         case certificate
         case nodeLost = "node-lost"
         case doorFailed = "door-failed"

@@ -33,6 +33,8 @@ extension Examination {
     static let backupGraceUnits: Int64 = 180
 
     mutating func examineAssembly(_ name: String) {
+        // The fault of a copy is its trial's result, and wakes nobody by itself.
+        guard TrialID(ofAssembly: name) == nil else { return }
         guard let assembly = view.checkedAssembly(name), assembly.wanted?.value?.state == .running,
             let record = assembly.currentRecord, let stored = assembly.specification?.value
         else { return }
@@ -45,6 +47,7 @@ extension Examination {
         examinePasswords(of: launch)
         examineJobs(of: launch)
         examineBackups(of: launch)
+        examineDrill(of: launch)
         examineSelfReports(of: launch)
     }
 
@@ -241,6 +244,13 @@ extension Examination {
             instance.index < component.count
         else { return }
         add(subject, finding, .endless, assembly: launch.name)
+    }
+
+    /// A drill that was skipped or found no room leaves the last verdict as it is.
+    private mutating func examineDrill(of launch: Launch) {
+        guard let verdict = launch.view.drill?.value?.verdict, verdict.outcome == .failed else { return }
+        let cause = Cause.drillFailed(of: launch.name, time: verdict.endedAt, detail: verdict.problem?.text)
+        add(launch.subject("drill"), launch.finding(.drillFailed, cause), .immediate, assembly: launch.name)
     }
 
     private mutating func examineSelfReports(of launch: Launch) {

@@ -82,6 +82,10 @@ extension Examination {
 
     private mutating func examineOffsite() {
         guard let status = around.offsite else { return }
+        if let drill = status.drill, drill.outcome == .failed {
+            let cause = Cause.drillFailed(of: nil, time: drill.endedAt, detail: drill.problem?.text)
+            add("offsite/drill", Incident.Finding(.drillFailed, nil, cause), .immediate)
+        }
         if let failure = status.failure {
             let finding = Incident.Finding(.backupFailed, nil, Cause.offsiteFailed(node: status.node, detail: failure))
             return add("offsite", finding, maintainedNode == nil ? .brief : .planned)

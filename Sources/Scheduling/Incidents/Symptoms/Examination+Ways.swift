@@ -39,8 +39,8 @@ extension Examination {
 
     /// A program may need minutes to open its port, and one that crashes has an incident for that.
     private mutating func addSymptom(ofInstance fault: WayFault) {
-        guard let name = fault.result.way.instance?.assembly, let assembly = view.checkedAssembly(name),
-            let launch = assembly.currentRecord?.launch
+        guard let name = fault.result.way.instance?.assembly, TrialID(ofAssembly: name) == nil,
+            let assembly = view.checkedAssembly(name), let launch = assembly.currentRecord?.launch
         else { return }
         let finding = Incident.Finding(.wayBroken, name, fault.cause, organisation: assembly.organisation)
         add("runs/\(name)/\(launch)", finding, .slow, assembly: name)
@@ -51,7 +51,8 @@ extension Examination {
         let ofAll = ofAssemblies[nil] ?? []
         let names = ofAll.isEmpty ? ofAssemblies.keys.compactMap(\.self) : Array(view.assemblies.keys)
         return names.sorted().compactMap { name in
-            guard let assembly = view.assemblies[name], assembly.wanted?.value?.state == .running,
+            guard TrialID(ofAssembly: name) == nil, let assembly = view.assemblies[name],
+                assembly.wanted?.value?.state == .running,
                 let cause = (ofAssemblies[name]?.first ?? ofAll.first { $0.concerns(name, in: view) })?.cause
             else { return nil }
             return Incident.Affected(

@@ -36,6 +36,14 @@ extension Cause {
         return cause
     }
 
+    /// - Parameter assembly: nil for the cluster's own backup.
+    package static func drillFailed(of assembly: String?, time: Timestamp, detail: String?) -> Cause {
+        var cause = Cause(.drillFailed, name: assembly, time: time, detail: detail)
+        // Release 0.4 does not know the kind, and shows this text.
+        cause.text = cause.fact
+        return cause
+    }
+
     package static func offsiteFailed(node: String?, detail: String) -> Cause {
         Cause(.offsiteFailed, node: node, detail: detail)
     }
