@@ -101,4 +101,25 @@ package struct OffsiteStatus: Record {
         let rest = attemptedAt.milliseconds + pause - now.milliseconds
         return rest > 2 * pause ? 0 : max(0, rest)
     }
+
+    /// Whether a drill of the cluster's own backup was asked for, and has not ended.
+    package var awaitsDrill: Bool { (drillsAsked ?? 0) > (drillsAnswered ?? 0) }
+
+    /// Returns the time until the next drill of the cluster's own backup; nil if none is in sight.
+    package func millisecondsUntilDrill(at now: Timestamp) -> Int64? {
+        if awaitsDrill { return 0 }
+        guard let drillSeconds, let number else { return nil }
+        let interval = Int64(min(max(1, drillSeconds), 1 << 30)) * 1_000
+        guard let drill else {
+            // The first is due after a seventh of the interval, and the number of backups shows their age.
+            let backups = Int64(min(max(0, number), 1 << 20))
+            let age: Int64 = backups * Int64(min(max(1, everySeconds), 1 << 30)) * 1_000
+            return age >= interval / 7 ? 0 : nil
+        }
+        var pause: Int64 = interval / 7
+        if drill.outcome == .checked { pause = interval }
+        if drill.outcome == .noRoom { pause = interval / 28 }
+        let rest = drill.endedAt.milliseconds + pause - now.milliseconds
+        return rest > 2 * pause ? 0 : max(0, rest)
+    }
 }

@@ -14,11 +14,13 @@ package struct BucketArchives: Sendable {
 
     private let kit: RecoveryKit
     private let root: String
-    private let own: String
+    private let own: String?
     private let readable: String?
 
-    /// - Parameter readable: another assembly, whose folder it may only read.
-    package init(_ kit: RecoveryKit, organisation: String, assembly: String, readable: String?) {
+    /// - Parameters:
+    ///   - assembly: nil for a trial copy, which has no folder of its own.
+    ///   - readable: another assembly, whose folder it may only read.
+    package init(_ kit: RecoveryKit, organisation: String, assembly: String?, readable: String?) {
         self.kit = kit
         root = "archives/\(organisation)/"
         own = assembly
@@ -45,14 +47,17 @@ package struct BucketArchives: Sendable {
             if action == .deleteSeveral { return try await deleteSeveral(body, in: Bucket(access)) }
             guard admits(request) else { return denial }
             guard action == .password else { return try await pass(request, action, body, to: Bucket(access)) }
-            let folder = root + (ArchiveRequest.folder(of: request.key) ?? own)
-            return (ArchiveAnswer(status: 200), Array(kit.password(ofFolder: folder).utf8))
+            guard let folder = ArchiveRequest.folder(of: request.key) else { return denial }
+            return (ArchiveAnswer(status: 200), Array(kit.password(ofFolder: root + folder).utf8))
         } catch let error as OffsiteError {
             return ArchiveAnswer.refusal(error.isPassing ? 503 : 403, "ClusterBucket", error.description)
         }
     }
 
     private var denial: Answer {
+        guard let own else {
+            return ArchiveAnswer.refusal(403, "AccessDenied", "a trial copy may only read its original's archive")
+        }
         let others = readable.map { ", and read \($0)/" } ?? ""
         return ArchiveAnswer.refusal(403, "AccessDenied", "this component may use the folder \(own)/\(others)")
     }
@@ -105,7 +110,7 @@ package struct BucketArchives: Sendable {
         guard (1...Self.mostDeletedKeys).contains(keys.count) else {
             return ArchiveAnswer.refusal(400, "MalformedXML", "name from 1 to \(Self.mostDeletedKeys) files")
         }
-        guard keys.allSatisfy({ ArchiveRequest.folder(of: $0) == own }) else { return denial }
+        guard let own, keys.allSatisfy({ ArchiveRequest.folder(of: $0) == own }) else { return denial }
         try await withThrowingTaskGroup(of: Void.self) { group in
             for (index, key) in keys.enumerated() {
                 if index >= Self.deletionsAtOnce { try await group.next() }

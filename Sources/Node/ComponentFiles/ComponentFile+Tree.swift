@@ -24,9 +24,11 @@ extension ComponentFile {
     ///   - action: the verb for errors; nil skips what cannot be read.
     ///   - visit: returns false with `errno` set to give up.
     ///   - leave: the same for a folder, after its content.
-    private func walk(to action: String?, visit: (Entry) -> Bool, leave: (Entry) -> Bool = { _ in true })
-        throws(FileFailure)
-    {
+    ///   - skips: leaves an entry out, with its content.
+    private func walk(
+        to action: String?, visit: (Entry) -> Bool, leave: (Entry) -> Bool = { _ in true },
+        skips: (Entry) -> Bool = { _ in false }
+    ) throws(FileFailure) {
         func check(_ isDone: Bool, _ entry: Entry) throws(FileFailure) {
             guard !isDone, case let code = errno, code != ENOENT, let action else { return }
             throw FileFailure(cannot: "\(action) \(entry.text) in", name, code)
@@ -52,7 +54,7 @@ extension ComponentFile {
             let isFound = fstatat(dirfd(stream), name, &found, AT_SYMLINK_NOFOLLOW) == 0
             let entry = Entry(folder: dirfd(stream), name: name, status: found)
             try check(isFound, entry)
-            guard isFound, !found.isFolder || found.st_dev == status.st_dev else { continue }
+            guard isFound, !found.isFolder || found.st_dev == status.st_dev, !skips(entry) else { continue }
             try check(visit(entry), entry)
             guard found.isFolder else { continue }
             errno = ENAMETOOLONG
@@ -110,6 +112,54 @@ extension ComponentFile {
             return true
         }
         return bytes
+    }
+
+    /// Counts the regular files below this folder, and adds their lengths up.
+    ///
+    /// - Parameter isSkipped: says by its name whether a file or a folder is left out.
+    package func size(skipping isSkipped: (String) -> Bool) throws(FileFailure) -> (files: Int64, bytes: Int64) {
+        // Sparse files can claim any length, and sums of the result must not overflow.
+        let mostBytes: Int64 = 1 << 48
+        var files: Int64 = 0
+        var bytes: Int64 = 0
+        try walk(to: "count") { entry in
+            guard entry.status.isRegular else { return true }
+            files += 1
+            bytes = min(mostBytes, bytes + min(mostBytes, Int64(entry.status.st_size)))
+            return true
+        } skips: { entry in
+            isSkipped(entry.text)
+        }
+        return (files, bytes)
+    }
+
+    /// Returns the paths of the largest regular files below this folder, which nothing may change meanwhile.
+    ///
+    /// - Parameters:
+    ///   - seconds: since 1970.
+    ///   - depth: the most folders on the way to a file.
+    package func largestFiles(_ count: Int, modifiedSince seconds: Int, withinFolders depth: Int) throws(FileFailure)
+        -> [String]
+    {
+        var folders: [String] = []
+        var found: [(path: String, bytes: Int)] = []
+        try walk(to: "look at") { entry in
+            if entry.status.isFolder { folders.append(entry.text) }
+            guard entry.status.isRegular, entry.status.st_mtim.tv_sec >= seconds else { return true }
+            let steps: [String] = folders + [entry.text]
+            found.append((steps.joined(separator: "/"), entry.status.st_size))
+            if found.count > 2 * count {
+                found.sort { $0.bytes > $1.bytes }
+                found.removeLast(found.count - count)
+            }
+            return true
+        } leave: { _ in
+            folders.popLast() != nil
+        } skips: { entry in
+            entry.status.isFolder && folders.count >= depth
+        }
+        found.sort { $0.bytes > $1.bytes }
+        return found.prefix(count).map { $0.path }
     }
 
     /// Returns false also for a folder that cannot be read.

@@ -59,6 +59,18 @@ package final class ComponentFile: Sendable {
         return file < 0 ? nil : file
     }
 
+    /// Reads up to `count` bytes at each end of a regular file with one name; nil if that fails.
+    package func ends(_ count: Int) -> (head: [UInt8], tail: [UInt8])? {
+        guard let file = self.open() else { return nil }
+        defer { close(file) }
+        let length: Int = min(count, status.st_size)
+        var head = [UInt8](repeating: 0, count: length)
+        var tail = head
+        guard pread(file, &head, length, 0) == length, pread(file, &tail, length, status.st_size - length) == length
+        else { return nil }
+        return (head, tail)
+    }
+
     /// Changes the owner of this one entry.
     package func give(to uid: uid_t, _ gid: gid_t) throws(FileFailure) {
         guard cguard_change_owner(descriptor, uid, gid) == 0 else { throw FileFailure(cannot: "hand over", name) }

@@ -22,6 +22,7 @@ package struct VolumeStore: Sendable {
         var token: Int64
         var user: InstanceID?
         var copyOf: VolumeRecord.Original?
+        var restored: FolderSize?
     }
 
     /// One of the instances that share a volume.
@@ -77,6 +78,7 @@ package struct VolumeStore: Sendable {
         var record = VolumeRecord(since: note?.since ?? .now, token: token)
         record.user = note?.user
         record.copyOf = note?.cluster == key.cluster ? note?.copyOf : nil
+        record.restored = note?.restored
         record.backups = (try? readSmallFile("\(folder(key))/backups")).flatMap { try? BackupStatus(json: $0) }
         return record
     }
@@ -104,7 +106,7 @@ package struct VolumeStore: Sendable {
         for folder in folders { try makeDirectory(folder, mode: 0o711) }
         let note = Note(
             cluster: key.cluster, since: found?.since ?? .now, token: token, user: sharer?.instance,
-            copyOf: found?.copyOf)
+            copyOf: found?.copyOf, restored: found?.restored)
         try replaceFile("\(folder(key))/note", note.json, isDurable: true)
         if found == nil {
             try makeDirectory(path(key), mode: 0o700)
@@ -204,11 +206,13 @@ extension VolumeStore {
     /// `NAME-replaced-TOKEN`.
     package func replace(
         _ key: VolumeKey, by staged: String, token: Int64, as sharer: Sharer? = nil,
-        copyOf original: VolumeRecord.Original? = nil, report: Report
+        copyOf original: VolumeRecord.Original? = nil, restored: FolderSize? = nil, report: Report
     )
         throws
     {
-        let note = Note(cluster: key.cluster, since: .now, token: token, user: sharer?.instance, copyOf: original)
+        let note = Note(
+            cluster: key.cluster, since: .now, token: token, user: sharer?.instance, copyOf: original,
+            restored: restored)
         try replaceFile("\(staged)/note", note.json, isDurable: true)
         guard chmod(staged, 0o711) == 0 else { throw AgentError(cannot: "set the rights of", staged) }
         let name = "\(key.id.name.prefix(32))-replaced-\(token)"

@@ -17,7 +17,9 @@ enum Carriage: Hashable {
         var due: [Carriage] = []
         var copying: Set<String> = []
         var waiting: [String: InstanceID] = [:]
-        for assembly in view.assemblies.values where assembly.wanted?.value?.state != .destroyed {
+        for (name, assembly) in view.assemblies where assembly.wanted?.value?.state != .destroyed {
+            // A drain ends a trial, so its copies never move.
+            guard TrialID(ofAssembly: name) == nil else { continue }
             let orders = assembly.wanted?.value?.moves ?? [:]
             guard !orders.isEmpty || !view.drainsWithData.isEmpty else { continue }
             copying.formUnion(assembly.nodesBeingCopied)

@@ -78,7 +78,7 @@ extension NewCluster {
         return pools
     }
 
-    /// Orders the restore of each instance whose volumes were on a machine of the lost cluster.
+    /// Orders the restore of each instance whose volumes were on a machine of the lost cluster. The engine removes trial copies.
     package func refill() async throws -> RefillReport {
         let store = LaunchStore(client: client, caller: "the restore")
         let cluster = try await store.inventory(
@@ -90,7 +90,7 @@ extension NewCluster {
             }.keys.map(\.instance.first))
         var report = RefillReport()
         for (slot, stored) in cluster.assignments.sorted(by: { $0.key.instance < $1.key.instance })
-        where stored.value.component.hasVolumes {
+        where stored.value.component.hasVolumes && slot.instance.trial == nil {
             let (instance, hasArchive) = (slot.instance, stored.value.component.hasArchive)
             let isOnNewNode = cluster.nodes[slot.node] != nil
             let state = cluster.reports[slot].flatMap { $0.token == stored.createRevision ? $0 : nil }

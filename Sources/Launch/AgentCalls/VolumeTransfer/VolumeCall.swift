@@ -19,6 +19,8 @@ package struct VolumeCall: Record {
         case listFiles, readFile, writeFile, deleteFile
         /// Returns the password of the instance's repository in the cluster's bucket.
         case password
+        /// Returns the stored secret ``VolumeCall/name``, which opens the instance's repository, to a ``VolumeCall/reader``.
+        case secret
         /// Passes a piece of the instance's request to its archive there, and returns the answer after the last one.
         case archive
     }

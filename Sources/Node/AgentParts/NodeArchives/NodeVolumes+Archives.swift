@@ -47,8 +47,8 @@ extension NodeVolumes {
             rule.place == .offsite, let kit = try await context.client.recoveryKit()
         else { throw Self.denial }
         let organisation = assignment.organisation ?? Ownership.standard
-        let archives = BucketArchives(
-            kit, organisation: organisation, assembly: instance.assembly, readable: rule.reads)
+        let own: String? = instance.trial == nil ? instance.assembly : nil
+        let archives = BucketArchives(kit, organisation: organisation, assembly: own, readable: rule.reads)
         return (organisation, archives, stored.createRevision)
     }
 }

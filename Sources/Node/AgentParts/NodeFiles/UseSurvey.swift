@@ -72,20 +72,22 @@ struct UseSurvey {
         return areOpen ? needs : nil
     }
 
-    /// Passes on each stored specification and revision while `wantsMore` returns true. Returns false at a sealed one.
+    /// Passes on each stored specification, revision and rehearsed revision while `wantsMore` returns true. Returns false at a sealed one.
     private func readSpecifications(at revision: Int64, wantsMore: ([UInt8]) -> Bool) async throws -> Bool {
         var options = GetOptions()
         options.revision = revision
-        let pages = client.pages(of: .prefix(Keys.assemblies), size: 10_000, revision: revision, keysOnly: true)
-        for try await page in pages {
-            for key in page.kvs.map(\.key) {
-                switch StoreKey(key: key) {
-                case .specification, .revision: break
-                default: continue
+        for prefix in [Keys.assemblies, Keys.trialRevisions] {
+            let pages = client.pages(of: .prefix(prefix), size: 10_000, revision: revision, keysOnly: true)
+            for try await page in pages {
+                for key in page.kvs.map(\.key) {
+                    switch StoreKey(key: key) {
+                    case .specification, .revision, .other(.trialRevision): break
+                    default: continue
+                    }
+                    let record = try await client.get(.key(key), options: options).first
+                    guard record?.isSealed != true else { return false }
+                    guard wantsMore(record?.value ?? []) else { return true }
                 }
-                let record = try await client.get(.key(key), options: options).first
-                guard record?.isSealed != true else { return false }
-                guard wantsMore(record?.value ?? []) else { return true }
             }
         }
         return true

@@ -150,14 +150,20 @@ struct BackupWorker: Sendable {
         async throws
     {
         var failure: BackupStatus.Failure?
+        let unsaved = await unsavedSize()
         do throws(BackupStatus.Failure) {
-            for (volume, source) in zip(volumes, sources) {
+            for (index, source) in zip(statuses.indices, sources) {
+                let key = statuses[index].key
+                let before = await size(of: source)
                 do throws(BackupStatus.Failure) {
-                    try await repository.save("data", in: node.store.folder(source), as: volume.name, at: time)
+                    try await repository.save("data", in: node.store.folder(source), as: key.id.name, at: time)
                 } catch {
                     guard error.step == "incomplete" else { throw error }
                     failure = error
                 }
+                var counted = await measure(key, from: source, before: before, at: time)
+                counted?.unsaved = unsaved
+                statuses[index].status.measure = counted
             }
             if failure == nil {
                 try await repository.verify()

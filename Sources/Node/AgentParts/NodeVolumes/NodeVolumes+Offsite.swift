@@ -9,17 +9,15 @@ import Shares
 
 /// Backs volumes up to the cluster's bucket. A voter passes each file on, so no other node gets the bucket's keys.
 extension NodeVolumes {
-    /// Returns a voter that answers, and the repository's password.
-    func findOffsiteVoter(for pattern: VolumeCall) async throws -> (voter: String, password: String) {
-        var call = pattern
-        call.action = .password
+    /// Returns the first voter that answers a call, and its text.
+    func askVoters(_ call: VolumeCall) async throws -> (voter: String, answer: String) {
         var failure: (any Error)?
         for voter in try await context.voters() {
             do {
-                let password = try await VolumeLink.open(.share, on: voter, as: context.client) {
+                let answer = try await VolumeLink.open(.share, on: voter, as: context.client) {
                     try await $0.send(call)
                 }
-                return (voter, String(decoding: password, as: UTF8.self))
+                return (voter, String(decoding: answer, as: UTF8.self))
             } catch let error as VolumeLink.Failure {
                 // A refusal says more than a voter that is down.
                 if failure == nil || error.code != .unavailable { failure = error }

@@ -17,6 +17,23 @@ extension NodeVolumes {
     package func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws {
         guard let seed = order.seed else { return }
         try await volumeTurns.withLock(order.volumes.map(store.path)) {
+            if order.key.instance.trial == nil {
+                try await fill(order, from: seed, owner: owner, progress: progress)
+            } else {
+                try await fillCopy(order, from: seed, owner: owner, progress: progress)
+            }
+        }
+    }
+
+    private func fillCopy(
+        _ order: Preparation, from seed: VolumeSeed, owner: ComponentUser?, progress: PreparedRun.Progress
+    ) async throws {
+        let home = context.data.path
+        try await copyRestores.attempt(order.key.instance) {
+            // Once the volumes exist, their data has taken its space.
+            if let needed = seed.neededBytes, order.volumes.contains(where: { store.find($0) == nil }) {
+                try await blocking { try RestoreChecks.requireSpace(for: needed, at: home) }
+            }
             try await fill(order, from: seed, owner: owner, progress: progress)
         }
     }
@@ -27,6 +44,8 @@ extension NodeVolumes {
         async throws
     {
         var staged: [(key: VolumeKey, folder: String, source: VolumeSeed.Source)] = []
+        var sizes: [VolumeKey: FolderSize] = [:]
+        let isCopy = order.key.instance.trial != nil
         do {
             for source in seed.sources {
                 guard let key = order.volumes.first(where: { $0.id.name == source.volume }),
@@ -40,36 +59,43 @@ extension NodeVolumes {
                 let callsOut = source.isBackup && backup?.callsOut == true
                 let limits = try await limits(
                     for: owner, of: order.organisation, granted: order.permissions ?? [], callsOut: callsOut)
-                if try await !gather(source, backup, for: key, in: folder, under: limits, progress) {
+                if try await !gather(source, backup, for: key, of: order, in: folder, under: limits, progress) {
                     staged.removeLast()
                     try await blocking { try removeIfPresent(folder) }
+                } else if isCopy, let time = source.snapshot?.time {
+                    sizes[key] = try await blocking {
+                        try RestoreChecks.inspect(folder, of: source.volume, savedAt: time)
+                    }
                 }
             }
         } catch {
             for (_, folder, source) in staged where source.upload == nil {
                 try? await blocking { try removeIfPresent(folder) }
             }
+            if error is CopyRestoreFailure { throw error }
             let reason = (error as? BackupStatus.Failure)?.detail ?? "\(error)"
+            if isCopy { throw AgentError("the backup cannot be restored: \(reason)") }
             throw AgentError(
                 "its volumes cannot be filled: \(reason); \"megam volumes cancel \(order.key.instance)\" gives that up")
         }
         try Task.checkCancellation()
-        try await blocking { [self, staged] in
+        try await blocking { [self, staged, sizes] in
             for (key, folder, source) in staged {
                 let sharer = VolumeStore.Sharer(of: key, order.key.instance, order.component)
                 let original = source.node.flatMap { node in
                     source.token.map { VolumeRecord.Original(node: node, token: $0) }
                 }
                 try store.replace(
-                    key, by: folder, token: order.key.token, as: sharer, copyOf: original, report: services.report)
+                    key, by: folder, token: order.key.token, as: sharer, copyOf: original, restored: sizes[key],
+                    report: services.report)
             }
         }
     }
 
     /// Returns false for a volume that was added after the chosen backup.
     private func gather(
-        _ source: VolumeSeed.Source, _ backup: BackupSpecification?, for key: VolumeKey, in folder: String,
-        under limits: ToolLimits, _ progress: PreparedRun.Progress
+        _ source: VolumeSeed.Source, _ backup: BackupSpecification?, for key: VolumeKey, of order: Preparation,
+        in folder: String, under limits: ToolLimits, _ progress: PreparedRun.Progress
     ) async throws -> Bool {
         if let id = source.upload {
             guard VolumeCall.isID(id), access(folder, F_OK) == 0 else { throw AgentError("the import is gone") }
@@ -80,9 +106,10 @@ extension NodeVolumes {
             return try store.makeStage(key, VolumeStore.partial)
         }
         if source.isBackup, let backup {
-            let saver = source.saver.flatMap { $0.assembly == key.id.instance.assembly ? $0 : nil }
-            guard try await restore(source, backup, of: saver ?? key.id.instance, into: folder, under: limits, progress)
-            else { return false }
+            let saver = repositoryOwner(of: source, for: key, order)
+            guard try await restore(source, backup, of: saver, into: folder, under: limits, progress) else {
+                return false
+            }
         } else if let replay = source.replay {
             // Only the agent can enter the stage, and the run takes its files over.
             try makeDirectory("\(folder)/data", mode: 0o700)
@@ -97,13 +124,22 @@ extension NodeVolumes {
         return true
     }
 
+    /// Only a trial copy restores the backups of another assembly.
+    private func repositoryOwner(of source: VolumeSeed.Source, for key: VolumeKey, _ order: Preparation)
+        -> Repository.Owner
+    {
+        guard let saver = source.saver else { return owner(key.id.instance) }
+        if order.key.instance.trial != nil { return owner(saver, readBy: order.key.instance, of: order.organisation) }
+        return owner(saver.assembly == key.id.instance.assembly ? saver : key.id.instance)
+    }
+
     private func restore(
-        _ source: VolumeSeed.Source, _ backup: BackupSpecification, of instance: InstanceID, into folder: String,
+        _ source: VolumeSeed.Source, _ backup: BackupSpecification, of saver: Repository.Owner, into folder: String,
         under limits: ToolLimits, _ progress: PreparedRun.Progress
     ) async throws -> Bool {
         let target = "\(folder)/restored"
         try limits.makeDirectory(target)
-        let isFound = try await Repository.open(backup, of: owner(instance), under: limits, on: self) { repository in
+        let isFound = try await Repository.open(backup, of: saver, under: limits, on: self) { repository in
             guard let snapshot = try await repository.snapshot(for: source) else { return false }
             progress("restoring volume \(source.volume) from the backup of \(snapshot.time)")
             try await repository.restore(snapshot.id, into: target)

@@ -59,6 +59,7 @@ package final class NodeVolumes: AgentPart {
     let services: Services
     let store: VolumeStore
     let transfers = Transfers()
+    let copyRestores = CopyRestores()
     /// Each call holds a piece in memory.
     let calls = Shares(each: 64, assured: 4)
     /// Each holds a pack from the bucket in memory. A read without a slot gets one piece.
@@ -76,6 +77,9 @@ package final class NodeVolumes: AgentPart {
         RepositoryCache.removeAbandoned(in: context.data.path)
     }
 
+    /// The instances of trial copies whose volumes cannot be filled.
+    package var restoreFaults: [InstanceID: TrialSighting.RestoreFault] { copyRestores.faults }
+
     /// Takes the assignments that have changed, or all of them.
     package func receive(_ wishes: [InstanceID: Wish], areAll: Bool) {
         held.withLock { held in
@@ -83,6 +87,7 @@ package final class NodeVolumes: AgentPart {
                 let old = held[instance]
                 guard case .assigned(let token, let new) = wishes[instance], new.component.hasVolumes else {
                     held.removeValue(forKey: instance)?.worker?.cancel()
+                    copyRestores.forget(instance)
                     continue
                 }
                 held[instance] = Held(token: token, assignment: new, worker: old?.worker)
@@ -106,7 +111,7 @@ package final class NodeVolumes: AgentPart {
         -> Task<Void, Never>?
     {
         old?.cancel()
-        guard let backup = assignment.component.backup,
+        guard let backup = assignment.component.backup, assignment.instance.trial == nil,
             !assignment.component.backedUpVolumes(of: assignment.instance).isEmpty
         else { return old }
         let worker = BackupWorker(node: self, token: token, assignment: assignment, backup: backup)

@@ -12,6 +12,16 @@ struct RemoteRepository: RepositoryFiles {
     func list(_ kind: String) async throws -> [UInt8] { try await ask(makeCall(.listFiles, kind)) }
 
     func read(_ name: String, offset: Int, length: Int?) async throws -> [UInt8]? {
+        let bytes = try await fetch(name, offset: offset, length: length)
+        // restic would ask again for minutes, and a drill is to find this very damage.
+        guard pattern.reader != nil, name.hasPrefix("data/") else { return bytes }
+        guard let bytes, bytes.count >= (length ?? 0) else {
+            throw OffsiteError("the repository's file \(name.prefix(17)) is missing or cut short")
+        }
+        return bytes
+    }
+
+    private func fetch(_ name: String, offset: Int, length: Int?) async throws -> [UInt8]? {
         var call = makeCall(.readFile, name)
         var bytes: [UInt8] = []
         let wanted = length ?? Int.max
@@ -48,6 +58,9 @@ struct RemoteRepository: RepositoryFiles {
     }
 
     private func ask(_ call: VolumeCall, _ payload: [UInt8] = []) async throws -> [UInt8] {
+        if call.reader != nil, call.action == .writeFile || call.action == .deleteFile {
+            throw OffsiteError("a trial copy only reads the backups")
+        }
         // A link does not connect again, so only a new attempt of the whole backup gets over its loss.
         let lasting: [GRPCStatus.Code] = [.permissionDenied, .invalidArgument, .unavailable]
         do {

@@ -23,6 +23,8 @@ struct Repository: Sendable {
         var secretInputs: [String] = []
         /// Reads a stored secret by its name.
         var secret: @Sendable (String) async throws -> String
+        /// The instance of a trial copy that reads the repository, which then takes no change.
+        var reader: InstanceID?
     }
 
     private let host: String
@@ -71,10 +73,13 @@ struct Repository: Sendable {
             if let files { return try await relay(to: files) }
             var call = VolumeCall(.listFiles, instance, name: "keys")
             call.organisation = owner.organisation
+            call.reader = owner.reader
             var holder = backup.holder
             if backup.isOffsite {
                 call.isOffsite = true
-                let (voter, password) = try await node.findOffsiteVoter(for: call)
+                var question = call
+                question.action = .password
+                let (voter, password) = try await node.askVoters(question)
                 (holder, repository.program.tool.variables["RESTIC_PASSWORD"]) = (voter, password)
                 hidden.append(password)
             }
@@ -92,7 +97,7 @@ struct Repository: Sendable {
             }
         } catch {
             var failure = error as? BackupStatus.Failure ?? .init(step: step, detail: "\(error)")
-            failure.detail = node.services.hide(failure.detail, instance, hidden)
+            failure.detail = node.services.hide(failure.detail, owner.reader ?? instance, hidden)
             throw failure
         }
     }

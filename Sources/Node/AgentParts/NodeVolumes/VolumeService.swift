@@ -40,6 +40,10 @@ final class VolumeService: RPCLoopService {
                 if head.action == .archive, isShared, let machine {
                     return try await node.answerArchive(head, payload, from: machine.name)
                 }
+                if head.reader != nil {
+                    guard isShared, let machine else { throw RPCError(.permissionDenied, "permission denied") }
+                    return try await node.answerReader(head, from: machine)
+                }
                 // A gateway's calls are never about the bucket, and their organisation is not checked.
                 guard isShared || head.isOffsite == nil else { throw RPCError(.permissionDenied, "permission denied") }
                 return try await node.answer(isShared ? node.admit(head, from: machine) : head, payload)
@@ -94,7 +98,8 @@ extension NodeVolumes {
                 throw RPCError(.permissionDenied, "permission denied: \(worker) does not back \(call.instance) up here")
             }
             call.organisation = assignment?.organisation
-        case .write, .finish, .lend, .backUp, .archive: throw RPCError(.permissionDenied, "permission denied to agents")
+        case .write, .finish, .lend, .backUp, .archive, .secret:
+            throw RPCError(.permissionDenied, "permission denied to agents")
         }
         if call.action == .writeFile, call.name == "config" || call.name.hasPrefix("data/") {
             try requireRoom(for: call)
@@ -151,6 +156,7 @@ extension NodeVolumes {
             let shelf = RepositoryShelf(root: "\(context.data.path)/backups")
             return try await blocking { try shelf.answer(call, payload) }
         case .archive: throw RPCError(.permissionDenied, "permission denied: only agents pass these requests on")
+        case .secret: throw RPCError(.permissionDenied, "permission denied: only a copy's node gets a secret")
         }
         return []
     }

@@ -38,14 +38,8 @@ struct ClusterBackup: Sendable {
         let (missing, sealing) = try await gather()
         let label = try await describe(at: now)
 
-        var place = BackupSpecification(schedule: "", to: access.to, password: "password")
-        place.verify = 0
         let tag = BackupLabel.repository
-        let owner = Repository.Owner(
-            instance: InstanceID(assembly: Names.ofStoreBackups, component: tag, index: 0), name: tag,
-            secret: { _ in kit.recoveryKey })
-        let stored = BucketRepository(tag, in: bucket)
-        try await Repository.open(place, of: owner, under: ToolLimits(), on: volumes, files: stored) { repository in
+        try await openRepository(in: bucket, with: kit) { repository in
             let time = BackupStatus.time(after: try await repository.snapshotsOrCreate()[tag] ?? [], at: now)
             try await repository.unlock()
             try await repository.save("data", in: stage, as: tag, at: time)
@@ -68,6 +62,24 @@ struct ClusterBackup: Sendable {
             guard !unnamed.isEmpty else { return }
             try await repository.forget(unnamed, prunes: name.number % BackupLabel.Name.period == 1)
         }
+    }
+
+    /// Opens the cluster's own repository for the duration of `body`.
+    ///
+    /// - Parameter timeoutMilliseconds: the limit of each run of restic; nil for that of a backup.
+    func openRepository(
+        in bucket: Bucket, with kit: RecoveryKit, timeoutMilliseconds: Int64? = nil,
+        _ body: (Repository) async throws -> Void
+    ) async throws {
+        var place = BackupSpecification(schedule: "", to: kit.bucket?.to ?? "", password: "password")
+        place.verify = 0
+        if let timeoutMilliseconds { place.timeoutMilliseconds = timeoutMilliseconds }
+        let tag = BackupLabel.repository
+        let owner = Repository.Owner(
+            instance: InstanceID(assembly: Names.ofStoreBackups, component: tag, index: 0), name: tag,
+            secret: { _ in kit.recoveryKey })
+        let stored = BucketRepository(tag, in: bucket)
+        try await Repository.open(place, of: owner, under: ToolLimits(), on: volumes, files: stored, body)
     }
 
     /// Fills the stage. The store comes first, so that the keys and the bundles cover all that it names.

@@ -9,7 +9,8 @@ import Waiting
 /// # OffsiteBackups: a voter's part in the backups of the whole cluster
 ///
 /// Every voter follows the `OffsiteStatus`. When a backup is due they take turns by an election, and the first makes it
-/// (``ClusterBackup``). So no engine is needed, and a voter that dies is followed by another within its lease.
+/// (``ClusterBackup``). So no engine is needed, and a voter that dies is followed by another within its lease. A ``ClusterDrill``
+/// takes the same turn, so no backup is pruned while it is being restored.
 package struct OffsiteBackups: AgentPart {
     /// The wall clock may be set meanwhile.
     private static let longestSleepMilliseconds: Int64 = 600_000
@@ -29,7 +30,9 @@ package struct OffsiteBackups: AgentPart {
         async let _: Void = follower.signal(changes, atChangesIn: .key(OffsiteStatus.key))
         await context.controllers.loop(.offsiteBackups, wakeup: changes, retries: .seconds(5) ... .seconds(30)).run {
             guard let stored = try await context.client.get(.key(OffsiteStatus.key)).first else { return .atChange }
-            let pause = try OffsiteStatus(json: stored.value).millisecondsUntilDue(at: .now)
+            let status = try OffsiteStatus(json: stored.value)
+            let untilDrill: Int64 = status.millisecondsUntilDrill(at: .now) ?? Int64.max
+            let pause = min(status.millisecondsUntilDue(at: .now), untilDrill)
             guard pause == 0 else { return .after(.milliseconds(min(pause, Self.longestSleepMilliseconds))) }
             if try await awaitsHandover() { return .after(.seconds(5)) }
             try await takeTurn()
@@ -51,10 +54,29 @@ package struct OffsiteBackups: AgentPart {
         _ = try await context.client.campaign(
             OffsiteStatus.election, value: context.configuration.nodeName, under: keeper)
         try await withThrowingTaskGroup(of: Void.self) { group in
-            group.addTask { try await backUpIfDue() }
+            group.addTask {
+                try await backUpIfDue()
+                try await drillIfDue()
+            }
             group.addTask { _ = try await keeper.waitUntilLost() }
             defer { group.cancelAll() }
             try await group.next()
+        }
+    }
+
+    private func drillIfDue() async throws {
+        guard let stored = try await context.client.get(.key(OffsiteStatus.key)).first else { return }
+        let due = try OffsiteStatus(json: stored.value)
+        guard due.millisecondsUntilDrill(at: .now) == 0 else { return }
+        let result = try await ClusterDrill(backup: backup).run()
+        if let problem = result.problem {
+            context.logger.error("the cluster's drill has not passed", metadata: ["error": "\(problem.text)"])
+        }
+        try await context.client.changeOffsiteStatus { status in
+            // An admin may have named another bucket meanwhile.
+            guard status.to == due.to else { return }
+            status.drillsAnswered = due.drillsAsked
+            status.drill = result
         }
     }
 

@@ -22,6 +22,16 @@ import Testing
         }
     }
 
+    @Test func aTrialCopyHasNoFolderAndOnlyReadsItsOriginals() {
+        let copy = BucketArchives(RecoveryKit(recoveryKey: "0"), organisation: "acme", assembly: nil, readable: "db")
+        #expect(copy.admits(ArchiveRequest("GET", key: "db/a", query: [:], token: 1)))
+        for key in ["db/a", "db--trial-0123abcd/a", "../a"] {
+            #expect(!copy.admits(ArchiveRequest("PUT", key: key, query: [:], token: 1)))
+            #expect(!copy.admits(ArchiveRequest("DELETE", key: key, query: [:], token: 1)))
+        }
+        #expect(!copy.admits(ArchiveRequest("GET", key: "db2/a", query: [:], token: 1)))
+    }
+
     @Test(arguments: [
         "db2/../db3/a", "db2/./a", "db2//a", "/db2/a", "db2/a/", "db2/..\\a", "db2/ ../a", "db2\u{301}/a",
         "../acme/db2/a",

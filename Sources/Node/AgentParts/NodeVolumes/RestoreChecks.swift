@@ -1,0 +1,50 @@
+import AgentCore
+import ComponentFiles
+import Glibc
+import LaunchModel
+import NodeKit
+
+/// The checks before and after a restore for a drill. They block.
+enum RestoreChecks {
+    private static let mostDumps = 100
+    private static let mostFolders = 2
+    /// An older file was not written for this backup, and may be anybody's upload.
+    private static let freshSeconds: Int64 = 60
+
+    /// Throws if so many more bytes would make a disk count as filling. A drill must not take production's space.
+    static func requireSpace(for needed: Int64, at path: String) throws {
+        var disk = statvfs()
+        guard statvfs(path, &disk) == 0 else { throw AgentError(cannot: "measure", path) }
+        func bytes(_ blocks: UInt) -> Int64 { Int64(clamping: UInt128(blocks) * UInt128(disk.f_frsize)) }
+        let free = bytes(disk.f_bavail)
+        let rest: Int64 = free - max(0, needed)
+        let after = DiskSpace(path: path, bytes: (rest, bytes(disk.f_blocks)), inodes: (0, 0))
+        guard DiskSpace.fullDisk(among: [after], after: nil, below: .filling) != nil else { return }
+        throw CopyRestoreFailure(
+            fault: .noSpace,
+            description: "the data needs \(needed >> 20) MiB, which would fill the disk; free space on this node")
+    }
+
+    /// Counts a restored volume, and throws if a fresh dump in it is cut short.
+    ///
+    /// - Parameter stage: it has the folder `data`, and no run can reach it yet.
+    static func inspect(_ stage: String, of volume: String, savedAt time: Timestamp) throws -> FolderSize {
+        let data = try ComponentFile(stage, "data")
+        let since = Int(time.milliseconds / 1_000 - freshSeconds)
+        for path in try data.largestFiles(mostDumps, modifiedSince: since, withinFolders: mostFolders) {
+            guard let complaint = complaint(about: "data/\(path)", in: stage) else { continue }
+            throw CopyRestoreFailure(
+                fault: .truncated,
+                description: "the file \(path.printable(limit: 200)) in the backup of \(volume) is cut short: it "
+                    + "\(complaint); let `before` fail when its dump does, and back up again")
+        }
+        return try FolderSize(counting: data)
+    }
+
+    private static func complaint(about path: String, in stage: String) -> String? {
+        guard let file = try? ComponentFile(stage, path), let ends = file.ends(DumpCheck.edgeBytes) else { return nil }
+        let hasJournal = DumpCheck.journalSuffixes.contains { (try? ComponentFile(stage, path + $0)) != nil }
+        return DumpCheck.complaint(
+            head: ends.head, tail: ends.tail, length: Int64(file.status.st_size), hasJournal: hasJournal)
+    }
+}
