@@ -45,6 +45,9 @@ components:
       ARCHIVE_DAYS: ${archive-days}
       RESTORE_FROM: ${restore-from}
       RESTORE_TO: ${restore-to}
+      # The cluster fills these in a trial copy.
+      TRIAL_FROM: ""
+      TRIAL_CLIENTS: ""
     health: {http: /health, port: api, interval: 2s, timeout: 5s, threshold: 5, grace: 30m}
     primary: {http: /primary, port: api, timeout: 5s, hand-over: [database, hand-over], rebuild-after: "${rebuild-after}"}
     update: {healthy-within: 10m}

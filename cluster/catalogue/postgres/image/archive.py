@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 
 import lives
 from history import HISTORY, SEGMENT, Backup, position
-from settings import ARCHIVE_CONFIGURATION, DATA, PRIVATE, PUSH_SCRIPT, SOCKETS, replace_file, variable
+from settings import ARCHIVE_CONFIGURATION, DATA, PRIVATE, PUSH_SCRIPT, SOCKETS, is_trial, replace_file, trial_source, variable
 
 SECRETS = ("ARCHIVE_ACCESS_KEY", "ARCHIVE_SECRET_KEY", "ARCHIVE_PASSWORD", "MEGAM_ARCHIVE_KEY")
 # The status of `pgbackrest info` for an archive that it cannot read.
@@ -50,7 +50,8 @@ def is_in_cluster() -> bool:
 
 
 def is_wanted() -> bool:
-    return is_in_cluster() or variable("ARCHIVE_URL") not in ("", "auto", "none")
+    """A trial copy only reads the original's archive, and has none of its own."""
+    return not is_trial() and (is_in_cluster() or variable("ARCHIVE_URL") not in ("", "auto", "none"))
 
 
 def address() -> str:
@@ -171,7 +172,7 @@ def configure(own: Folder | None) -> None:
         "repo1-s3-bucket": url.path.strip("/").split("/")[0], "repo1-path": (own or Folder(variable("MEGAM_ASSEMBLY"), "none")).path,
         "repo1-s3-region": variable("ARCHIVE_REGION"),
         "repo1-s3-key": agents_key or variable("ARCHIVE_ACCESS_KEY"), "repo1-s3-key-secret": agents_key or variable("ARCHIVE_SECRET_KEY"),
-        "repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": password(variable("MEGAM_ASSEMBLY")),
+        "repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": password(trial_source() or variable("MEGAM_ASSEMBLY")),
         "repo1-retention-full-type": "time", "repo1-retention-full": variable("ARCHIVE_DAYS"),
         "repo1-bundle": "y", "compress-type": "zst", "start-fast": "y", "log-level-file": "off",
         # Segments are small, so a busy database needs several on their way at once.

@@ -29,6 +29,7 @@ import local
 import psycopg2
 import pulse
 import settings
+import trial
 from history import DAY_SECONDS
 
 # The time that `database archive` waits while no file is sent.
@@ -159,6 +160,7 @@ def check_archive() -> None:
 COMMANDS = {"start": start, "hand-over": hand_over, "archive": archive_now, "check-archive": check_archive, "found": founding.found}
 
 if __name__ == "__main__":
+    trial.drop_inputs()
     try:
         match sys.argv[1:]:
             case ["import", name, *options]:

@@ -5,7 +5,8 @@ import shlex
 import shutil
 import subprocess
 import time
-from contextlib import closing, suppress
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
 from datetime import UTC, datetime
 from itertools import takewhile
 from pathlib import Path
@@ -15,9 +16,11 @@ import in_place
 import inputs
 import lives
 import psycopg2
+import trial
 from history import SEGMENT, Backup, History, history_name, newest_timeline
+from psycopg2.extensions import connection as Connection
 from pulse import idle_seconds
-from settings import DATA, LOCALE, PRIVATE, RESTORING, VOLUME, InputError, has_locale, own_settings, replace_file, segment_bytes, shown, variable
+from settings import DATA, LOCALE, PRIVATE, RESTORING, VOLUME, InputError, has_locale, own_settings, replace_file, segment_bytes, shown, trial_source, variable
 
 # PostgreSQL takes any status up to 125 for the end of the log, but only pgBackRest's 1 means that.
 FETCH = """end=$(($(date +%s) + 300))
@@ -33,6 +36,9 @@ FETCHED = PRIVATE / "fetched"
 
 
 def found() -> None:
+    if trial_source():
+        found_copy(trial_source())
+        return
     name, order = variable("MEGAM_ASSEMBLY"), in_place.pending()
     source, names_life, chosen = (name if order else variable("RESTORE_FROM")).partition("/")
     if archive.is_wanted():
@@ -44,7 +50,7 @@ def found() -> None:
         raise InputError(f"restore-from: the bucket has no base backup in {archive.Folder(source, '').path}; check the name and archive-url")
     if names_life and chosen not in archived:
         raise InputError(f"restore-from: choose one of {', '.join(f'{source}/{each}' for each in archived)}")
-    predecessors = archived if source == name else archive.lives_of(name) if archive.is_in_cluster() else []
+    predecessors = archived if source == name else archive.lives_of(name) if archive.is_wanted() and archive.is_in_cluster() else []
     life = lives.Life.begin(datetime.now(UTC), follows=max(predecessors, default=None))
     if archive.is_wanted():
         inputs.check_archive(life)
@@ -60,6 +66,26 @@ def found() -> None:
         create(life)
     if archive.is_wanted():
         archive.configure(archive.Folder.own())
+
+
+def found_copy(source: str) -> None:
+    """Restores all that the original's archive has, and drops the other clients' data before Patroni opens a port."""
+    kept = trial.kept_clients()
+    if not archive.is_in_cluster():
+        raise InputError(f"trial: this run has no data, and cannot read the archive of {source}")
+    archive.configure(None)
+    archived = archive.lives_of(source)
+    if not archived:
+        raise InputError(f"trial: the archive of {source} has no base backup")
+    restore(archive.Folder(source, archived[-1]), None, is_in_place=False, has_ended=False)
+    if kept is not None:
+        with private_server({"max_logical_replication_workers": 0}) as server:
+            if last_commit(server, DATA / "recovery.signal") is None:
+                raise RuntimeError("trial: the restored database does not start, and the lines above say why")
+            trial.drop_others(connect_privately, kept)
+    replace_file(DATA / lives.FILE, lives.Life.begin(datetime.now(UTC)).text)
+    # The next run has no archive. It may come before the keeper has seen a primary, and must not set this data aside.
+    RESTORING.unlink()
 
 
 def create(life: lives.Life) -> None:
@@ -150,25 +176,42 @@ def gap_advice(missing: str, whole_until: float, later: list[Backup], consent: s
 
 def replay(source: archive.Folder, timeline: int, moment: datetime | None) -> float | None:
     """Replays the log in a server that nobody can reach. Returns the time of the last commit, 0 if there was none, and None for a failure."""
-    script, configuration = PRIVATE / "fetch.sh", PRIVATE / "replay.conf"
+    script = PRIVATE / "fetch.sh"
     script.write_text(FETCH.format(option=shlex.quote(f"--repo1-path={source.path}"), fetched=FETCHED))
     FETCHED.write_text("")
+    recovery = {"restore_command": f"sh {script} %f %p", "recovery_target_timeline": timeline, "recovery_target_action": "promote"}
+    recovery |= {"recovery_target_time": f"{moment:%Y-%m-%d %H:%M:%S.%f%z}"} if moment else {}
+    (DATA / "recovery.signal").touch()
+    with private_server(recovery, source.environment) as server:
+        return last_commit(server, DATA / "recovery.signal")
+
+
+@contextmanager
+def private_server(further: dict[str, object], environment: dict[str, str] | None = None) -> Iterator[subprocess.Popen]:
+    """Runs PostgreSQL on the data with only a socket of its own, and waits for its end."""
+    configuration = PRIVATE / "replay.conf"
+    configuration.touch()
     (PRIVATE / "replay.hba").write_text("local all postgres trust\n")
     parameters = {
         "data_directory": DATA, "hba_file": PRIVATE / "replay.hba", "ident_file": DATA / "pg_ident.conf", "listen_addresses": "",
         "unix_socket_directories": PRIVATE, "archive_mode": "off", "synchronous_standby_names": "", "ssl": "off",
         # Without readers, the replay does not depend on the limits that the source had.
         "hot_standby": "off", "max_prepared_transactions": own_settings().get("max_prepared_transactions", 1000),
-        "restore_command": f"sh {script} %f %p", "recovery_target_timeline": timeline, "recovery_target_action": "promote",
-    } | ({"recovery_target_time": f"{moment:%Y-%m-%d %H:%M:%S.%f%z}"} if moment else {})  # fmt: skip
-    configuration.touch()
-    (DATA / "recovery.signal").touch()
+    } | further  # fmt: skip
     words = [f"--{name}={value}" for name, value in parameters.items()]
-    with subprocess.Popen(["postgres", f"--config-file={configuration}", *words], env=source.environment) as server:
+    with subprocess.Popen(["postgres", f"--config-file={configuration}", *words], env=environment) as server:
         try:
-            return last_commit(server, DATA / "recovery.signal")
+            yield server
         finally:
             server.terminate()
+
+
+def connect_privately(database: str) -> Connection:
+    # The owner of a database chooses its settings and its triggers, and none of them may work for the superuser.
+    options = "-c statement_timeout=0 -c transaction_timeout=0 -c default_transaction_read_only=off -c search_path=pg_catalog -c event_triggers=off"
+    connection = psycopg2.connect(host=str(PRIVATE), user="postgres", dbname=database, options=options)
+    connection.autocommit = True
+    return connection
 
 
 def last_commit(server: subprocess.Popen, signal: Path) -> float | None:

@@ -116,7 +116,7 @@ def check_archive(life: Life) -> None:
 
 def digest(*names: str) -> str:
     # The agent's address and key change with each run, and the place behind them does not.
-    values = [variable(name) for name in names] + (["offsite"] if "ARCHIVE_URL" in names and archive.is_in_cluster() else [])
+    values = [variable(name) for name in names] + (["offsite"] if "ARCHIVE_URL" in names and archive.is_wanted() and archive.is_in_cluster() else [])
     return hashlib.sha256(json.dumps(values).encode()).hexdigest()
 
 

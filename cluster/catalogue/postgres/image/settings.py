@@ -41,6 +41,15 @@ def variable(name: str) -> str:
     return os.environ.get(name, "")
 
 
+def is_trial() -> bool:
+    return bool(variable("MEGAM_TRIAL"))
+
+
+def trial_source() -> str:
+    """The assembly from whose archive a trial copy is founded; empty if it begins without data, and outside a trial."""
+    return variable("TRIAL_FROM") if is_trial() else ""
+
+
 def current_variables() -> dict[str, str]:
     """The variables that the engine keeps up to date while the instance runs."""
     lines = Path(variable("MEGAM_BINDINGS")).read_text().split("\n")
