@@ -30,7 +30,8 @@ REFUSED = {
             /v2/search/logs/around /v2/ssh-keys /v2/stream /v2/top /v2/volumes""",
         POST="/v2/check /v2/convert /v2/keys /v2/ssh-keys", PUT="/v2/session/password /v2/uploads/{id}", DELETE="/v2/session",
     ),
-    **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/backups"),
+    **_rows(STRANGERS | {OUTSIDER}, GET=f"{SHOP}/backups {SHOP}/trials"),
+    **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/drills", DELETE=f"{SHOP}/trials/{{id}}"),
     **_rows(STRANGERS | {OUTSIDER}, GET="/v2/settings/{name}"),
     **_rows(
         STRANGERS | {VIEWER, OUTSIDER},
@@ -83,8 +84,8 @@ REFUSED = {
     **_rows(set(), GET="/v2/authority /v2/recovery"),
     **_rows(
         STRANGERS | {VIEWER, OUTSIDER},
-        GET="/v2/rollout /v2/offsite /v2/network /v2/checks /v2/builder", POST="/v2/builder/renew /v2/upgrade /v2/reboot /v2/offsite/backup /v2/offsite/automatic /v2/recovery/key /v2/errands/{errand}",
-        PUT="/v2/offsite", DELETE="/v2/rollout /v2/offsite /v2/offsite/automatic", PATCH="/v2/network",
+        GET="/v2/rollout /v2/offsite /v2/network /v2/checks /v2/builder", POST="/v2/builder/renew /v2/upgrade /v2/reboot /v2/offsite/backup /v2/offsite/drill /v2/offsite/automatic /v2/recovery/key /v2/errands/{errand}",
+        PUT="/v2/offsite /v2/offsite/drills", DELETE="/v2/rollout /v2/offsite /v2/offsite/automatic", PATCH="/v2/network",
     ),
     **_rows(STRANGERS, GET="/v2/registries /v2/status /v2/what-if /v2/incidents /v2/channels"),
     **_rows(STRANGERS | {OUTSIDER}, GET="/v2/incidents/{incident}"),

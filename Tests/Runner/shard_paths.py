@@ -42,7 +42,7 @@ SUBJECTS = {
     "handover": f"{DATABASE} Operations/Caretaker",
     "catalogue": DATABASE,
     "buckets": "Launch/Offsite Launch/AgentCalls/VolumeTransfer Node/AgentParts/NodeVolumes Node/AgentParts/OffsiteBackups Wire/AWSWire"
-               " Node/AgentParts/NodeArchives Launch/LaunchModel/Specification/DatabaseCopy.swift Wire/WebClient Programs/MegamCommands/Clusters/ClustersCommand+Restic.swift",
+               " Scheduling/Planning/Trials Node/AgentParts/NodeArchives Launch/LaunchModel/Specification/DatabaseCopy.swift Wire/WebClient Programs/MegamCommands/Clusters/ClustersCommand+Restic.swift",
     "archive": "/cluster/catalogue/postgres",
     "restore": f"{DATABASE} Launch/Offsite Clouds/CloudOperations/ClusterOperations Operations/Operations/VolumeOperations",
     "builder": "Node/AgentParts/BuildKit Node/AgentParts/ImageBuilds Node/Containers/Docker Launch/Bundles /cluster/builder-image",

@@ -36,6 +36,8 @@ package struct ClusterStatus: Codable, Sendable {
     package var addressProblems: [String]?
     /// The cluster's own first, then the oldest first.
     package var backups: [Backup]
+    /// The cluster's own first, then the failed ones; nil from release 0.4.
+    package var drills: [Drill]?
     /// The components with a volume that is in no known backup, as `ASSEMBLY.COMPONENT`; nil from release 0.4.
     package var withoutBackup: [String]?
     /// Whether launches get backups without asking. Only admins of a cluster with a bucket get it.
@@ -47,9 +49,12 @@ package struct ClusterStatus: Codable, Sendable {
     package var outlook: Outlook?
 
     package init(
-        _ inventory: Inventory, _ book: IncidentBook, offsite: OffsiteStatus?, outlook: Outlook?, for reader: Reader
+        _ inventory: Inventory, _ book: IncidentBook, drills drillBook: DrillBook, offsite: OffsiteStatus?,
+        outlook: Outlook?, for reader: Reader
     ) {
-        func sees(_ assembly: String) -> Bool { reader.sees(assembly: assembly, in: inventory) }
+        func sees(_ assembly: String) -> Bool {
+            TrialID(ofAssembly: assembly) == nil && reader.sees(assembly: assembly, in: inventory)
+        }
         nodes = inventory.nodes.count
         nodesUp = inventory.nodes.keys.count { inventory.presences[$0] != nil }
         let wanted = inventory.specifications.filter {
@@ -67,6 +72,9 @@ package struct ClusterStatus: Codable, Sendable {
         addressProblems = inventory.addressProblems
         backups = offsite.flatMap { reader.isAdmin ? [Backup(time: $0.time, hasFailed: $0.failure != nil)] : nil } ?? []
         backups += Self.backups(in: inventory).filter { sees($0.instance?.assembly ?? "") }
+        var drilled: [Drill] = drillBook.rows(in: inventory, of: sees)
+        if let offsite, reader.isAdmin { drilled.insert(Drill(ofCluster: offsite), at: 0) }
+        drills = drilled
         let unsaved = Set(inventory.unsavedVolumes().map(\.instance.first)).filter { sees($0.assembly) }
         withoutBackup = unsaved.sorted().map { "\($0.assembly).\($0.component)" }
         backsUpAutomatically = offsite.flatMap { reader.isAdmin ? $0.isAutomatic == true : nil }
@@ -93,7 +101,8 @@ package struct ClusterStatus: Codable, Sendable {
                 instance: slot.instance, time: status?.snapshots.map(\.time).max(), hasFailed: status?.failure != nil,
                 mayBeInconsistent: stored.value.component.backup?.before == nil ? true : nil)
         }
-        return (own + saved).sorted { $0.time?.milliseconds ?? .min < $1.time?.milliseconds ?? .min }
+        let all: [Backup] = (own + saved).filter { $0.instance?.trial == nil }
+        return all.sorted { $0.time?.milliseconds ?? .min < $1.time?.milliseconds ?? .min }
     }
 }
 
@@ -104,6 +113,7 @@ extension LaunchStore {
         let outlook = Outlook(cluster.forecaster(on: try await client.voters(besides: cluster)))
         let offsite = try await client.get(.key(OffsiteStatus.key)).first.flatMap { try? OffsiteStatus(json: $0.value) }
         let book = try await book([.prefix(IncidentKeys.root)])
-        return ClusterStatus(cluster, book, offsite: offsite, outlook: outlook, for: .admin)
+        let drills = try await drillBook(of: Array(cluster.specifications.keys))
+        return ClusterStatus(cluster, book, drills: drills, offsite: offsite, outlook: outlook, for: .admin)
     }
 }

@@ -39,3 +39,29 @@ public struct ImportPiece: Codable, Sendable, Exemplified {
         self.data = data
     }
 }
+
+/// The request to try an assembly's backups on a trial copy.
+public struct DrillOrder: Codable, Sendable {
+    /// nil for the command of the assembly's settings, if they have one.
+    public var command: DrillCommand?
+    /// A failed copy stays for some hours; nil for false.
+    public var keep: Bool?
+
+    public init(command: DrillCommand?, keep: Bool?) {
+        self.command = command
+        self.keep = keep
+    }
+}
+
+/// The recent trials of an assembly, and the results of its drills.
+public struct TrialList: Codable, Sendable {
+    /// The newest first.
+    public var items: [Trial]
+    /// nil before the first drill has ended.
+    public var status: DrillStatus?
+
+    public init(items: [Trial], status: DrillStatus?) {
+        self.items = items
+        self.status = status
+    }
+}

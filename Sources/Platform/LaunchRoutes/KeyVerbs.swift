@@ -34,6 +34,9 @@ enum KeyVerbs {
         ([.read], ["GET /v2/settings/{name}"]),
         ([.metrics], ["GET /v2/metrics"]),
         ([.backup], ["POST /v2/instances/{id}/backup"]),
+        ([.backup], ["POST \(one)/drills"]),
+        ([.read], ["GET \(one)/trials"]),
+        ([.backup, .update], ["DELETE \(one)/trials/{id}"]),
     ]
 
     /// Returns the route with the verbs of its row.

@@ -60,7 +60,7 @@ public final class Launches: Sendable {
         [
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
             deploymentRoutes, [settingListRoute],
-            workflowRoutes, volumeRoutes, commandRoutes,
+            workflowRoutes, volumeRoutes, drillRoutes, commandRoutes,
             nodeRoutes, dataRoutes, secretRoutes, registryRoutes, requestRoutes, commandLineRoutes, organisationRoutes,
             cloudRoutes, [joiningRoute],
             poolRoutes, machineRoutes, certificateRoutes, addedRouteRoutes, issuerRoutes, upkeepRoutes,

@@ -205,6 +205,7 @@ def tour_upkeep(tour: Tour) -> None:
         ("POST /v2/upgrade", packages, "from a package"), ("POST /v2/errands/{errand}", None, "from a package"),
         ("PUT /v2/offsite", bucket, "s3:https"), ("POST /v2/offsite/backup", None, "no bucket"),
         ("POST /v2/offsite/automatic", None, "no bucket"), ("DELETE /v2/offsite/automatic", None, "no bucket"),
+        ("POST /v2/offsite/drill", None, "no bucket"), ("PUT /v2/offsite/drills", {"everySeconds": 604800}, "no bucket"),
         ("POST /v2/builder/renew", {"attempt": "first"}, "no node can make"),
         ("POST /v2/join-lines", {"name": "n9"}, "package"),
         ("GET /v2/recovery", None, "no record"), ("POST /v2/recovery/key", None, "open cluster"), ("GET /v2/authority", None, "open cluster"),
@@ -275,6 +276,13 @@ def tour_volumes(tour: Tour, site: Site) -> None:
     tour.change("POST /v2/assemblies", {"text": text, "name": name})
     tour.call("POST /v2/instances/{id}/backup", id=instance)
     wait_until(lambda: tour.call("GET /v2/assemblies/{name}/backups", name=name)["items"][0]["backups"], "a backup")
+    assert tour.call("GET /v2/assemblies/{name}/trials", name=name)["items"] == []
+    # Only containers are copied, and Applications/test_drills.py drills those.
+    for line, body, reason in ("POST /v2/assemblies/{name}/drills", {}, "is a process"), ("DELETE /v2/assemblies/{name}/trials/{id}", None, "no trial"):
+        method, path = line.format(name=name, id="0123abcd").split()
+        tour.probes.attempt(line, path, {}, body)
+        assert reason in tour.client.request(method, path, json=body).json()["detail"]
+        tour.left.remove(line)
     export = tour.call(f"POST {volumes}/exports", volume=volume)
     tour.call(f"GET {volumes}/exports/{{transfer}}", volume=volume, transfer=export["id"], node=export["node"])
     # Without its password the restore cannot end before it is called off.

@@ -40,7 +40,11 @@ extension CloudStore {
         var next = status.flatMap { $0.to == order.to ? $0 : nil } ?? OffsiteStatus(to: order.to, everySeconds: 0)
         next.everySeconds = order.everySeconds ?? status?.everySeconds ?? 3_600
         next.isAutomatic = status == nil ? true : status?.isAutomatic
-        // The count goes on, because a caller may wait for an earlier number.
+        next.drillSeconds = status == nil ? TrialLimits.drillSeconds : status?.drillSeconds
+        next.drillBytes = status?.drillBytes
+        // The counts go on, because a caller may wait for an earlier number.
+        next.drillsAsked = status?.drillsAsked
+        next.drillsAnswered = status?.drillsAnswered
         next.asked = (status?.asked ?? 0) + 1
         let kit = try await changeKit(draft: draft, with: [.put(OffsiteStatus.key, next.json)]) { $0.bucket = access }
         var news = try await offsite()
@@ -66,6 +70,26 @@ extension CloudStore {
 
     package func setAutomaticBackups(_ isOn: Bool) async throws -> OffsiteNews {
         try await changeStatus { $0.isAutomatic = isOn }
+        return try await offsite()
+    }
+
+    package func drillOffsite() async throws -> OffsiteNews {
+        try await store.requireAgents(with: .trialCopies, for: "a drill")
+        let status = try await changeStatus { $0.drillsAsked = ($0.drillsAsked ?? 0) + 1 }
+        return OffsiteNews(status: status)
+    }
+
+    package func setDrills(_ schedule: DrillSchedule) async throws -> OffsiteNews {
+        if let seconds = schedule.everySeconds, seconds < 60 || seconds > 365 * 86_400 {
+            throw OperationError.field("everySeconds", "give from a minute to a year")
+        }
+        if let bytes = schedule.upToBytes, bytes < 1 || bytes > 1 << 50 {
+            throw OperationError.field("upToBytes", "give from a byte to 1024 TiB")
+        }
+        try await changeStatus { status in
+            status.drillSeconds = schedule.everySeconds
+            if let bytes = schedule.upToBytes { status.drillBytes = bytes }
+        }
         return try await offsite()
     }
 

@@ -15,6 +15,9 @@ package protocol UpkeepAccess: Sendable {
     func backUpOffsite() async throws -> OffsiteNews
     /// Says whether launches and updates get backups without asking. Those that have one keep it.
     func setAutomaticBackups(_ isOn: Bool) async throws -> OffsiteNews
+    /// Asks for a drill of the cluster's own backup. It has ended when `drillsAnswered` reaches this answer's `drillsAsked`.
+    func drillOffsite() async throws -> OffsiteNews
+    func setDrills(_ schedule: DrillSchedule) async throws -> OffsiteNews
     /// Forgets the bucket and its keys. Nothing in it is deleted.
     func endOffsite() async throws -> OffsiteNews
     func recoveryKey() async throws -> String
@@ -67,6 +70,19 @@ package struct OffsiteOrder: Codable, Sendable {
     package init(_ access: BucketAccess, everySeconds: Int?) {
         (to, region, accessKey, secretKey) = (access.to, access.region, access.accessKey, access.secretKey)
         self.everySeconds = everySeconds
+    }
+}
+
+/// Says when the cluster drills its assemblies and its own backup unasked.
+package struct DrillSchedule: Codable, Sendable {
+    /// Nil ends these drills.
+    package var everySeconds: Int?
+    /// They skip an assembly with more data. Nil: as before.
+    package var upToBytes: Int64?
+
+    package init(everySeconds: Int?, upToBytes: Int64?) {
+        self.everySeconds = everySeconds
+        self.upToBytes = upToBytes
     }
 }
 

@@ -1,6 +1,7 @@
 import CloudModel
 import EtcdClient
 import HostModel
+import IncidentOperations
 import Incidents
 import LaunchModel
 import Operations
@@ -42,6 +43,7 @@ public struct ClusterSnapshot: Sendable {
     private(set) var departed: [String: (launch: Int64, secrets: Set<String>)] = [:]
     private(set) var storedSecrets = SecretIndex()
     private(set) var incidents = IncidentBook()
+    private(set) var drills = DrillBook()
     private(set) var offsite: OffsiteStatus?
 
     /// Returns the records that say where an assembly's instances are and were. A stream can hold them cheaply.
@@ -95,6 +97,7 @@ public struct ClusterSnapshot: Sendable {
             let text = String(decoding: key, as: UTF8.self)
             applySecret(kv, at: text)
             incidents.apply(text, kv?.value, created: kv?.createRevision ?? 0, modified: kv?.modRevision ?? 0)
+            if kind == .drill || kind == .trial { drills.apply(text, kv?.value) }
             if kind == .offsite { offsite = kv.flatMap { try? OffsiteStatus(json: $0.value) } }
         }
         guard parsed.isShown else { return nil }

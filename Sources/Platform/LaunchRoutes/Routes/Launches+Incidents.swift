@@ -72,8 +72,8 @@ extension Launches {
         let snapshot = try await snapshot()
         let outlook = try await explaining { try await outlooks.outlook(of: snapshot) }
         return ClusterStatus(
-            snapshot.inventory, snapshot.incidents, offsite: snapshot.offsite, outlook: outlook, for: call.caller.reader
-        )
+            snapshot.inventory, snapshot.incidents, drills: snapshot.drills, offsite: snapshot.offsite,
+            outlook: outlook, for: call.caller.reader)
     }
 
     private func whatIf(_ call: Call) async throws -> LossForecast {

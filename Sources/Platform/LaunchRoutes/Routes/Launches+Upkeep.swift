@@ -36,6 +36,10 @@ extension Launches {
                 try await $0.setAutomaticBackups(false)
             },
             order(.post, "/v2/offsite/backup", "Begins a backup of the cluster.") { try await $0.backUpOffsite() },
+            order(.post, "/v2/offsite/drill", "Begins a drill of the cluster's own backup.") {
+                try await $0.drillOffsite()
+            },
+            drillScheduleRoute,
             order(.post, "/v2/recovery/key", "Hands out the recovery key. It is a POST so that the audit records it.") {
                 RecoveryKey(recoveryKey: try await $0.recoveryKey())
             },
@@ -50,6 +54,13 @@ extension Launches {
                 .post, "/v2/errands/{errand}", "Has a voter run a command of gulpctl.", access: .admin,
                 parameters: [Self.errand], handler: runErrand),
         ]
+    }
+
+    private var drillScheduleRoute: Route {
+        Route.json(
+            .put, "/v2/offsite/drills", "Says how often drills run unasked, and up to which size.", access: .admin,
+            body: DrillSchedule.self, handler: setDrills
+        ).described("Without `everySeconds`, none do.")
     }
 
     private func order<Answer: Codable & Sendable>(
@@ -79,6 +90,12 @@ extension Launches {
     private func setOffsite(_ call: Call, _ order: OffsiteOrder) async throws -> OffsiteNews {
         let news = try await withClouds(call) { try await $0.setOffsite(order) }
         call.audit(detail: news.status?.to)
+        return news
+    }
+
+    private func setDrills(_ call: Call, _ schedule: DrillSchedule) async throws -> OffsiteNews {
+        let news = try await withClouds(call) { try await $0.setDrills(schedule) }
+        call.audit(detail: schedule.everySeconds.map { "every \($0)s" } ?? "off")
         return news
     }
 

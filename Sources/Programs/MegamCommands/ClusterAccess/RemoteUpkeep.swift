@@ -47,6 +47,12 @@ private struct RemoteUpkeep: UpkeepAccess {
     func setAutomaticBackups(_ isOn: Bool) async throws -> OffsiteNews {
         try await gateway.send(isOn ? .post : .delete, ["offsite", "automatic"], mayRepeat: true)
     }
+    func drillOffsite() async throws -> OffsiteNews {
+        try await gateway.send(.post, ["offsite", "drill"], mayRepeat: true)
+    }
+    func setDrills(_ schedule: DrillSchedule) async throws -> OffsiteNews {
+        try await gateway.send(.put, ["offsite", "drills"], body: schedule, mayRepeat: true)
+    }
     func endOffsite() async throws -> OffsiteNews { try await gateway.send(.delete, ["offsite"], mayRepeat: true) }
     func recoveryKey() async throws -> String { try await gateway.recoveryKey() }
     func run(_ errand: StoreErrand) async throws -> StoreErrand.Answer {

@@ -1,5 +1,6 @@
 import ClusterBuilding
 import ClusterPlanning
+import LaunchModel
 
 /// The last words of `clusters create` and `clusters login`: what to put into DNS, and how to get in.
 struct Welcome: Encodable {
@@ -72,6 +73,8 @@ struct Welcome: Encodable {
                 Self.lines(aboutKey: recoveryKey) + [
                     "For backups that outlast the machines, run: megam offsite set s3:https://HOST/BUCKET/\(name)"
                 ]
+            let drills = Words.drills(everySeconds: TrialLimits.drillSeconds, upToBytes: TrialLimits.drillBytes)
+            lines.append("With a bucket, it drills \(drills): it restores each assembly's backups into a copy.")
         }
         if let dns {
             lines += ["Put this into DNS, unless it is there:"] + dns.map { "    \($0)" }

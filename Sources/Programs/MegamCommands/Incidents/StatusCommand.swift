@@ -2,6 +2,7 @@ import AccountModel
 import ArgumentParser
 import GatewayClient
 import IncidentOperations
+import LaunchModel
 
 struct StatusCommand: StoreCommand {
     static let configuration = command(
@@ -35,6 +36,19 @@ struct StatusCommand: StoreCommand {
             + (backup.hasFailed ? "; they fail" : backup.isBehind == true ? "; they fall behind" : "")
     }
 
+    private static func line(about drill: ClusterStatus.Drill) -> String {
+        var parts: [String] = []
+        if let obstacle = drill.obstacle {
+            parts.append("not copied: \(obstacle.text)")
+        } else if let last = drill.last, last != drill.verdict {
+            parts.append(last.words(at: .now))
+        }
+        if let verdict = drill.verdict { parts.append(verdict.words(at: .now)) }
+        let results: String = parts.isEmpty ? "none yet" : parts.joined(separator: "; before that, ")
+        let running: String = drill.isRunning ? " (a drill is under way)" : ""
+        return "\(drill.assembly ?? "the cluster"): \(results)\(running)"
+    }
+
     private static func sections(of status: ClusterStatus) -> [(String, [String])] {
         func first(_ rows: [String], else none: String) -> [String] {
             rows.isEmpty
@@ -45,7 +59,9 @@ struct StatusCommand: StoreCommand {
                 + ($0.recoveredAt != nil
                     ? " (recovered; it closes if that lasts)" : $0.silencedUntil == nil ? "" : " (silenced)")
         }
-        let backups = status.backups.map(line)
+        let backups = status.backups.map(line(for:))
+        let drilled: [String] = (status.drills ?? []).map(line(about:))
+        let drills: [String] = drilled.isEmpty ? [] : first(drilled, else: "")
         let unsaved = status.withoutBackup ?? []
         let offer =
             status.backsUpAutomatically == false ? ["after megam offsite automatic on, an update gives each one"] : []
@@ -73,6 +89,7 @@ struct StatusCommand: StoreCommand {
                 ]
             ),
             ("backups", first(backups, else: "none are set up")),
+            ("drills", drills),
             ("no backup", unsaved.isEmpty ? [] : [first(unsaved, else: "").joined(separator: ", ")] + offer),
             (
                 "what if",

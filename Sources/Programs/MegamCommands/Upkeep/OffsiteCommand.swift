@@ -1,4 +1,5 @@
 import ArgumentParser
+import AssemblyFile
 import CloudModel
 import CloudOperations
 import Foundation
@@ -8,7 +9,7 @@ import Waiting
 struct OffsiteCommand: ParsableCommand {
     static let configuration = command(
         "offsite", "Back the whole cluster up to an S3-compatible bucket.",
-        [Show.self, Change.self, Automatic.self, Run.self, Key.self, Remove.self])
+        [Show.self, Change.self, Automatic.self, Drills.self, Run.self, Key.self, Remove.self])
 
     struct Show: StoreCommand {
         static let configuration = command("show", "Show the bucket, the last backup, and the volumes that it lacks.")
@@ -51,6 +52,32 @@ struct OffsiteCommand: ParsableCommand {
 
         func run(in session: Session) async throws {
             try await session.show(session.upkeep.setAutomaticBackups(state == .on))
+        }
+    }
+
+    struct Drills: StoreCommand {
+        static let configuration = command(
+            "drills", "Say whether the cluster tries its assemblies' backups and its own, and how often.")
+
+        @Argument(help: "megam backups drill runs one at any time.") var state: Automatic.State
+        @Option(help: "The time between two drills of an assembly (at first: 7d).", transform: duration)
+        var every: Duration?
+        @Option(help: "Skip an assembly with more data (at first: 10GiB).", transform: drillSize) var upTo: Int64?
+        @OptionGroup var global: GlobalOptions
+
+        func validate() throws {
+            if state == .off, every != nil || upTo != nil { throw ValidationError("--every and --up-to go with on") }
+        }
+
+        func run(in session: Session) async throws {
+            var seconds: Int?
+            if state == .on {
+                let present: Int? = try await session.upkeep.offsite().status?.drillSeconds
+                seconds = present ?? TrialLimits.drillSeconds
+                if let every { seconds = Int(every.components.seconds) }
+            }
+            let news = try await session.upkeep.setDrills(DrillSchedule(everySeconds: seconds, upToBytes: upTo))
+            try session.show(news)
         }
     }
 
@@ -115,6 +142,10 @@ struct OffsiteCommand: ParsableCommand {
     }
 }
 
+@Sendable private func drillSize(_ text: String) throws -> Int64 {
+    do { return try Quantity.bytes(text) } catch { throw ValidationError(error.description) }
+}
+
 extension Session {
     fileprivate func show(_ news: OffsiteNews) throws {
         try print(news) {
@@ -122,6 +153,8 @@ extension Session {
                 return "the cluster has no backups off site; megam offsite set gives it a bucket\n"
             }
             let last = status.time.map { "number \(status.number ?? 0), of \(Words.time($0))" }
+            let drills: String = status.drillWords ?? "off: megam offsite drills on tries the backups every week"
+            let lastDrill: String? = status.drill?.words(at: .now)
             return Words.fields([
                 ("to", status.to), ("every", status.interval),
                 ("last backup", last ?? "none yet"),
@@ -131,6 +164,7 @@ extension Session {
                         ? "on: each launch and update gets backups of its volumes and databases"
                         : "off: megam offsite automatic on gives each launch and update backups"
                 ),
+                ("drills", drills), ("last drill", lastDrill),
                 ("failed", status.failure.map { "on \(status.node ?? "a voter"): \($0)" }),
             ])
         }

@@ -5,9 +5,11 @@ import Waiting
 
 struct BackupsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "backups", abstract: "List the backups of volumes, make one, or restore one.",
+        commandName: "backups", abstract: "List the backups of volumes, make one, try one, or restore one.",
         discussion: "A component's `backup` says when and where its volumes are backed up.\n\n\(CommandStatus.help)",
-        subcommands: [BackupsListCommand.self, BackupsRunCommand.self, BackupsRestoreCommand.self],
+        subcommands: [
+            BackupsListCommand.self, BackupsRunCommand.self, BackupsDrillCommand.self, BackupsRestoreCommand.self,
+        ],
         defaultSubcommand: BackupsListCommand.self)
 }
 

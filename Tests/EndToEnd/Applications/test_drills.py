@@ -1,0 +1,201 @@
+"""Drills: a backup is restored into a trial copy and checked, and a useless one is found before anybody needs it."""
+
+import json
+import urllib.parse
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from container_harness import busybox_layer
+from harness import Processes
+from launch_harness import Programs
+from minio_harness import MinIO
+from trial_scene import BACKUP, BUCKET, INFIX, DrillScene, container, running_drill_scene
+from waiting import wait_until
+
+pytestmark = [pytest.mark.long("buckets"), pytest.mark.gulpd_only("etcd has no secure clusters"), pytest.mark.needs_root("it makes hosts")]
+
+# Only the original writes, so a copy is healthy only with restored data.
+FILL = "head -c 2000000 /dev/urandom >/data/film; for n in $(seq 30); do echo $n >/data/photo$n; done; echo row >/data/rows"
+SERVE = f'[ -n "$MEGAM_TRIAL" ] || {{ {FILL}; }}; touch /tmp/up; exec sleep 9000'
+HAS_ROWS = {"command": ["test", "-s", "/data/rows"], "interval": "1s"}
+# It passes on any data, so only the drill's own checks can find a fault.
+IS_UP = {"command": ["test", "-e", "/tmp/up"], "interval": "1s"}
+DATA = {"data": {"path": "/data"}}
+WITH_COPY = DATA | {"copy": {"path": "/copy"}}
+
+
+@pytest.fixture(scope="module")
+def running(programs: Programs, module_processes: Processes) -> Iterator[DrillScene]:
+    with running_drill_scene(programs, module_processes) as scene:
+        yield scene
+
+
+@pytest.fixture
+def scene(running: DrillScene) -> Iterator[DrillScene]:
+    yield running
+    running.ask_megam("offsite", "drills", "on", "--every=7d", "--up-to=10GiB")
+    for key in running.keys("/megam/assemblies/"):
+        if key.endswith("/spec") and INFIX not in key:
+            running.ask_megam("destroy", key.split("/")[3], "--volumes", "--wait")
+    running.await_removal()
+
+
+def launch(scene: DrillScene, name: str, **fields: Any) -> None:
+    """Launches the component `app`, and backs it up. A field that is None is left out."""
+    chosen = {"volumes": DATA, "health": HAS_ROWS, "backup": BACKUP} | fields
+    scene.launch(name, {"app": container(SERVE, **{field: value for field, value in chosen.items() if value is not None})})
+    wait_until(lambda: scene.ask_megam("exec", "-n", f"{name}.app", "--", "test", "-e", "/tmp/up", expect=None).code == 0, "the data")
+    scene.back_up(name)
+
+
+def result(scene: DrillScene, name: str, *words: str, expect: int = 0) -> dict[str, Any]:
+    return scene.drill(name, "-o", "json", *words, expect=expect).json["result"]
+
+
+def row(scene: DrillScene, name: str | None) -> dict[str, Any]:
+    """The entry of `megam status` for an assembly, or for the cluster."""
+    return next(each for each in scene.ask_megam("status", "-o", "json").json["drills"] if each.get("assembly") == name)
+
+
+def failed_drills(scene: DrillScene) -> list[dict[str, Any]]:
+    incidents = scene.ask_megam("incidents", "-o", "json").json
+    return [each for each in incidents if each["kind"] == "drill-failed" and "recoveredAt" not in each]
+
+
+def packs(scene: DrillScene, repository: str) -> list[str]:
+    found = [f"/{BUCKET}/{each.split()[0]}" for each in scene.bucket_files(f"{repository}/data/")]
+    assert found
+    return found
+
+
+def test_a_drill_restores_checks_and_discards_a_copy(scene: DrillScene) -> None:
+    launch(scene, "shop")
+    saved = scene.bucket_files("volumes/default/shop")
+    assert "shop: none yet" in scene.ask_megam("status").out
+    said = scene.drill("shop").out
+    assert "shop: restored and checked in" in said and "32 files" in said
+    assert "shop: restored and checked" in scene.ask_megam("status").out
+    scene.await_removal()
+    assert scene.bucket_files("volumes/default/shop") == saved
+
+
+@pytest.mark.parametrize("place", ["node", "s3"])
+def test_a_copy_restores_from_a_place_with_secrets_of_its_own(scene: DrillScene, place: str) -> None:
+    name, secrets = f"at-{place}", {"password": "open-sesame"}
+    backup: dict[str, Any] = BACKUP | {"to": "node:vm1"}
+    if place == "s3":
+        backup["to"] = f"s3:{scene.minio.make_bucket('own')}"
+        secrets |= {"access-key": MinIO.access_key, "secret-key": MinIO.secret_key}
+    for secret, value in secrets.items():
+        scene.ask_megam("secrets", "set", name, secret, text=value)
+        backup[secret] = {"secret": secret}
+    launch(scene, name, backup=backup)
+    has_no_secret = "! env | grep -e " + " -e ".join(secrets.values())
+    assert result(scene, name, "--", "sh", "-c", has_no_secret)["outcome"] == "checked"
+
+
+@pytest.mark.parametrize("damage", ["garbled", "deleted"])
+def test_a_damaged_repository_fails_the_drill_and_opens_an_incident(scene: DrillScene, damage: str) -> None:
+    launch(scene, damage)
+    for pack in packs(scene, f"volumes/default/{damage}.app.0"):
+        if damage == "deleted":
+            scene.minio.call("DELETE", pack)
+        else:
+            scene.minio.call("PUT", pack, body="x" * 3_000_000)
+    assert result(scene, damage, expect=3)["problem"]["kind"] == "restore-failed"
+    assert f"{damage}: failed" in scene.ask_megam("status").out
+    wait_until(lambda: any(damage in json.dumps(each) for each in failed_drills(scene)), "the incident")
+
+
+def test_a_truncated_dump_fails_the_drill_until_a_whole_one_is_saved(scene: DrillScene) -> None:
+    dump = "printf '%s\\n' -- '-- PostgreSQL database dump' 'COPY orders FROM stdin;' | cat - /data/end >/copy/shop.sql; true"
+    launch(scene, "dumped", volumes=WITH_COPY, health=IS_UP, backup=BACKUP | {"before": ["sh", "-c", dump], "volumes": ["copy"]})
+    problem = result(scene, "dumped", expect=3)["problem"]
+    assert problem["kind"] == "truncated" and "shop.sql" in json.dumps(problem)
+
+    scene.ask_megam("exec", "-n", "dumped.app", "--", "sh", "-c", "echo '-- PostgreSQL database dump complete' >/data/end")
+    scene.back_up("dumped")
+    assert result(scene, "dumped")["outcome"] == "checked"
+
+
+def test_a_command_that_copies_the_wrong_folder_fails_the_drill(scene: DrillScene) -> None:
+    backup = BACKUP | {"before": ["cp", "/etc/passwd", "/copy/"], "volumes": {"data": "copy"}}
+    launch(scene, "mistaken", volumes=WITH_COPY, health=IS_UP, backup=backup)
+    assert result(scene, "mistaken", expect=3)["problem"]["kind"] == "incomplete"
+
+
+def test_a_volume_beside_the_images_data_fails_the_drill(scene: DrillScene) -> None:
+    query = urllib.parse.urlencode({"fromSrc": "-", "repo": "localhost/stateful", "changes": "VOLUME /data"})
+    for engine in scene.engines.values():
+        engine.call("POST", f"/images/create?{query}", busybox_layer())
+    app = {
+        "image": "localhost/stateful", "pull_policy": "never", "restart": "always", "stop_signal": "SIGKILL", "volumes": ["kept:/date"],
+        "command": ["/bin/sh", "-c", f"echo note >/date/note; {SERVE}".replace("$", "$$")],
+        "healthcheck": {"test": ["CMD", *IS_UP["command"]], "interval": "1s"}, "x-megam": {"backup": BACKUP},
+    }  # fmt: skip
+    file = scene.first.directory / "compose.yaml"
+    file.write_text(json.dumps({"name": "misplaced", "services": {"app": app}, "volumes": {"kept": {}}}))
+    scene.ask_megam("launch", file, "--wait")
+    scene.back_up("misplaced")
+    assert result(scene, "misplaced", expect=3)["problem"]["kind"] == "wrong-folder"
+
+
+def test_without_a_health_check_only_a_command_checks(scene: DrillScene) -> None:
+    launch(scene, "plain", health=None)
+    assert "plain: restored, not checked" in scene.drill("plain").out
+
+    failed = scene.drill("plain", "--keep", "--", "sh", "-c", "echo too few orders; exit 7", expect=3)
+    assert "too few orders" in failed.err
+    [copy] = [name for name in scene.copies() if name in failed.out]
+    assert scene.ask_megam("exec", "-n", f"{copy}.app", "--", "cat", "/data/rows").out == "row\n"
+    scene.drill("plain", "--cancel")
+    scene.await_removal()
+
+    scene.drill("plain", "--save", "--", "grep", "row", "/data/rows")
+    assert result(scene, "plain")["outcome"] == "checked"
+
+
+def test_a_drill_without_room_says_so(scene: DrillScene) -> None:
+    launch(scene, "large", requirements={"labels": {"vm2": "yes"}, "memory": "5GiB"})
+    assert "large: no room" in scene.drill("large", expect=1).err
+    assert "large: no room" in scene.ask_megam("status").out
+    assert scene.copies() == []
+
+
+def test_the_cluster_drills_by_itself_up_to_a_size(scene: DrillScene) -> None:
+    assert "weekly, up to 10GiB" in scene.ask_megam("offsite").out
+    launch(scene, "weekly")
+    launch(scene, "spared")
+    scene.drill("spared", "--off")
+    scene.ask_megam("offsite", "drills", "on", "--every=1m", "--up-to=1MiB")
+    skipped = wait_until(lambda: row(scene, "weekly").get("last"), "the first drill")
+    assert (skipped["outcome"], skipped["problem"]["kind"]) == ("skipped", "too-large")
+    scene.ask_megam("offsite", "drills", "on", "--up-to=1GiB")
+    assert wait_until(lambda: row(scene, "weekly").get("verdict"), "a drill within the size")["outcome"] == "checked"
+    assert wait_until(lambda: row(scene, None).get("verdict"), "the cluster's drill")["outcome"] == "checked"
+    assert "last" not in row(scene, "spared")
+
+
+def test_wrong_orders_are_refused_with_their_reason(scene: DrillScene) -> None:
+    process = {"command": ["sleep", "9000"], "ready-after": "100ms", "volumes": ["data"], "backup": BACKUP}
+    scene.launch("bare", {"app": process})
+    assert "is a process" in scene.drill("bare", expect=1).err
+    assert "bare: not copied: app is a process" in scene.ask_megam("status").out
+    scene.launch("pair", {"web": container("exec sleep 9000"), "db": container("exec sleep 9000")})
+    assert "--component" in scene.drill("pair", "--", "true", expect=2).err
+    assert "no component" in scene.drill("pair", "--component=wep", "--", "true", expect=1).err
+    assert "only one of" in scene.drill("pair", "--on", "--off", expect=2).err
+    assert result(scene, "pair", expect=1)["problem"]["kind"] == "no-backup"
+    assert "a minute" in scene.ask_megam("offsite", "drills", "on", "--every=1s", expect=2).err
+
+
+def test_the_clusters_own_backup_is_opened_and_checked(scene: DrillScene) -> None:
+    """It comes last, because it ruins the cluster's repository."""
+    assert "the cluster: restored and checked" in scene.ask_megam("backups", "drill", "--cluster").out
+    for pack in packs(scene, "cluster"):
+        scene.minio.call("PUT", pack, body="x" * 3_000_000)
+    failed = scene.ask_megam("backups", "drill", "--cluster", expect=3)
+    assert "cannot be restored" in failed.err and scene.ask_megam("offsite", "key").out.strip() not in failed.text
+    assert not (scene.first.directory / "data/agent/offsite-drill").exists()
+    wait_until(lambda: failed_drills(scene), "the incident")
