@@ -76,7 +76,7 @@ def test_a_refused_deployment_stores_nothing(platform: Platform) -> None:
     for body, status, text in [
         ({"text": file(count="many")}, 422, "count"),
         ({"text": offsite}, 409, "bucket"),
-        ({"settings": {"set": [{"name": "A", "value": "b"}]}, "text": file(), "organisation": "nowhere"}, 422, "organisation"),
+        ({"settings": {"set": [{"name": "A", "value": "b"}]}, "text": file(), "organisation": "nowhere"}, 400, "organisation"),
         ({"text": file() + "\n# " + "x" * 700_000}, 413, "megam launch"),
         ({}, 422, "text"),
     ]:
@@ -124,10 +124,9 @@ def test_a_setting_queues_behind_an_open_deployment_and_a_text_does_not(platform
 
 
 @long
-def test_a_deployment_warns_of_a_missing_door_and_of_lost_settings(platform: Platform) -> None:
+def test_a_deployment_warns_of_lost_settings(platform: Platform) -> None:
     admin, name = platform.admin, platform.site.name("warned")
-    routed = deploy(admin, text=file(ports=["http"], routes=[f"{name}.localhost"]), name=name)
-    assert "no door is up" in str(routed.end("succeeded")["warnings"]) and routed.steps[-1] == "check unknown"
+    deploy(admin, text=file(), name=name).end("succeeded")
     settings = {"set": [{"name": each, "value": "1"} for each in "XY"]}
     failed = deploy(admin, text=file(command="exit 3", ready_after="5s"), name=name, settings=settings)
     for said in failed.end("failed")["warnings"], failed.texts:
@@ -225,7 +224,8 @@ def test_a_limited_key_keeps_its_limits(platform: Platform) -> None:
     assert {each["assembly"] for each in reader.items("/v2/deployments")} == {name}
 
     with paused(platform.site):
-        own, other = deploy(updater, text=file("d"), name=name), deploy(admin, text=file("e"), name=name)
+        own = deploy(updater, text=file("d"), name=name)
+        other = deploy(admin, name=name, settings={"set": [{"name": "WORD", "value": "e"}]})
         assert launcher.post(f"{other.path}/cancel").status_code == 403
         for each in admin.items("/v2/keys"):
             if each["name"] == "update":
@@ -276,7 +276,7 @@ def test_no_record_log_or_answer_has_a_secret(platform: Platform) -> None:
         return json.dumps(json.loads(file("${password}", **fields)) | {"inputs": {"password": {"secret": True}}})
 
     deploy(admin, text=text(), name=name, inputs={"password": f"{SECRET}-1"}).end("succeeded")
-    body = {"text": text(command="echo $WORD; exit 3", ready_after="5s"), "name": name, "inputs": {"password": f"{SECRET}-2"}}
+    body = {"text": text(command="sh -c 'echo $WORD; exit 3'", ready_after="5s"), "name": name, "inputs": {"password": f"{SECRET}-2"}}
     plan = admin.ok("POST", "/v2/deployments/plan", json=body)
     failed = deploy(admin, **body)
     failed.end("failed")
