@@ -157,6 +157,7 @@ def test_a_copy_has_its_own_queues_and_no_way_to_the_store(scene: CopyScene) -> 
     assert scene.curl_as("shop", f"{queues['shop']}/orders", "--data", "real") == "201"
     assert scene.curl_as(scene.copy, f"{queues[scene.copy]}/orders", "--data", "restored") == "201"
     assert scene.curl_as(scene.copy, f"{queues[scene.copy].replace(scene.copy, 'shop')}/orders", "--data", "restored").startswith("4")
+    assert scene.curl_as(scene.copy, f"{queues['shop']}/orders", "--data", "restored") == "000", "a volume may have production's URL"
     listed = json.loads(inside(scene.near, "curl", "--noproxy", "*", "-skm", "10", f"{queues['shop']}/orders/messages"))
     assert [message["body"] for message in listed["messages"]] == ["real"]
     for endpoint in scene.inside_of("shop", "echo $MEGAM_ENDPOINTS").split(","):

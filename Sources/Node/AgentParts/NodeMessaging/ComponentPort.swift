@@ -23,6 +23,9 @@ final class ComponentPort: Sendable {
         var secret = randomHexName() + randomHexName()
         /// New runs get the last one. Earlier ones were in use at some start, and older runs may still name them.
         var ports: [Int]
+        /// The walls of a trial copy leave it only this port, so a URL of production in its data leads nowhere.
+        /// nil until the node's first copy.
+        var copyPort: Int?
     }
 
     /// Linux gives outgoing connections higher ports, so none of them takes this one while gulpd restarts.
@@ -37,6 +40,8 @@ final class ComponentPort: Sendable {
     private let note: Mutex<Note>
     /// Whether a run may have a URL with one of the noted ports.
     private let isNamed: Atomic<Bool>
+    private let isWantedByCopy = Atomic<Bool>(false)
+    private let wishes = Wakeup()
 
     /// - Parameter firstChoice: the port to try if none is saved.
     init(_ context: NodeContext, archives: ArchiveFront? = nil, firstChoice: Int = .random(in: ComponentPort.range)) {
@@ -50,11 +55,26 @@ final class ComponentPort: Sendable {
     }
 
     /// The ports that the runs' URLs may name.
-    var numbers: [Int] { note.withLock { $0.ports } }
+    var numbers: [Int] { note.withLock { $0.ports } + numbersForCopies }
+
+    /// The ports that the URLs of trial copies name. No other run's URL has one of them.
+    var numbersForCopies: [Int] {
+        let port: Int? = note.withLock { $0.copyPort }
+        return port.map { [$0] } ?? []
+    }
+
+    /// Returns when trial copies have their port.
+    func openForCopies() async throws {
+        guard numbersForCopies.isEmpty else { return }
+        isWantedByCopy.store(true, ordering: .sequentiallyConsistent)
+        wishes.signal()
+        let isOpen = try await poll(every: .milliseconds(20), atMost: .seconds(15)) { !numbersForCopies.isEmpty }
+        guard isOpen else { throw AgentError("the port for the queues of trial copies is not open; see gulpd's log") }
+    }
 
     /// Returns the base of a run's URLs.
     func url(of run: RunKey, at host: String) -> String {
-        let (address, assembly) = (address(at: host), run.instance.assembly)
+        let (address, assembly) = (address(for: run, at: host), run.instance.assembly)
         guard let trust = context.configuration.trust, trust.stage >= .encrypted else {
             return "http://\(address)/\(key(of: assembly))/\(assembly)"
         }
@@ -64,12 +84,13 @@ final class ComponentPort: Sendable {
     /// Returns the variables by which a run reaches its archive in the cluster's bucket.
     func archiveVariables(of run: RunKey, at host: String) -> [String: String] {
         [
-            "MEGAM_ARCHIVE_URL": "https://\(address(at: host))/\(ArchiveFront.bucket)",
+            "MEGAM_ARCHIVE_URL": "https://\(address(for: run, at: host))/\(ArchiveFront.bucket)",
             "MEGAM_ARCHIVE_KEY": key(of: run.instance, token: run.token),
         ]
     }
 
-    private func address(at host: String) -> HostAndPort {
+    private func address(for run: RunKey, at host: String) -> HostAndPort {
+        if run.instance.trial != nil { return HostAndPort(host: host, port: numbersForCopies.first ?? 0) }
         isNamed.store(true, ordering: .sequentiallyConsistent)
         return HostAndPort(host: host, port: note.withLock { $0.ports.last ?? 0 })
     }
@@ -100,8 +121,10 @@ final class ComponentPort: Sendable {
         var open: Set<Int> = []
         var saved = Self.read(path)
         var wasTold = false
-        await context.controllers.loop(.queues, retries: .seconds(1) ... .seconds(2)).run {
+        var isOpenForCopies = false
+        await context.controllers.loop(.queues, wakeup: wishes, retries: .seconds(1) ... .seconds(2)).run {
             let failure = await listen(server, security, open: &open)
+            if !isOpenForCopies { isOpenForCopies = await listenForCopies(server, security) }
             let current = note.withLock { $0 }
             if saved != current { try replaceFile(path, current.json, isDurable: true) }
             saved = current
@@ -138,6 +161,25 @@ final class ComponentPort: Sendable {
             note.ports = note.ports.filter { $0 != port }.suffix(Self.mostPorts - 1) + [port]
         }
         return failure
+    }
+
+    /// Opens the port of trial copies if one has asked for it, and returns whether it is open.
+    ///
+    /// A noted port that another program has taken is given up, because the walls would let copies call that program.
+    private func listenForCopies(_ server: RPCServer, _ security: RPCSecurity) async -> Bool {
+        let known: Note = note.withLock { $0 }
+        let isWanted = isWantedByCopy.load(ordering: .sequentiallyConsistent)
+        guard isWanted || known.copyPort != nil else { return false }
+        var candidates: [Int] = (0..<10).map { _ in Int.random(in: Self.range) }
+        if let noted = known.copyPort { candidates.insert(noted, at: 0) }
+        for port in candidates where !known.ports.contains(port) {
+            guard (try? await server.listen(host: host, port: port, security: security)) != nil else { continue }
+            note.withLock { $0.copyPort = port }
+            return true
+        }
+        note.withLock { $0.copyPort = nil }
+        context.logger.warning("cannot open a port for the queues of trial copies", metadata: ["host": "\(host)"])
+        return false
     }
 
     /// A long poll must not outlast its run, or it would take a message from the run's successor.

@@ -42,6 +42,11 @@ package struct NodeMessaging: AgentPart {
 
     /// The ports at which components call it.
     var ports: [Int] { port.numbers }
+    /// The part of ``ports`` that trial copies may call.
+    var portsForCopies: [Int] { port.numbersForCopies }
+
+    /// Returns when trial copies have their port.
+    func openForCopies() async throws { try await port.openForCopies() }
 
     package func run() async { await port.run() }
 

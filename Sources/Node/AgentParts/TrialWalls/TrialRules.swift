@@ -15,7 +15,7 @@ struct TrialRules {
     private static let destination = "ether daddr & ff:ff:ff:00:00:00"
 
     let members: TrialMembers
-    /// The agent's ports for queues, events and archives. The key in a URL fits only the caller's own assembly.
+    /// The agent's ports for the queues, events and archives of copies. Production's URLs name other ones.
     let servicePorts: [Int]
 
     /// The input of `nft -f` that replaces the rules in one transaction. Without a member it deletes the tables.

@@ -120,6 +120,7 @@ package final class TrialWalls: AgentPart {
         let prepared = run
         guard let trial = prepared.key.instance.trial else { return try await exclude(prepared) }
         try check(prepared.component)
+        try await messaging?.openForCopies()
         defer { changes.signal() }
         run.macAddress = try await blocking { try self.add(prepared, to: trial) }
     }
@@ -202,7 +203,7 @@ package final class TrialWalls: AgentPart {
     /// A run starts only after both steps. So the note has every member that may run, and outlasts the tables.
     private func install(_ members: TrialMembers, _ state: inout Installed) throws {
         let path = Self.notePath(context)
-        let script = TrialRules(members: members, servicePorts: messaging?.ports ?? []).script(table: table)
+        let script = TrialRules(members: members, servicePorts: messaging?.portsForCopies ?? []).script(table: table)
         if script != state.script { try context.tables.load(script, keepingAt: path, isUrgent: true) }
         state.script = script
         if members != state.saved { try replaceFile(path, members.json, isDurable: true) }
