@@ -29,6 +29,8 @@ package final class OwnTables: Sendable {
         /// By stem.
         var loaded: [String: Loaded] = [:]
         var stamp = 0
+        /// How often the tables of each stem were found missing or changed.
+        var losses: [String: Int] = [:]
     }
 
     /// Wakes the one task that restores the tables. A first table, or a new interface, may give it work.
@@ -45,6 +47,9 @@ package final class OwnTables: Sendable {
 
     /// Whether the last script with this stem has left a table.
     package func has(stem: String) -> Bool { state.withLock { $0.loaded[stem] != nil } }
+
+    /// Returns how often the tables of this stem have had to be restored.
+    package func countLosses(ofStem stem: String) -> Int { state.withLock { $0.losses[stem] ?? 0 } }
 
     /// Runs a script as one transaction, in place of the last one with this stem. It blocks.
     ///
@@ -84,6 +89,7 @@ package final class OwnTables: Sendable {
                     state.withLock { $0.loaded[stem]?.handles = listing.mapValues(\.handle) }
                     continue
                 }
+                state.withLock { $0.losses[stem, default: 0] += 1 }
                 do throws(AgentError) {
                     try loadInTurn(loaded.script, stem, isUrgent: loaded.isUrgent)
                     restored += loaded.rules.keys

@@ -207,7 +207,10 @@ def test_the_walls_outlast_the_agent(scene: CopyScene) -> None:
 
 def test_the_walls_return_after_a_flush(scene: CopyScene) -> None:
     """The worker's calls are not counted from here on, because one may pass before the agent has noticed the flush."""
+    record = ("get", f"/megam/nodes/{scene.near.name}")
+    assert "hasLostWalls" not in scene.control(*record)
     inside(scene.near, "nft", "flush", "ruleset")
+    wait_until(lambda: "hasLostWalls" in scene.control(*record), "the node to report the loss of the walls")
     wait_until(lambda: inside(scene.near, "nft", "list", "tables").count(" gulp_trial_") == 2, "the copy's tables")
     wait_until(lambda: scene.reached("shop.worker", scene.places) == set(scene.places), "production's ways")
     check_reach(scene)

@@ -21,6 +21,8 @@ public struct TrialSighting: Record {
     public var refusedCallers: [InstanceID]?
     /// The instances whose image has a `HEALTHCHECK` that counts, sorted; nil for none.
     public var imageChecks: [InstanceID]?
+    /// Another program has deleted or changed the walls, and the agent had to restore them; nil for false.
+    public var hasLostWalls: Bool?
 
     public init() {}
 }

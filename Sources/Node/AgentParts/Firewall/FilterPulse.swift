@@ -19,7 +19,7 @@ struct FilterPulse: Equatable, Sendable {
     }
 
     /// Sends `NFT_MSG_GETGEN` of linux/netfilter/nf_tables.h.
-    private static func readGeneration() -> [UInt8]? {
+    static func readGeneration() -> [UInt8]? {
         let (netfilter, getGeneration, newGeneration): (CInt, UInt16, UInt16) = (12, 0x0A10, 0x0A0F)
         let link = socket(AF_NETLINK, CInt(SOCK_RAW.rawValue | SOCK_CLOEXEC.rawValue), netfilter)
         guard link >= 0 else { return nil }

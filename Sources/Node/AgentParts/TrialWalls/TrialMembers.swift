@@ -20,6 +20,8 @@ struct TrialMembers: Record {
         var hasImageCheck = false
         /// Whether the walls have refused a call from its network.
         var wasRefused = false
+        /// Whether the walls were gone for a moment while it was a member.
+        var hasLostWalls = false
     }
 
     struct Endpoint: Record {
@@ -65,6 +67,7 @@ struct TrialMembers: Record {
         }
         var next = member
         next.wasRefused = all[instance]?.wasRefused == true
+        next.hasLostWalls = all[instance]?.hasLostWalls == true
         giveUp(member.ports, member.address)
         all[instance] = next
     }
@@ -89,6 +92,11 @@ struct TrialMembers: Record {
         }
     }
 
+    /// Notes that another program has taken the walls from all members.
+    mutating func noteLossOfWalls() {
+        for instance in Array(all.keys) { all[instance]?.hasLostWalls = true }
+    }
+
     private static func firstFiveBytes(of macAddress: String) -> String { String(macAddress.dropLast(3)) }
 
     /// Returns the observations for the node's record, by the trials' ids. A trial without any is left out.
@@ -107,6 +115,7 @@ struct TrialMembers: Record {
             sighting.refusedCallers = refused.isEmpty ? nil : refused.sorted()
             sighting.imageChecks = checked.isEmpty ? nil : checked.sorted()
             sighting.restoreFaults = faults.isEmpty ? nil : faults
+            if members(of: trial).values.contains(where: \.hasLostWalls) { sighting.hasLostWalls = true }
             if sighting != TrialSighting() { found["\(trial)"] = sighting }
         }
         return found

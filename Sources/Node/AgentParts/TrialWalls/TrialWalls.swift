@@ -31,9 +31,12 @@ package final class TrialWalls: AgentPart {
         var script: String?
         /// Since when each member has had neither an assignment nor a run.
         var absentSince: [InstanceID: ContinuousClock.Instant] = [:]
+        /// The losses of the tables that the members know of.
+        var losses = 0
     }
 
     private static let lookInterval = Duration.seconds(2)
+    private static let filterInterval = Duration.milliseconds(25)
     /// The container of a one-off command outlives its instance, and its guard waits a minute for its end.
     private static let afterlife = Duration.seconds(90)
 
@@ -170,13 +173,34 @@ package final class TrialWalls: AgentPart {
     // MARK: Upkeep
 
     package func run() async {
+        var watching: Task<Void, Never>?
         await context.controllers.loop(.trialWalls, wakeup: changes, retries: .seconds(1) ... .seconds(4)).run {
             // The tables come first, because there is no set to read without them.
-            guard try await blocking({ try self.keep(refused: []) }) else { return .atChange }
+            guard try await blocking({ try self.keep(refused: []) }) else {
+                watching?.cancel()
+                watching = nil
+                return .atChange
+            }
+            if watching == nil { watching = Task { await self.watchFilter() } }
             let listing = try await NetworkTool.nft("list", "set", "inet", table, TrialRules.refusedSet)
             let refused = TrialRules.sources(inListing: String(decoding: listing, as: UTF8.self))
             if !refused.isEmpty { _ = try await blocking { try self.keep(refused: refused) } }
             return .after(Self.lookInterval, gap: .milliseconds(250))
+        }
+        watching?.cancel()
+        await watching?.value
+    }
+
+    /// Wakes the keeper of the tables at each change of the packet filter, which it would notice only after seconds.
+    ///
+    /// A table with the flag `owner` would outlast a flush, but it ends with its process, and breaks the reload of a
+    /// ruleset that was saved with it.
+    private func watchFilter() async {
+        var last: [UInt8]?
+        for await _ in Ticks(every: Self.filterInterval) {
+            let present = FilterPulse.readGeneration()
+            if present != last { context.tables.changes.signal() }
+            last = present
         }
     }
 
@@ -195,7 +219,14 @@ package final class TrialWalls: AgentPart {
             state.absentSince = absentSince
             members.remove(absentSince.filter { now - $0.value >= Self.afterlife }.keys)
             members.noteRefusals(of: refused)
+            let losses = context.tables.countLosses(ofStem: Self.notePath(context))
+            if losses != state.losses {
+                members.noteLossOfWalls()
+                context.logger.warning(
+                    "another program has changed the packet filter, so trial copies had no walls for a moment")
+            }
             try install(members, &state)
+            state.losses = losses
             return !members.all.isEmpty
         }
     }

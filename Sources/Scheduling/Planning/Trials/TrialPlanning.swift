@@ -178,6 +178,11 @@ struct TrialPlanning {
         result.problem = problem
         result.problem?.text = (problem?.text ?? "").shortened
         result.endedAt = now
+        if let node = trial.node, view.nodes[node]?.value?.trials?[trial.id.description]?.hasLostWalls == true {
+            let warning =
+                "another program has changed the packet filter of \(node), so a call of the copy may have passed"
+            result.notes = [warning] + (result.notes ?? [])
+        }
         let notes: [String] = (result.notes ?? []).prefix(Self.mostNotes).map(\.shortened)
         result.notes = notes.isEmpty ? nil : notes
         var step = makeStep { record in

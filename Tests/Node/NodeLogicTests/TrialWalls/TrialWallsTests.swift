@@ -117,6 +117,16 @@ import Testing
         #expect(found["\(other)"]?.restoreFaults == faults)
     }
 
+    @Test mutating func aLossOfTheWallsIsReportedForTheTrialsOfThatMoment() throws {
+        try members.add(member(1), as: instance("db"))
+        members.noteLossOfWalls()
+        try members.add(member(1), as: instance("db"))
+        try members.add(member(1, of: other), as: instance("db", of: other))
+        let found = members.sightings(restoreFaults: [:])
+        #expect(found["\(trial)"]?.hasLostWalls == true)
+        #expect(found["\(other)"] == nil)
+    }
+
     @Test func aCopySeesItsTrialsComponentsUnderTheNamesOfTheirOriginals() {
         var state = NameState()
         let (shop, pg) = (trial.name(ofCopyOf: "shop"), trial.name(ofCopyOf: "pg"))
