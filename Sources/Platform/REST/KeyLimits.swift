@@ -1,3 +1,5 @@
+import LaunchRecords
+
 /// The part of its person's rights to which a key is limited.
 public struct KeyLimits: Codable, Hashable, Sendable {
     /// Something that a limited key may do to an assembly. Each includes ``read``, which a change needs to wait for its end.
@@ -89,7 +91,7 @@ extension Caller {
     /// A key covers the trial copies of its assemblies, and only the route can find a copy's original. So for a name of
     /// that form the key passes here, and has no role until the route calls ``about(_:)``.
     func about(pathName name: String) throws -> Caller {
-        let mayBeCopy = name.contains("--trial-") && limits?.organisations[name] == nil
+        let mayBeCopy = TrialID(ofAssembly: name) != nil && limits?.organisations[name] == nil
         if mayBeCopy { return self }
         return try about(name)
     }

@@ -1,8 +1,9 @@
 import AccountModel
 import Foundation
 import LaunchModel
-import REST
 import Testing
+
+@testable import REST
 
 @Suite struct KeyLimitTests {
     private func admin(limitedTo limits: KeyLimits) -> Caller {
@@ -22,6 +23,16 @@ import Testing
         key.roles = ["red": .viewer]
         let demoted = try key.about("shop")
         #expect(demoted.may(.viewer, in: "red") && !demoted.may(.operator, in: "red"))
+    }
+
+    @Test func onlyACopysNamePassesToItsRouteAndGivesNoRole() throws {
+        let key = admin(limitedTo: KeyLimits(assemblies: ["red/shop"], verbs: nil))
+        for name in ["wiki", "wiki--trial-run", "wiki--trial-0123abcd-2"] {
+            #expect(throws: Problem.self) { try key.about(pathName: name) }
+        }
+        let passed = try key.about(pathName: "wiki--trial-0123abcd")
+        #expect(!passed.may(.viewer, in: "red"))
+        #expect(throws: Problem.self) { try passed.require(.operator, in: "red") }
     }
 
     @Test func anOlderKeyCoversNothingUntilItIsMigratedAndThenWarnsForAMonth() throws {
