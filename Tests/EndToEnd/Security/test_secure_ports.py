@@ -214,6 +214,16 @@ def test_each_method_of_an_agent_serves_only_the_callers_of_its_row(scene: Scene
     assert admitted == {method: ROOTS | callers for method, (callers, _) in rows.items()}
 
 
+def test_the_engine_runs_commands_only_in_trial_copies(scene: Scene) -> None:
+    def admitted(assembly: str) -> set[str]:
+        """No such instance is on v1, so an admitted order starts nothing."""
+        order = {"id": "0@v1", "instance": f"{assembly}.web.0", "token": 1, "by": "a test", "request": {"command": ["true"]}}
+        return scene.admitted_calls(scene.agent_ports["v1"], "/megam.Commands/Start", json.dumps(order).encode())
+
+    assert admitted(f"{scene.shop}--trial-0123abcd") == ROOTS | {"gateway", "engine"}
+    assert admitted(scene.shop) == admitted(f"{scene.shop}--trial-run") == ROOTS | {"gateway"}
+
+
 def test_each_page_of_a_workers_agent_serves_only_the_callers_of_its_row(scene: Scene) -> None:
     rows = {
         "/health": set(scene.callers),
