@@ -88,6 +88,8 @@ package struct OffsiteStatus: Record {
     package var drillsAnswered: Int?
     /// The last drill of the cluster's own backup.
     package var drill: TrialSummary?
+    /// The last one that has passed or failed; nil unless a later one has restored nothing.
+    package var earlierDrill: TrialSummary?
 
     package init(to: String, everySeconds: Int) {
         self.to = to
@@ -104,6 +106,19 @@ package struct OffsiteStatus: Record {
 
     /// Whether a drill of the cluster's own backup was asked for, and has not ended.
     package var awaitsDrill: Bool { (drillsAsked ?? 0) > (drillsAnswered ?? 0) }
+
+    /// The last drill of the cluster's own backup that has passed or failed.
+    package var drillVerdict: TrialSummary? {
+        guard let drill, drill.outcome == .checked || drill.outcome == .failed else { return earlierDrill }
+        return drill
+    }
+
+    /// Takes the result of a drill. One that found no room must not hide a failure before it.
+    package mutating func record(drill result: TrialSummary) {
+        let isVerdict = result.outcome == .checked || result.outcome == .failed
+        earlierDrill = isVerdict ? nil : drillVerdict
+        drill = result
+    }
 
     /// Returns the time until the next drill of the cluster's own backup; nil if none is in sight.
     package func millisecondsUntilDrill(at now: Timestamp) -> Int64? {

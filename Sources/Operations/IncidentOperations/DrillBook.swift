@@ -61,8 +61,7 @@ extension ClusterStatus {
 
 extension ClusterStatus.Drill {
     init(ofCluster offsite: OffsiteStatus) {
-        let outcome: TrialSummary.Outcome = offsite.drill?.outcome ?? .other
-        let verdict: TrialSummary? = outcome == .checked || outcome == .failed ? offsite.drill : nil
+        let verdict = offsite.drillVerdict
         self.init(assembly: nil, last: offsite.drill, verdict: verdict, obstacle: nil, isRunning: offsite.awaitsDrill)
     }
 

@@ -1,6 +1,7 @@
 """Deployments from the page, in Chromium: folders, archives, a pasted .env, and the view of a deployment."""
 
 import contextlib
+import json
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -9,6 +10,7 @@ from pathlib import Path
 import pytest
 from browser import Browser
 from container_harness import ContainerEngine, require_containers
+from etcd3.etcdrpc import rpc_pb2
 from harness import Processes, Server
 from launch_harness import Programs, Site, running_site
 from page_scene import FLAGS, launch, script, zipped
@@ -93,6 +95,14 @@ def test_a_rehearsed_update_shows_its_result_and_the_setting_ticks_the_box(page:
     assert (settings["rehearses"], settings["drill"]["command"]["words"]) == (True, ["sh", "-c", "test -s rows"])
     page.go("#/assemblies/shop/update")
     assert page.find("Rehearse first").is_selected()
+
+    # No copy can run in this cluster, so the test writes the result of a drill as the engine would.
+    passed = {"outcome": "checked", "startedAt": "2026-01-01T03:00:00.000Z", "endedAt": "2026-01-01T03:03:10.000Z"}
+    status = json.dumps({"last": passed, "verdict": passed}).encode()
+    platform.site.store.members[0].kv.Put(rpc_pb2.PutRequest(key=b"/megam/assemblies/shop/drill", value=status), timeout=60)
+    page.go("#/assemblies/shop/data")
+    page.see("restored and checked")
+    page.see(", in 3 minutes")
 
 
 def test_a_folder_and_its_next_archive_run_with_the_pasted_values(page: Browser, platform: Platform, tmp_path: Path) -> None:

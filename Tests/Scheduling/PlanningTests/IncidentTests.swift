@@ -67,6 +67,31 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         offsite.drill = summary(.failed)
         around.offsite = offsite
         #expect(symptoms() == ["drill-failed - immediate"])
+        offsite.record(drill: summary(.noRoom))
+        offsite.record(drill: summary(.noRoom))
+        around.offsite = offsite
+        #expect(symptoms() == ["drill-failed - immediate"])
+        offsite.record(drill: summary(.checked))
+        around.offsite = offsite
+        #expect(symptoms() == [])
+    }
+
+    @Test mutating func switchingTheDrillsOffEndsTheIncidentOfAnEarlierOne() throws {
+        _ = try launchDatabase { _ in }
+        var off = DrillSetting()
+        off.isEnabled = false
+        var settings = AssemblySettings()
+        settings.drill = off
+        var specification = try #require(cluster.store.value(Keys.specification("a"), AssemblySpecification.self))
+        specification.settings = settings
+        specification.revision = RevisionNote(number: 1, cause: .launch, time: at(2), by: nil)
+        cluster.store.put(Keys.specification("a"), specification)
+        let earlier = TrialSummary(.failed, startedAt: at(1), endedAt: at(1))
+        cluster.store.put(Keys.drill("a"), DrillStatus(last: earlier, verdict: earlier))
+        #expect(symptoms() == [])
+        let later = TrialSummary(.failed, startedAt: at(3), endedAt: at(3))
+        cluster.store.put(Keys.drill("a"), DrillStatus(last: later, verdict: later))
+        #expect(symptoms() == ["drill-failed a immediate"])
     }
 
     @Test mutating func aBackupIsOverdueAnHourAfterItsTimeUnlessItRuns() throws {

@@ -76,7 +76,7 @@ package struct OffsiteBackups: AgentPart {
             // An admin may have named another bucket meanwhile.
             guard status.to == due.to else { return }
             status.drillsAnswered = due.drillsAsked
-            status.drill = result
+            status.record(drill: result)
         }
     }
 

@@ -3,7 +3,7 @@
 /**
  * @typedef {{to: string, everySeconds: number, asked: number, answered: number, node?: string, failure?: string, time?: string,
  *   missingFiles?: number, isAutomatic?: boolean, drill?: TrialSummary, drillSeconds?: number, drillBytes?: number,
- *   drillsAsked?: number, drillsAnswered?: number}} OffsiteStatus
+ *   drillsAsked?: number, drillsAnswered?: number, earlierDrill?: TrialSummary}} OffsiteStatus
  * @typedef {{status?: OffsiteStatus, recoveryKey?: string, unsavedVolumes: string[], waitingVolumes: string[],
  *   lacksAccounts: boolean}} Offsite
  * @typedef {{component: string, isEnabled: boolean, schedule?: string, keep?: Record<string, number>, volumes?: string[]}} BackupSetting

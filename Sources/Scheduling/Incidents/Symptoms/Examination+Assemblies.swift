@@ -249,6 +249,9 @@ extension Examination {
     /// A drill that was skipped or found no room leaves the last verdict as it is.
     private mutating func examineDrill(of launch: Launch) {
         guard let verdict = launch.view.drill?.value?.verdict, verdict.outcome == .failed else { return }
+        // A person who has switched the drills off since then knows of it, and no drill would come to end it.
+        let changedAt: Timestamp = launch.specification.revision?.time ?? verdict.endedAt
+        if launch.specification.settings?.drill?.isEnabled == false, changedAt > verdict.endedAt { return }
         let cause = Cause.drillFailed(of: launch.name, time: verdict.endedAt, detail: verdict.problem?.text)
         add(launch.subject("drill"), launch.finding(.drillFailed, cause), .immediate, assembly: launch.name)
     }

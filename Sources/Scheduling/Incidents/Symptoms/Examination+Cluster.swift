@@ -82,7 +82,7 @@ extension Examination {
 
     private mutating func examineOffsite() {
         guard let status = around.offsite else { return }
-        if let drill = status.drill, drill.outcome == .failed {
+        if let drill = status.drillVerdict, drill.outcome == .failed {
             let cause = Cause.drillFailed(of: nil, time: drill.endedAt, detail: drill.problem?.text)
             add("offsite/drill", Incident.Finding(.drillFailed, nil, cause), .immediate)
         }

@@ -80,9 +80,10 @@ function askDrills({ drillSeconds, drillBytes = usualDrillBytes }) {
 }
 
 /** @param {OffsiteStatus} status */
-function drawDrills({ drill, drillSeconds, drillBytes = usualDrillBytes, drillsAsked = 0, drillsAnswered = 0 }) {
+function drawDrills({ drill, earlierDrill, drillSeconds, drillBytes = usualDrillBytes, drillsAsked = 0, drillsAnswered = 0 }) {
   return h("div", {},
-    drillLines({ last: drill, isRunning: drillsAsked > drillsAnswered }, "The cluster's backup: ").map(line => h("div", {}, line)),
+    drillLines({ last: drill, verdict: earlierDrill, isRunning: drillsAsked > drillsAnswered }, "The cluster's backup: ")
+      .map(line => h("div", {}, line)),
     aside(drillSeconds ? `Drills: ${drillInterval(drillSeconds).toLowerCase()}, up to ${bytes(drillBytes)}.` : "No drills run unasked."));
 }
 
