@@ -67,7 +67,10 @@ extension Deployment.Rehearsal {
     var failure: Deployment.Reason {
         let problem: TrialProblem? = result?.problem
         let hasFailed = result?.outcome == .failed
-        let opening = hasFailed ? "the rehearsal has failed" : "the rehearsal could not be made"
+        // The present revision may be the broken one, and this deployment its fix.
+        let isNewAtFault = hasFailed && problem?.kind == .updateFailed
+        var opening = hasFailed ? "the rehearsal has failed" : "the rehearsal could not be made"
+        if hasFailed, !isNewAtFault, problem?.kind != .timedOut { opening += " before the new revision was tried" }
         let finding: String = problem?.text ?? "its trial has ended without a result"
         var next = "megam deploy --no-rehearse goes on without one"
         if let keptCopy {
@@ -75,9 +78,11 @@ extension Deployment.Rehearsal {
             let hours = TrialLimits.keptMilliseconds / 3_600_000
             next = "the copy stays for \(hours) hours: megam logs \(keptCopy), "
             next += "megam exec \(keptCopy).\(component), megam destroy \(keptCopy)"
-            if !hasFailed { next += "; megam deploy --no-rehearse goes on without a rehearsal" }
         } else if hasFailed {
             next = "megam deploy --rehearse --keep leaves the copy for megam logs and megam exec"
+        }
+        if keptCopy != nil || hasFailed, !isNewAtFault {
+            next += "; megam deploy --no-rehearse goes on without a rehearsal"
         }
         return Deployment.Reason(.rehearsal, "\(opening), and production is unchanged: \(finding); \(next)")
     }

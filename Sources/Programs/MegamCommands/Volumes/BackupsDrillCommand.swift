@@ -90,7 +90,7 @@ struct BackupsDrillCommand: StoreCommand {
         let ended: Trial? = try await within(waitTimeout) { try await Self.follow(ordered, in: session) }
         guard let ended, let result = ended.result else { throw timeout }
         session.conclude(ended)
-        if result.outcome == .failed, ended.keepsFailed == true {
+        if result.outcome == .failed || result.problem?.kind == .isolation, ended.keepsFailed == true {
             let copy = ended.copyName
             session.progress("the copy stays for a while: see megam logs \(copy), and megam exec \(copy).COMPONENT")
             session.progress("megam backups drill \(name) --cancel removes it")

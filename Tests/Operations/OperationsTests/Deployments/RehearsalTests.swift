@@ -143,6 +143,13 @@ private struct Scene {
         #expect(advice.contains("--no-rehearse"))
     }
 
+    @Test func aBrokenPresentRevisionDoesNotHideTheWayToItsFix() {
+        var scene = Scene()
+        scene.finish(summary(.failed, .unhealthy), in: .starting)
+        let text: String = scene.deployment.reason?.text ?? ""
+        #expect(text.contains("before the new revision was tried") && text.contains("--no-rehearse"))
+    }
+
     @Test func aLongBuildTakesNothingFromTheRehearsalsTime() {
         var scene = Scene()
         scene.deployment.steps[0].startedAt = Timestamp(milliseconds: -DeploymentLimits.buildMilliseconds)
