@@ -116,7 +116,8 @@ def test_a_truncated_dump_fails_the_drill_until_a_whole_one_is_saved(scene: Dril
 
     scene.ask_megam("exec", "-n", "dumped.app", "--", "sh", "-c", "echo '-- PostgreSQL database dump complete' >/data/end")
     scene.back_up("dumped")
-    assert result(scene, "dumped")["outcome"] == "checked"
+    assert "not on its dump" in scene.drill("dumped").out
+    assert result(scene, "dumped", "--", "grep", "orders", "/copy/shop.sql")["outcome"] == "checked"
 
 
 def test_a_command_that_copies_the_wrong_folder_fails_the_drill(scene: DrillScene) -> None:

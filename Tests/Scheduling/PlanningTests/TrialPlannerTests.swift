@@ -22,6 +22,115 @@ private let day: Int64 = 86_400_000
         for index in world.cluster.agents.indices { world.cluster.agents[index].sick = web }
     }
 
+    /// Waits until all of the copy runs, and replaces the report of one instance.
+    private mutating func changeReport(of component: String, in id: TrialID, _ change: (inout Report) -> Void) throws {
+        world.run { $0.trial(id)?.runningSince != nil }
+        let instance = InstanceID(assembly: id.name(ofCopyOf: "shop"), component: component, index: 0)
+        let node = try #require(world.trial(id)?.node)
+        var report = try #require(world.cluster.store.value(Keys.report(node, instance), Report.self))
+        change(&report)
+        world.cluster.store.put(Keys.report(node, instance), report)
+    }
+
+    @Test mutating func anImageThatCannotBePulledGetsFiveMinutes() throws {
+        let id = world.orderDrill()
+        try changeReport(of: "web", in: id) { report in
+            report.state = .waiting
+            report.failures = Report.troublingFailures
+            report.reason = "the registry is down"
+        }
+        world.run(atMost: 30_000)
+        #expect(world.trial(id)?.result == nil)
+        world.skippedMilliseconds += 300_000
+        let problem = world.awaitResult(of: id)?.problem
+        #expect(problem?.text == "shop.web.0 does not start: the registry is down")
+    }
+
+    @Test(arguments: [false, true]) mutating func aCrashCountsOnlyAfterTheDataHasCome(isAfter: Bool) throws {
+        let id = world.orderDrill()
+        let time = Timestamp(milliseconds: isAfter ? day : 0)
+        try changeReport(of: "web", in: id) { report in
+            report.state = .waiting
+            report.failures = Report.troublingFailures
+            report.lastEnd = Report.End(time: time, text: "exit code 1")
+        }
+        world.run(atMost: 30_000)
+        let expected: TrialSummary.Outcome? = isAfter ? .failed : nil
+        #expect(world.trial(id)?.result?.outcome == expected)
+    }
+
+    @Test mutating func aServerMayBeUnhealthyWhileItsDatabaseIsRestored() throws {
+        let id = world.orderDrill()
+        try changeReport(of: "db", in: id) { $0.state = .starting }
+        makeSick(id)
+        world.run(atMost: 90_000)
+        #expect(world.trial(id)?.result == nil)
+    }
+
+    @Test mutating func aDatabaseThatStartsBesideItsDumpProvesNothing() {
+        world.reviseShop { shop in
+            shop.components[0].container?.image = "postgres:17"
+            shop.components[0].volumes = [
+                VolumeSpecification(name: "data", path: "/var/lib/postgresql/data"),
+                VolumeSpecification(name: "dump", path: "/dump"),
+            ]
+            shop.components[0].backup?.before = ["pg_dump", "-f", "/dump/shop.sql"]
+            shop.components[0].backup?.volumes = [BackupSpecification.Volume(name: "dump")]
+        }
+        world.backUp(volume: "dump")
+        let drill = world.orderDrill()
+        let drilled = world.awaitResult(of: drill)?.problem
+        #expect(drilled?.kind == .noCheck)
+        let rehearsal = world.rehearse()
+        let rehearsed = world.awaitResult(of: rehearsal)?.problem
+        #expect(rehearsed?.kind == .noBackup)
+    }
+
+    @Test(arguments: ["n2", "n3"]) mutating func aCopyRunsWhereItCanReadAWorkersRepository(worker: String) {
+        world.reviseShop { shop in
+            shop.components[0].backup?.to = "node:\(worker)"
+            shop.components[0].backup?.password = "password"
+        }
+        world.backUp(to: "node:\(worker)")
+        world.cluster.store.put(Keys.drain("n1"), Drain(since: world.now))
+        let id = world.orderDrill()
+        world.run { $0.trial(id)?.phase != .queued || $0.trial(id)?.result != nil }
+        #expect(world.trial(id)?.node == worker)
+    }
+
+    @Test mutating func aMigrationThatBreaksAnUnchangedServerFailsTheRehearsal() {
+        let id = world.rehearse(changesServer: false)
+        world.run { $0.trial(id)?.phase == .updating }
+        makeSick(id)
+        let problem = world.awaitResult(of: id)?.problem
+        #expect(problem?.kind == .updateFailed && problem?.component == "web")
+    }
+
+    @Test mutating func theCheckOfTheDatabaseSaysNothingAboutARelease() {
+        world.reviseShop { shop in
+            shop.components[0].health = HealthCheck(.tcp)
+            shop.components[2].health = nil
+        }
+        world.backUp()
+        let id = world.rehearse()
+        let result = world.awaitResult(of: id)
+        #expect(result?.problem?.kind == .noCheck && result?.rollback == .unknown)
+    }
+
+    @Test mutating func theImagesCheckDoesNotCountForAJob() throws {
+        world.reviseShop { $0.components[2].health = nil }
+        let id = world.orderDrill()
+        world.run { $0.trial(id)?.runningSince != nil }
+        let key = Keys.node(try #require(world.trial(id)?.node))
+        var node = try #require(world.cluster.store.value(key, NodeRecord.self))
+        var sighting = TrialSighting()
+        sighting.imageChecks = [InstanceID(assembly: id.name(ofCopyOf: "shop"), component: "job", index: 0)]
+        node.trials = [id.description: sighting]
+        world.cluster.store.put(key, node)
+        let problem = world.awaitResult(of: id)?.problem
+        #expect(problem?.kind == .noCheck)
+    }
+
     @Test mutating func aDrillRestoresChecksAndRemovesItsCopies() throws {
         let id = world.orderDrill()
         let ended = world.awaitResult(of: id)

@@ -97,7 +97,10 @@ extension ComponentSpecification {
     package var startsFromArchive: Bool { environment[TrialContract.sourceVariable]?.isEmpty == false }
 
     /// Whether it is a container of a known database image that nothing copies consistently.
-    package var isPlainDatabase: Bool { DatabaseCopy(for: self) != nil }
+    package var isPlainDatabase: Bool { databaseVolume != nil }
+
+    /// The name of the volume with the files of such a database.
+    package var databaseVolume: String? { DatabaseCopy(for: self)?.source }
 
     /// A secret without a place becomes an empty variable.
     fileprivate mutating func moveSecrets(to places: [String: String], latch: SecretReference) {

@@ -38,6 +38,8 @@ public struct Trial: Record {
         public var usage: Usage
         /// The measures of the backups that it restores, by the copy's ``VolumeRecord/ID``; nil for none.
         public var measures: [String: BackupMeasure]?
+        /// The components that start on an empty volume, because their backup is a dump; nil for none.
+        public var unloadedDumps: [String]?
         /// It is set in the transaction that launches the copy.
         public var isLaunched = false
 

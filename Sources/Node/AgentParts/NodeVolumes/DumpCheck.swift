@@ -31,6 +31,13 @@ enum DumpCheck {
         return nil
     }
 
+    /// Whether a file has the name of a dump and no content, as after a program that could not log in.
+    static func isEmptyDump(named name: String, tail: [UInt8], length: Int64) -> Bool {
+        guard [".sql", ".sql.gz", ".dump"].contains(where: { name.hasSuffix($0) }) else { return false }
+        // gzip ends with the checksum and the length of its input.
+        return length == 0 || (name.hasSuffix(".gz") && tail.suffix(8).allSatisfy { $0 == 0 })
+    }
+
     /// The offsets are those of https://www.sqlite.org/fileformat.html, 1.3.
     private static func complaint(aboutSQLite head: [UInt8], length: Int64) -> String? {
         guard head.count >= sqliteHeaderBytes else { return "ends within SQLite's header" }

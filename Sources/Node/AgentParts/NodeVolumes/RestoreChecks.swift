@@ -43,6 +43,7 @@ enum RestoreChecks {
 
     private static func complaint(about path: String, in stage: String) -> String? {
         guard let file = try? ComponentFile(stage, path), let ends = file.ends(DumpCheck.edgeBytes) else { return nil }
+        if DumpCheck.isEmptyDump(named: path, tail: ends.tail, length: Int64(file.status.st_size)) { return "is empty" }
         let hasJournal = DumpCheck.journalSuffixes.contains { (try? ComponentFile(stage, path + $0)) != nil }
         return DumpCheck.complaint(
             head: ends.head, tail: ends.tail, length: Int64(file.status.st_size), hasJournal: hasJournal)

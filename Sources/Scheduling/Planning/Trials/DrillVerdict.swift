@@ -36,6 +36,8 @@ struct DrillVerdict {
     var command = Command.notRun
     /// Whether a health check depends on the restored data.
     var isChecked = false
+    /// A component that has started beside its restored dump. Its health check passes on an empty database too.
+    var unloadedDump: String?
     /// A rehearsal is about the release, so the sizes only give it notes.
     var isRehearsal = false
 
@@ -80,7 +82,13 @@ struct DrillVerdict {
             guard isRehearsal else { return (TrialProblem(.emptyBackup, text), notes) }
             notes.append(text)
         }
+        if let unloadedDump { return (Self.noCheck(ofDumpOf: unloadedDump, isRehearsal: isRehearsal), notes) }
         return (isChecked ? nil : Self.noCheck(isRehearsal: isRehearsal), notes)
+    }
+
+    static func noCheck(ofDumpOf component: String, isRehearsal: Bool) -> TrialProblem {
+        let fix = isRehearsal ? "back up that volume too" : "give the drill a command that loads and tests it"
+        return TrialProblem(.noCheck, "\(component) started on an empty volume, and not on its dump; \(fix)")
     }
 
     static func noCheck(isRehearsal: Bool) -> TrialProblem {

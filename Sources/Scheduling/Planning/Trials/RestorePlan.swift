@@ -15,6 +15,8 @@ struct RestorePlan {
     private(set) var gaps: [String] = []
     /// The volumes that begin empty, as `COMPONENT:VOLUME`.
     private(set) var emptyVolumes: [String] = []
+    /// The components whose backup is a dump beside a volume that begins empty.
+    private(set) var unloadedDumps: [String] = []
 
     /// The source of each of the original's volumes that is restored, with its size.
     private var sources: [VolumeRecord.ID: (source: VolumeSeed.Source, bytes: Int64)] = [:]
@@ -119,13 +121,26 @@ struct RestorePlan {
     ) {
         // A backup's command writes these anew each time.
         let scratch = Set(original.components.flatMap(\.backedUpVolumes).compactMap(\.copy))
-        for id in component.volumeIDs(of: instance) where sources[id] == nil && !scratch.contains(id.name) {
+        let all: [VolumeRecord.ID] = component.volumeIDs(of: instance)
+        let empty: [VolumeRecord.ID] = all.filter { sources[$0] == nil && !scratch.contains($0.name) }
+        for id in empty {
             let label = "\(id.instance.component):\(id.name)"
             if !emptyVolumes.contains(label) { emptyVolumes.append(label) }
         }
         if component.isPlainDatabase, original.saver(of: component) == nil {
             gaps.append("the database \(original.name).\(component.name) has no backup; see docs/operate/backups.md")
+            return
         }
+        // The official images of PostgreSQL and MySQL load the files of this folder into a new database.
+        let loadsDump = (component.volumes ?? []).contains { $0.path == "/docker-entrypoint-initdb.d" }
+        guard !empty.isEmpty, empty.count < all.count, !loadsDump else { return }
+        let lacksDatabase = empty.contains { $0.name == component.databaseVolume }
+        let isDumped = component.backup?.before != nil && component.backedUpVolumes.allSatisfy { $0.copy == nil }
+        if lacksDatabase || isDumped { unloadedDumps.append(component.name) }
+        guard lacksDatabase else { return }
+        gaps.append(
+            "the backup of \(original.name).\(component.name) lacks the database's own volume, so its copy is empty; "
+                + "docs/reference/volumes.md shows how to save that")
     }
 }
 

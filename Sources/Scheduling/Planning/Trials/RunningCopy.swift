@@ -19,6 +19,8 @@ struct RunningCopy {
     /// A registry or a bucket may be unreachable for a while.
     private static let waitingMilliseconds: Int64 = 300_000
     private static let mostFailures = 3
+    /// Docker's default check needs this long to call a container unhealthy. No longer wait is made for any check.
+    private static let longestNoticeMilliseconds: Int64 = 120_000
 
     let name: String
     let record: Trial.Copy
@@ -50,11 +52,29 @@ struct RunningCopy {
 
     var troubles: [Trouble] {
         let found = holdings.compactMap { trouble(of: $0) }
-        guard found.isEmpty, let state, state.state == .preerror || state.state == .posterror else { return found }
+        // The fault of an instance has been judged above.
+        guard found.isEmpty, holdings.allSatisfy({ $0.fault == nil }), let state,
+            state.state == .preerror || state.state == .posterror
+        else { return found }
         let text = Cause.of(state.reason, stored: state.cause)?.fact ?? "it cannot run"
         return [
             Trouble(instance: nil, text: text, lastLines: nil, patienceMilliseconds: Self.shortestPatienceMilliseconds)
         ]
+    }
+
+    /// Whether an instance still restores its data, or starts on it. The others may fail for lack of it.
+    var isStartingOnData: Bool {
+        let seeded = seededComponents
+        return holdings.contains { (holding: Holding) -> Bool in
+            guard seeded.contains(holding.instance.component), holding.assignment.run else { return false }
+            return !holding.isSatisfied && trouble(of: holding) == nil
+        }
+    }
+
+    /// The components that begin with restored data.
+    private var seededComponents: Set<String> {
+        let seeds: [String: VolumeSeed] = view.ownership?.value?.trial?.seeds ?? [:]
+        return Set(seeds.keys.compactMap { InstanceID($0)?.component })
     }
 
     /// Returns the end of the log of an instance's last failed run, if that has ended after a time.
@@ -64,17 +84,44 @@ struct RunningCopy {
         return view.holdings(of: instance).last?.latest?.lastEnd?.lastLines ?? fromEvent
     }
 
-    /// Whether a component has a health check, of its own or of its image.
+    /// Whether a component counts as running only after a health check, of its own or of its image.
+    ///
+    /// A job completes without passing one, and so does a worker that has its web server's image.
     func hasCheck(_ component: ComponentSpecification) -> Bool {
-        guard component.count > 0 else { return false }
         let first = InstanceID(assembly: name, component: component.name, index: 0)
-        return component.health != nil || sighting.imageChecks?.contains(first) == true
+        guard let holding = view.holdings(of: first).last, !holding.isJob, !holding.isCompleted else { return false }
+        if component.health != nil { return true }
+        return holding.assignment.doubtsImageCheck != true && sighting.imageChecks?.contains(first) == true
+    }
+
+    /// Whether a health check tests the present revision. That of an unchanged database passes on any schema.
+    var checksRelease: Bool {
+        let services: [Holding] = holdings.filter { !$0.isJob && !$0.isCompleted }
+        let replaced: [Holding] = services.filter { $0.notes.introduced == specification.revisionNumber }
+        guard replaced.isEmpty else { return replaced.contains { hasCheck($0.component) } }
+        let seeded = seededComponents
+        return services.contains { (service: Holding) -> Bool in
+            let isStore = seeded.contains(service.instance.component) && service.component.prerequisites.isEmpty
+            return !isStore && hasCheck(service.component)
+        }
+    }
+
+    /// The time in which the services that the present revision has left running would notice a harmful migration.
+    var noticeMilliseconds: Int64 {
+        var longest: Int64 = 0
+        for holding in holdings where holding.notes.introduced != specification.revisionNumber {
+            guard hasCheck(holding.component) else { continue }
+            guard let check = holding.component.health else { return Self.longestNoticeMilliseconds }
+            let interval: Int64 = min(check.intervalMilliseconds, Self.longestNoticeMilliseconds)
+            longest = max(longest, interval * Int64(min(check.threshold, 1_000) + 1))
+        }
+        return min(longest, Self.longestNoticeMilliseconds)
     }
 
     /// Whether a health check depends on each component that has restored data. Without such data, any check counts.
     func isChecked(as content: AssemblySpecification) -> Bool {
         let checked = content.components.filter { hasCheck($0) }
-        let seeded = Set((view.ownership?.value?.trial?.seeds ?? [:]).keys.compactMap { InstanceID($0)?.component })
+        let seeded = seededComponents
         for component in content.components where seeded.contains(component.name) {
             let sharers = Set(content.volumeGroup(of: component).map(\.name) + [component.name])
             let isCovered = checked.contains { sharers.contains($0.name) || $0.prerequisites.contains(component.name) }
@@ -105,6 +152,17 @@ struct RunningCopy {
         return found
     }
 
+    /// Whether another instance has begun to run on its restored data after a time of the copy's node.
+    private func hasDataCome(after time: Timestamp, beside own: Holding) -> Bool {
+        let seeded = seededComponents
+        return holdings.contains { (other: Holding) -> Bool in
+            guard other.instance != own.instance, seeded.contains(other.instance.component), other.isSatisfied,
+                let since = other.report?.since
+            else { return false }
+            return since > time
+        }
+    }
+
     private func trouble(of holding: Holding) -> Trouble? {
         guard let report = holding.report, !holding.isSatisfied else { return nil }
         let detail: String = report.reason ?? report.lastEnd?.text ?? "it gives no reason"
@@ -112,9 +170,14 @@ struct RunningCopy {
         var patience = Self.shortestPatienceMilliseconds
         if report.state == .failed {
             text = "has failed: \(detail)"
-        } else if report.failures ?? 0 >= Self.mostFailures {
-            text = "keeps crashing: \(report.lastEnd?.text ?? detail)"
+        } else if let end = report.lastEnd, report.failures ?? 0 >= Self.mostFailures,
+            !hasDataCome(after: end.time, beside: holding)
+        {
+            // Failed preparations are among the failures too, and have no end.
+            text = "keeps crashing: \(end.text)"
         } else if let answer = report.unhealthy {
+            // A large restore outlasts the check's grace, and one that fails ends its run.
+            if holding.component.hasArchive { return nil }
             text = "is unhealthy: \(answer)"
             patience = Self.unhealthyMilliseconds
         } else if report.state == .waiting {

@@ -31,6 +31,7 @@ extension TrialPlanning {
         var step = makeStep { record in
             record.copies[index].isLaunched = true
             record.copies[index].measures = part.record.measures
+            record.copies[index].unloadedDumps = part.data.unloadedDumps.isEmpty ? nil : part.data.unloadedDumps
             record.findings = summary
         }
         let name = trial.name(of: copy)

@@ -38,12 +38,17 @@ extension TrialPlanning {
             return end(with: TrialProblem.changed(trial.assembly))
         }
         if own.isSettled {
-            // The old release may have other checks, so the new one's are judged now.
-            summary.problem = own.isChecked(as: own.specification) ? nil : DrillVerdict.noCheck(isRehearsal: true)
-            var step = enter(.rollingBack) { $0.findings = summary }
-            let content = earlier.trialCopy(in: trial.id, archive: own.specification.laterArchiveUse)
-            revise(own, to: content, restores: updated - 1, in: &step)
-            return step
+            // An update settles without the services that it has left running, and a migration may have broken them.
+            switch course(of: [own], steadyFor: own.noticeMilliseconds) {
+            case .open(let step): return step
+            case .running: return beginRollback(of: own, to: earlier, findings: summary)
+            case .failed:
+                let trouble = own.troubles.first
+                let text = "after the update, \(trouble?.text ?? "it does not run")"
+                let problem = makeProblem(
+                    .updateFailed, text, of: own, instance: trouble?.instance, lastLines: trouble?.lastLines)
+                return end(with: problem, findings: summary)
+            }
         }
         let isStuck = own.state?.isRolloutStuck == true
         let failingSince: Timestamp? = isStuck ? trial.failingSince ?? now : nil
@@ -61,15 +66,31 @@ extension TrialPlanning {
         return endFailedUpdate(of: own, cause ?? Cause(text: "the update is stuck"), findings: summary)
     }
 
+    private func beginRollback(of own: RunningCopy, to earlier: AssemblySpecification, findings found: TrialSummary)
+        -> Step
+    {
+        var summary = found
+        // The old release may have other checks, so the new one's are judged now.
+        if let unloadedDump {
+            summary.problem = DrillVerdict.noCheck(ofDumpOf: unloadedDump, isRehearsal: true)
+        } else if !own.isChecked(as: own.specification) {
+            summary.problem = DrillVerdict.noCheck(isRehearsal: true)
+        } else if !own.checksRelease {
+            summary.problem = TrialProblem(.noCheck, "no health check tests the new release; give its server one")
+        }
+        var step = enter(.rollingBack) { $0.findings = summary }
+        let content = earlier.trialCopy(in: trial.id, archive: own.specification.laterArchiveUse)
+        revise(own, to: content, restores: own.specification.revisionNumber - 1, in: &step)
+        return step
+    }
+
     mutating func awaitRollback() -> Step? {
         guard let own = ownCopy else { return nil }
         if let cause = own.failedUpdate { return endRehearsal(rollback: .unhealthy, because: cause.fact) }
         switch course(of: [own], steadyFor: Self.steadyMilliseconds) {
         case .open(let step): return step
         case .failed: return endRehearsal(rollback: .unhealthy, because: own.troubles.first?.text)
-        case .running:
-            let hasCheck = own.specification.components.contains { own.hasCheck($0) }
-            return endRehearsal(rollback: hasCheck ? .healthy : .unknown)
+        case .running: return endRehearsal(rollback: own.checksRelease ? .healthy : .unknown)
         }
     }
 

@@ -31,6 +31,14 @@ extension TrialPlanning {
 
     var ownCopy: RunningCopy? { runningCopies.first { $0.record.original == trial.assembly } }
 
+    /// The first component, as `ASSEMBLY.COMPONENT`, that runs beside its restored dump and not on it.
+    var unloadedDump: String? {
+        for copy in trial.copies where copy.organisation == trial.organisation {
+            if let component = copy.unloadedDumps?.first { return "\(copy.original).\(component)" }
+        }
+        return nil
+    }
+
     /// The command of a drill: its own, or else that of the assembly's settings.
     var command: DrillCommand? {
         guard trial.purpose == .drill else { return nil }
@@ -67,7 +75,9 @@ extension TrialPlanning {
     }
 
     mutating func course(of copies: [RunningCopy], steadyFor milliseconds: Int64) -> Course {
-        let patience: Int64? = copies.flatMap(\.troubles).map(\.patienceMilliseconds).min()
+        let awaitsData = trial.phase == .starting && copies.contains(where: \.isStartingOnData)
+        let troubles: [RunningCopy.Trouble] = awaitsData ? [] : copies.flatMap(\.troubles)
+        let patience: Int64? = troubles.map(\.patienceMilliseconds).min()
         let isRunning = patience == nil && copies.allSatisfy { $0.isRunning && !$0.isRestoring }
         let failingSince: Timestamp? = patience == nil ? nil : trial.failingSince ?? now
         let runningSince: Timestamp? = isRunning ? trial.runningSince ?? now : nil
@@ -171,6 +181,7 @@ extension TrialPlanning {
         verdict.volumes = copies.filter { $0.record.organisation == trial.organisation }.flatMap(\.restoredVolumes)
         verdict.hasArchive = copies.contains { $0.specification.components.contains(where: \.startsFromArchive) }
         verdict.isRehearsal = trial.purpose == .rehearsal
+        verdict.unloadedDump = unloadedDump
         if let own = copies.last { verdict.isChecked = own.isChecked(as: own.specification) }
         return verdict
     }

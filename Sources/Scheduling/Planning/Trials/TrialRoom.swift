@@ -75,7 +75,10 @@ struct TrialRoom {
         let occupied = Set(original)
         var best: (rank: (Int, Int64), node: String)?
         var obstacles: [(node: String, obstacle: Obstacle)] = []
+        // A worker gives its repositories to voters, and to no other worker.
+        let workers: [String] = scope.repositoryNodes.filter { !view.admissions.isTrusted($0) }.sorted()
         for (name, stored) in view.nodes.inOrder where view.alive[name] != nil {
+            guard view.admissions.isTrusted(name) || workers.allSatisfy({ $0 == name }) else { continue }
             guard let record = stored.value.map({ view.admissions.checked($0, of: name) }) else { continue }
             let used = usage(on: name, beside: others).asResources
             if let found = obstacle(at: record, named: name) ?? needs.obstacle(at: record, used: used) {
@@ -93,8 +96,9 @@ struct TrialRoom {
         let first = InstanceID(assembly: trial.assembly, component: components.first?.name ?? "", index: 0)
         let groups = Placement.Refusal(first, obstacles, isPinned: false).cause.causes ?? []
         let facts: [String] = groups.map { "\($0.count ?? 1) \($0.fact)" }
-        return .refused(
-            obstacles.isEmpty ? "no node is up" : "no node takes the copy: " + facts.joined(separator: ", "))
+        var reason = obstacles.isEmpty ? "no node is up" : "no node takes the copy: " + facts.joined(separator: ", ")
+        if let worker = workers.first { reason += "; only voters and \(worker) itself can read the backups there" }
+        return .refused(reason)
     }
 
     private func obstacle(at record: NodeRecord, named name: String) -> Obstacle? {

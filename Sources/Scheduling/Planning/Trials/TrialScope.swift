@@ -59,6 +59,12 @@ struct TrialScope {
     /// The time of the oldest backup that is restored.
     var backupTime: Timestamp? { parts.compactMap(\.data.backupTime).min() }
 
+    /// The nodes that hold the repositories which are restored.
+    var repositoryNodes: Set<String> {
+        let seeds: [VolumeSeed] = parts.flatMap { Array($0.data.seeds.values) }
+        return Set(seeds.flatMap(\.sources).compactMap { $0.backup?.holder })
+    }
+
     /// The components that may run in the copies, in either revision.
     var components: [ComponentSpecification] {
         let all: [ComponentSpecification] = parts.flatMap(\.specification.components) + (rehearsed?.components ?? [])

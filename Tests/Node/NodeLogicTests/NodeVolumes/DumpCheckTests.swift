@@ -18,6 +18,16 @@ import Testing
         return bytes
     }
 
+    @Test func aDumpWithoutContentIsFoundByItsName() {
+        let nothingPacked: [UInt8] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0]
+        var packed = nothingPacked
+        packed[16] = 1
+        #expect(DumpCheck.isEmptyDump(named: "shop.sql", tail: [], length: 0))
+        #expect(DumpCheck.isEmptyDump(named: "shop.sql.gz", tail: nothingPacked, length: 20))
+        #expect(!DumpCheck.isEmptyDump(named: "shop.sql.gz", tail: packed, length: 20))
+        #expect(!DumpCheck.isEmptyDump(named: "shop.lock", tail: [], length: 0))
+    }
+
     @Test(arguments: [
         ["--\n-- PostgreSQL database dump\n--\n", "--\n-- PostgreSQL database dump complete\n--\n\n\\unrestrict a\n"],
         ["--\n-- PostgreSQL database cluster dump\n--\n", "--\n-- PostgreSQL database cluster dump complete\n--\n"],

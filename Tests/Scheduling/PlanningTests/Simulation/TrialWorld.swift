@@ -88,12 +88,19 @@ struct TrialWorld {
 
     // MARK: People
 
-    /// Lists one backup in the record of the shop's volume.
-    mutating func backUp() {
+    /// Changes the shop, and waits until that has settled.
+    mutating func reviseShop(_ change: (inout AssemblySpecification) -> Void) {
+        cluster.revise("shop", .update, restoring: nil, change)
+        let number = specification("shop")?.revisionNumber
+        run { $0.cluster.state("shop")?.settledRevision == number }
+    }
+
+    /// Lists one backup in the record of a volume of the shop.
+    mutating func backUp(volume: String = "data", to place: String = BackupSpecification.offsite) {
         let time = Timestamp(milliseconds: 0)
-        for key in cluster.store.keys(Keys.volumes) where key.hasSuffix("/shop.db.0:data") {
+        for key in cluster.store.keys(Keys.volumes) where key.hasSuffix("/shop.db.0:\(volume)") {
             guard var record = cluster.store.value(key, VolumeRecord.self) else { continue }
-            var status = BackupStatus(repository: BackupSpecification.offsite, since: time)
+            var status = BackupStatus(repository: place, since: time)
             status.listedAt = time
             status.snapshots = [BackupStatus.Snapshot(id: "abc", time: time)]
             status.measure = BackupMeasure(time: time, saved: savedSize)
@@ -113,11 +120,12 @@ struct TrialWorld {
 
     /// Orders a rehearsal of a release that changes the migration and the server.
     @discardableResult
-    mutating func rehearse(migration: String = "run", keeps: Bool = false) -> TrialID {
+    mutating func rehearse(migration: String = "run", keeps: Bool = false, changesServer: Bool = true) -> TrialID {
         var order = makeOrder(.rehearsal, keeps: keeps)
-        var next = AssemblySpecification(name: "shop", components: Self.shop)
+        var next = AssemblySpecification(name: "shop", components: specification("shop")?.components ?? Self.shop)
         next.components[1].command = migration
-        for index in 1...2 { next.components[index].arguments = ["2"] }
+        next.components[1].arguments = ["2"]
+        if changesServer { next.components[2].arguments = ["2"] }
         order.revision = specification("shop")?.revisionNumber
         cluster.store.put([(order.id.key, order.json), (order.id.revisionKey(of: "shop"), next.json)])
         return order.id
