@@ -41,9 +41,11 @@ extension Launches {
         let intent = try await readIntent(request, call)
         let grant = intent.grant
         return try await perform(grant, secrets: intent.secrets) { store in
-            try await forbidding {
+            var planned: DeploymentPlan = try await forbidding {
                 try await store.planDeployment(intent.order, of: grant.name, in: grant.organisation)
             }
+            planned.plan?.warnings += intent.reading?.warnings ?? []
+            return planned
         }
     }
 
