@@ -20,11 +20,14 @@ let foreign: [String: (product: String, package: String)] = [
 extension Target {
     static func library(
         _ name: String, at path: String? = nil, imports: String = "", links: [String] = [], exclude: [String] = [],
-        embedding files: [String] = [], settings: [SwiftSetting] = []
+        embedding files: [String] = [], settings: [SwiftSetting] = [], linking: [LinkerSetting]? = nil
     ) -> Target {
         let resources = files.isEmpty ? nil : files.map(Resource.embedInCode)
-        return Target.target(name: name, path: path, exclude: exclude, resources: resources, swiftSettings: settings)
-            .importing(imports, links: links)
+        return Target.target(
+            name: name, path: path, exclude: exclude, resources: resources, swiftSettings: settings,
+            linkerSettings: linking
+        )
+        .importing(imports, links: links)
     }
 
     static func program(
@@ -84,6 +87,9 @@ let staticSwift: [LinkerSetting] = [
 /// Each release of Debian has another RocksDB, so one set of packages must bring its own (docs/decisions/107-one-set-of-packages.md).
 let rocksDB: [LinkerSetting] = [":librocksdb.a", "snappy", "lz4", "zstd", "bz2", "z"].map { .linkedLibrary($0) }
 
+/// It is linked into the gateway, so that an upgrade needs no further package.
+let qrCodes: [LinkerSetting] = [.linkedLibrary(":libqrcodegen.a")]
+
 let package = Package(
     name: "gulp",
     products: [
@@ -141,6 +147,7 @@ addWing(
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         .target(name: "COpenSSLStart", linkerSettings: [.linkedLibrary("crypto")]),
         .systemLibrary(name: "CPostgres", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
+        .systemLibrary(name: "CQRCode"),
         .systemLibrary(name: "CResolver"),
         .systemLibrary(name: "CRocksDB"),
         .target(
@@ -166,6 +173,7 @@ addWing(
         .library("StandardLog", imports: "CZlib Logging Waiting"),
         .library("TextForms"),
         .library("Waiting", imports: "Logging Retry"),
+        .library("WebSignatures", imports: "COpenSSL"),
         .tests(
             "SharedTests",
             imports: """
@@ -194,6 +202,7 @@ addWing(
         .library("EtcdAPI", imports: "SwiftProtobuf", exclude: ["Protos"]),
         .library(
             "GRPC", imports: "CNghttp2 CZlib Digests HostPort NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix TLS"),
+        .library("OpenID", imports: "Digests HostPort NIOCore NIOHTTP1 TLS Waiting WebClient WebSignatures"),
         .library("StatusPages", imports: "GRPC NIOCore NIOPosix Prometheus TLS"),
         .library("TLS", imports: "AtomicFiles COpenSSL Certificates Logging NIOConcurrencyHelpers NIOCore Waiting"),
         .library("WebClient", imports: "HostPort NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix TLS"),
@@ -238,14 +247,16 @@ addWing(
 addWing(
     "Member",
     [
-        .library("GulpdFlags", imports: "HostPort Logins MemberIdentity Release StandardLog TLS TextForms Trust Yams"),
-        .library("Logins", imports: "CCrypt COpenSSL Digests", settings: hot),
+        .library(
+            "GulpdFlags", imports: "HostPort MemberIdentity Release StandardLog TLS TextForms Trust WebSignatures Yams"),
+        .library("Logins", imports: "CCrypt COpenSSL Digests WebSignatures", settings: hot),
         .library("MemberIdentity", imports: "Certificates Digests HostPort Raft"),
         .library(
             "MemberRuntime",
             imports: """
                 ByteCoding CLinux EtcdAPI GRPC GulpdFlags HostPort Logging Logins MemberIdentity
                 NIOConcurrencyHelpers NIOCore NIOPosix Prometheus Raft Replica Snapshots Storage TLS Transport Trust
+                WebSignatures
                 """, settings: hot),
         .library("Snapshots", imports: "ByteCoding Certificates Digests MemberIdentity Replica Storage Store Trust"),
         .library(
@@ -257,7 +268,7 @@ addWing(
             "MemberLogicTests",
             imports: """
                 ByteCoding CRocksDBChecksum EtcdAPI FuzzTargets GRPC GulpdFlags HostPort Logins MemberIdentity MemberRuntime
-                NIOCore Raft Replica SeededRandom StandardLog Storage Store TLS TestFiles
+                NIOCore Raft Replica SeededRandom StandardLog Storage Store TLS TestFiles WebSignatures
                 """, links: ["storage-reader"]),
         .tests(
             "MemberTests",
@@ -562,9 +573,9 @@ addWing(
         .library(
             "Accounts",
             imports: """
-                AccountModel AssemblySources Bundles ByteCoding CArgon2 CPostgres CloudModel Controllers
-                EmbeddedFiles EtcdClient GRDB LaunchModel Logging REST Refusals Retry Trust Waiting
-                """),
+                AccountModel AssemblySources Bundles ByteCoding CArgon2 CPostgres CQRCode CloudModel Controllers
+                EmbeddedFiles EtcdClient GRDB LaunchModel Logging OpenID REST Refusals Retry Shares Trust Waiting
+                """, linking: qrCodes),
         .library(
             "Analytics",
             imports: """
@@ -734,8 +745,8 @@ package.targets += [
     .library(
         "FuzzTargets", at: "Tests/Fuzz/Targets",
         imports: """
-            Bundles COpenSSL Certificates EtcdAPI GRPC Logging Logins MemberRuntime NIOCore NIOEmbedded Raft Replica
-            SeededRandom Server Storage Store SwiftProtobuf TLS Transport Trust V2API
+            Bundles COpenSSL Certificates EtcdAPI GRPC Logging Logins MemberRuntime NIOCore NIOEmbedded OpenID Raft Replica
+            SeededRandom Server Storage Store SwiftProtobuf TLS Transport Trust V2API WebSignatures
             """),
     .program("fuzz", at: "Tests/Fuzz/Program", imports: "FuzzTargets"),
     .tests("FuzzTests", at: "Tests/Fuzz/Tests", imports: "FuzzTargets"),

@@ -1,5 +1,5 @@
-import Logins
 import TextForms
+import WebSignatures
 
 /// How a member hashes passwords and issues tokens. See docs/operate/logins.md.
 public struct LoginSettings: Hashable, Sendable {

@@ -1,4 +1,5 @@
 import Foundation
+import WebSignatures
 
 /// Issues and verifies JSON Web Tokens (RFC 7519) with etcd's claims: `username`, `revision` and `exp`.
 package struct WebTokens: Sendable {
@@ -67,21 +68,5 @@ package struct WebTokens: Sendable {
 
     private static func seconds(_ time: Double) -> Int64 {
         Int64(exactly: time.rounded(.down)) ?? (time > 0 ? .max : 0)
-    }
-}
-
-/// Base64 with the alphabet for URLs and without padding (RFC 7515, appendix C).
-enum Base64URL {
-    static func text(_ bytes: [UInt8]) -> String {
-        Data(bytes).base64EncodedString().replacing("+", with: "-").replacing("/", with: "_").replacing("=", with: "")
-    }
-
-    /// Returns nil unless `text` is the one spelling of its bytes.
-    static func bytes(_ text: ArraySlice<UInt8>) -> [UInt8]? {
-        let standard = String(decoding: text, as: UTF8.self).replacing("-", with: "+").replacing("_", with: "/")
-        let padding = String(repeating: "=", count: (4 - text.count % 4) % 4)
-        guard let bytes = Data(base64Encoded: standard + padding).map(Array.init) else { return nil }
-        // Foundation also accepts the other alphabet, padding, and stray bits in the last character.
-        return Self.text(bytes).utf8.elementsEqual(text) ? bytes : nil
     }
 }

@@ -1,5 +1,6 @@
 internal import COpenSSL
 import Logins
+import WebSignatures
 
 /// The parsers of tokens. Strangers choose a whole token; only the key's holder chooses a JWT's header and claims.
 extension FuzzTarget {

@@ -2,6 +2,7 @@ import Foundation
 import Logging
 import Logins
 import Storage
+import WebSignatures
 
 /// A member's means to check passwords and tokens. All event loops share it.
 package struct Authenticator: Sendable {

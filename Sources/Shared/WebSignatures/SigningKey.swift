@@ -11,7 +11,7 @@ package struct SigningKeyError: Error, CustomStringConvertible {
 ///
 /// It is `Sendable` because it never changes, and OpenSSL lets threads share a key that they only use.
 package final class SigningKey: @unchecked Sendable {
-    let method: SigningMethod
+    package let method: SigningMethod
     /// The secret of an HMAC; empty for the other methods.
     private let secret: [UInt8]
     private let key: OpaquePointer?
@@ -95,7 +95,7 @@ package final class SigningKey: @unchecked Sendable {
     // MARK: Signatures
 
     /// Returns the signature in the form of RFC 7518, or nil without a private key.
-    func sign(_ message: [UInt8]) -> [UInt8]? {
+    package func sign(_ message: [UInt8]) -> [UInt8]? {
         guard canSign else { return nil }
         guard let key else { return authenticationCode(of: message) }
         var length = Int(EVP_PKEY_get_size(key))
@@ -108,7 +108,8 @@ package final class SigningKey: @unchecked Sendable {
         return Self.joinedNumbers(ofDER: signature, width: (bits + 7) / 8)
     }
 
-    func verify(_ signature: [UInt8], of message: [UInt8]) -> Bool {
+    /// Whether a signature in the form of RFC 7518 is this key's.
+    package func verify(_ signature: [UInt8], of message: [UInt8]) -> Bool {
         guard key != nil else {
             guard let code = authenticationCode(of: message), code.count == signature.count else { return false }
             return CRYPTO_memcmp(code, signature, code.count) == 0
