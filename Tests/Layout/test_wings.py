@@ -34,6 +34,7 @@ ALONE = {
     "ComposeFile": "it decides, and AssemblySources reads the disk",
     "DoorCore": "it decides, and the door acts",
     "NodeNetwork": "the tunnel and the walls must not reach into the agent's loop, and need none of the other parts",
+    "OpenID": "it parses a provider's bytes, and the fuzzer must reach it without the gateway's databases",
     "TOSCA": "it decides, and AssemblySources reads the disk",
     "TOSCAMapping": "it decides, and AssemblySources reads the disk",
 }

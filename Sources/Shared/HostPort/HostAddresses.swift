@@ -16,6 +16,11 @@ package enum HostAddresses {
         "169.254.0.23",  // Tencent
     ]
 
+    /// The networks that no call of the platform may reach. Link-local addresses have most metadata services, and an
+    /// unspecified address means this machine.
+    package static let metadataNetworks: [IPNetwork] =
+        (ofCloudMetadata + ["169.254.0.0/16", "fe80::/10", "0.0.0.0/8", "::"]).compactMap { IPNetwork($0) }
+
     /// Asks the system's resolver, which blocks. Returns no addresses for a name that has none, and nil if no name server
     /// has answered.
     package static func resolve(_ host: String) -> [String]? {

@@ -13,8 +13,11 @@ public struct FuzzTarget: Sendable, CustomStringConvertible {
 
     public var description: String { name }
 
-    public static let all =
-        clientPort + peerPort + replicated + stored + tokens + identities + transportSecurity + v2 + savedImages
+    private static let groups: [[FuzzTarget]] = [
+        clientPort, peerPort, replicated, stored, tokens, identities, transportSecurity, v2, savedImages, signOn,
+    ]
+
+    public static let all: [FuzzTarget] = groups.flatMap { $0 }
 }
 
 /// A promise that does not hold.

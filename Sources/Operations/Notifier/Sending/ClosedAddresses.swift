@@ -13,9 +13,6 @@ struct OwnPlaces: Sendable {
 
 /// The addresses that a channel may not reach. It finds out whose an address is, and `Reach` decides.
 struct ClosedAddresses: Sendable {
-    /// Link-local addresses have most metadata services, and an unspecified address means this machine.
-    private static let metadata = (HostAddresses.ofCloudMetadata + ["169.254.0.0/16", "fe80::/10", "0.0.0.0/8", "::"])
-        .compactMap(IPNetwork.init)
     /// The last two ranges are IPv4 addresses in disguise.
     private static let loopback = ["127.0.0.0/8", "::1", "64:ff9b::/96", "::/96"]
     /// Public receivers use these, so a worker must not close them by claiming a receiver's address.
@@ -61,7 +58,7 @@ struct ClosedAddresses: Sendable {
 
     private func destination(of address: String) -> Reach.Destination {
         func isIn(_ networks: [IPNetwork]) -> Bool { networks.contains { $0.contains(address) } }
-        if isIn(Self.metadata) { return .metadata }
+        if isIn(HostAddresses.metadataNetworks) { return .metadata }
         if isIn(open) { return .outside }
         if isIn(machines) { return .machine }
         return isIn(components) ? .otherOrganisation : .outside

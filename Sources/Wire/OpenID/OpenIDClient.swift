@@ -1,0 +1,196 @@
+import Foundation
+import HostPort
+import NIOCore
+import NIOHTTP1
+import TLS
+import Waiting
+import WebClient
+
+/// A client that is registered at a provider. Its calls throw ``OpenIDError`` or `CancellationError`.
+///
+/// It follows no redirect, and calls no metadata address.
+package struct OpenIDClient: Sendable {
+    private typealias Form = [(name: String, value: String)]
+
+    private struct TokenAnswer: Decodable {
+        enum CodingKeys: String, CodingKey {
+            case idToken = "id_token"
+            case error
+        }
+
+        var idToken: String?
+        var error: String?
+    }
+
+    private static let wrongClient = OpenIDError.provider(
+        "the provider refuses the client's id or secret; copy both again", field: "clientSecret")
+
+    private let id: String
+    private let secret: String
+    private let redirectURL: String
+    private let authority: String?
+    private let web: WebClient
+
+    /// - Parameters:
+    ///   - authority: the certificates to trust, as PEM; nil for those of the system.
+    ///   - environment: names the proxy.
+    package init(id: String, secret: String, redirectURL: String, authority: String?, environment: [String: String]) {
+        self.id = id
+        self.secret = secret
+        self.redirectURL = redirectURL
+        self.authority = authority
+        var web = WebClient(proxies: ProxyRules(environment: environment), connectTimeout: .seconds(5)) {
+            if let authority { return try TLSClient(authoritiesPEM: authority) }
+            return try TLSClient()
+        }
+        web.isClosed = { (address: String) -> Bool in
+            !IPNetwork.isAddress(address) || HostAddresses.metadataNetworks.contains { $0.contains(address) }
+        }
+        self.web = web
+    }
+
+    /// Reads a provider's settings and keys, and tries the client secret. Only a sign-on can try the redirect URL.
+    package func examine(issuer: String) async throws -> ProviderMetadata {
+        guard WebURL(redirectURL) != nil, !redirectURL.contains("#"), !redirectURL.contains("?") else {
+            throw OpenIDError.provider(
+                "give the page's address without a query, such as https://megam.example.org/", field: "redirectURL")
+        }
+        if let authority, (try? TLSClient(authoritiesPEM: authority)) == nil {
+            throw OpenIDError.provider("give certificates as PEM", field: "authority")
+        }
+        let document = try await fetch(ProviderMetadata.documentURL(of: issuer))
+        let metadata = try ProviderMetadata(json: document, of: issuer)
+        _ = try await keys(at: metadata)
+        // A provider refuses these grants in any case, but says whether it knows the client. Gitea says it only for the second.
+        _ = try await askForToken(codeGrant("examination", verifier: String(repeating: "a", count: 43)), at: metadata)
+        let refresh: Form = [("grant_type", "refresh_token"), ("refresh_token", "examination")]
+        _ = try await askForToken(refresh, at: metadata, isAllowedGrant: false)
+        return metadata
+    }
+
+    /// Returns the address to which the browser goes.
+    ///
+    /// - Parameter scopes: those beside `openid`, `email` and `profile`.
+    package func authorizationURL(for request: SignOnRequest, scopes: [String], at provider: ProviderMetadata) -> String
+    {
+        var all = ["openid", "email", "profile"]
+        for scope in scopes where !all.contains(scope) { all.append(scope) }
+        let query: Form = [
+            ("response_type", "code"), ("client_id", id), ("redirect_uri", redirectURL),
+            ("scope", all.joined(separator: " ")), ("state", request.state), ("nonce", request.nonce),
+            ("code_challenge", request.challenge), ("code_challenge_method", "S256"),
+        ]
+        let endpoint = provider.authorizationEndpoint
+        let separator = endpoint.contains("?") ? "&" : "?"
+        return endpoint + separator + Self.encoded(query)
+    }
+
+    /// Exchanges a code for its ID token, and verifies that.
+    package func redeem(_ code: String, of request: SignOnRequest, at provider: ProviderMetadata) async throws
+        -> IDToken
+    {
+        let answer = try await askForToken(codeGrant(code, verifier: request.verifier), at: provider)
+        if let error = answer.error { throw OpenIDError.refused("the provider answers \(error.quotable) to the code") }
+        guard let token = answer.idToken else {
+            throw OpenIDError.provider("the provider sends no ID token; allow the client the scope openid")
+        }
+        // The keys are fetched each time, so a rotation holds at once. Only a code that the provider has accepted gets here.
+        let current = try await keys(at: provider)
+        let expected = IDToken.Expectation(
+            issuer: provider.issuer, clientID: id, nonce: request.nonce, nowSeconds: Date().timeIntervalSince1970)
+        return try IDToken(token, signedBy: current, expecting: expected)
+    }
+
+    private func keys(at provider: ProviderMetadata) async throws -> KeySet {
+        let json = try await fetch(provider.keysURL)
+        return try KeySet(json: json)
+    }
+
+    private func codeGrant(_ code: String, verifier: String) -> Form {
+        [
+            ("grant_type", "authorization_code"), ("code", code), ("redirect_uri", redirectURL),
+            ("code_verifier", verifier),
+        ]
+    }
+
+    /// - Parameter isAllowedGrant: false if the client may lack this kind of grant, so that a bare refusal says nothing.
+    private func askForToken(_ grant: Form, at provider: ProviderMetadata, isAllowedGrant: Bool = true) async throws
+        -> TokenAnswer
+    {
+        var form = grant
+        var headers: HTTPHeaders = ["Content-Type": "application/x-www-form-urlencoded"]
+        if provider.takesSecretInBody {
+            form.append(("client_id", id))
+            form.append(("client_secret", secret))
+        } else {
+            // RFC 6749, section 2.3.1.
+            let login = Data("\(Self.escaped(id)):\(Self.escaped(secret))".utf8)
+            headers.add(name: "Authorization", value: "Basic " + login.base64EncodedString())
+        }
+        let answer = try await send(.POST, to: provider.tokenEndpoint, headers: headers, body: Self.encoded(form))
+        let content = try? JSONDecoder().decode(TokenAnswer.self, from: Data(answer.body))
+        if content?.error == "invalid_client" { throw Self.wrongClient }
+        if !isAllowedGrant { return TokenAnswer() }
+        if answer.status == 401 { throw Self.wrongClient }
+        guard let content, answer.status == 200 || (answer.status / 100 == 4 && content.error != nil) else {
+            throw OpenIDError.provider(
+                "\(provider.tokenEndpoint.quotable) answers HTTP \(answer.status) without a token")
+        }
+        return content
+    }
+
+    private func fetch(_ address: String) async throws -> [UInt8] {
+        let answer = try await send(.GET, to: address, headers: [:], body: "")
+        guard answer.status == 200 else {
+            throw OpenIDError.provider("\(address.quotable) answers HTTP \(answer.status); check the issuer's URL")
+        }
+        return answer.body
+    }
+
+    private func send(_ method: HTTPMethod, to address: String, headers: HTTPHeaders, body: String) async throws
+        -> WebClient.Answer
+    {
+        guard let url = WebURL(address) else { throw OpenIDError.provider("\(address.quotable) is no URL") }
+        let host = url.host.quotable
+        do {
+            let answer: WebClient.Answer? = try await within(.seconds(8)) {
+                try await self.exchange(method, url, headers: headers, body: Array(body.utf8))
+            }
+            guard let answer else { throw WebClient.Failure.timedOut }
+            return answer
+        } catch WebClient.Failure.unreachable(let reason), WebClient.Failure.unacceptable(let reason) {
+            throw OpenIDError.provider("\(host) cannot be reached: \(reason)")
+        } catch WebClient.Failure.timedOut {
+            throw OpenIDError.provider("\(host) does not answer in time")
+        } catch let error as TLSError {
+            throw OpenIDError.provider("\(host): \(error); for a private certificate, give its authority")
+        } catch let error as ProxyError {
+            throw OpenIDError.provider("\(host): \(error)")
+        }
+    }
+
+    private func exchange(_ method: HTTPMethod, _ url: WebURL, headers: HTTPHeaders, body: [UInt8]) async throws
+        -> WebClient.Answer
+    {
+        var all = headers
+        all.add(name: "Accept", value: "application/json")
+        all.add(name: "User-Agent", value: "megam-gateway")
+        var answer = WebClient.Answer.empty
+        try await web.stream(
+            method, url, headers: all, body: body, patience: .seconds(8), onConnection: {},
+            receive: { piece in try answer.append(piece, limitMebibytes: 1) })
+        return answer
+    }
+
+    private static func encoded(_ form: Form) -> String {
+        var pairs: [String] = []
+        for (name, value) in form { pairs.append(name + "=" + escaped(value)) }
+        return pairs.joined(separator: "&")
+    }
+
+    /// Foundation leaves only ASCII unescaped, whatever else the set has.
+    private static func escaped(_ text: String) -> String {
+        let plain = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "-._~"))
+        return text.addingPercentEncoding(withAllowedCharacters: plain) ?? ""
+    }
+}
