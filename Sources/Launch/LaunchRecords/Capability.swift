@@ -126,7 +126,13 @@ public struct Capability: Hashable, Sendable {
     /// The agent can isolate a copy. Only an agent that is root in a secure cluster, with a packet filter that works, lists this.
     public static let trialWalls = Capability(name: "trial-walls", program: .agent)
 
+    /// The engine follows git sources, and deploys previews. Release 0.4 lacks this too.
+    public static let gitInEngine = Capability(name: "git", program: .engine)
+    /// The agent runs git, calls forges, and knows the builds and the walls of previews. Release 0.4 lacks this too.
+    public static let git = Capability(name: "git", program: .agent)
+
     private static let all = [
+        git, gitInEngine,
         trialCopies, trialCopiesInEngine,
         deployments, buildControl,
         archives, archivesInEngine, forwards, probes,

@@ -1,7 +1,7 @@
 /// A loop of the platform that works in the background. An incident opens when one keeps failing.
 package enum ControllerKind: String, Codable, Sendable, CaseIterable {
     // The leading engine's
-    case placement, policies, rollout, pools, clusters, certificates, incidents, subnets, deployments, trials
+    case placement, policies, rollout, pools, clusters, certificates, incidents, subnets, deployments, trials, git
     case volumeMoves = "volume-moves"
     case routePasswords = "route-passwords"
     case publicAddress = "public-address"
@@ -33,7 +33,7 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
     package var program: Program? {
         switch self {
         case .placement, .policies, .rollout, .pools, .clusters, .certificates, .incidents, .volumeMoves,
-            .routePasswords, .publicAddress, .subnets, .deployments, .trials:
+            .routePasswords, .publicAddress, .subnets, .deployments, .trials, .git:
             .engine
         case .maintenance, .names, .credentials, .queues, .bundles, .images, .containers, .offsiteBackups,
             .storeUploads, .doorStatus, .metadataFilter, .firewall, .trialWalls:
@@ -60,6 +60,7 @@ package enum ControllerKind: String, Codable, Sendable, CaseIterable {
         case .subnets: "give each node a subnet for its containers"
         case .deployments: "go on with a deployment"
         case .trials: "go on with a drill or a rehearsal"
+        case .git: "follow a git repository"
         case .maintenance: "follow the orders to upgrade or reboot"
         case .names: "install the names"
         case .credentials: "renew the credentials of a component"

@@ -21,6 +21,8 @@ public struct Permission: RawRepresentable, Codable, Hashable, Sendable, Compara
     /// A container may have power over its node: capabilities, devices, sysctls, the node's paths and the engine's socket.
     /// That includes ``containerEngine`` and ``metadata``.
     public static let privileged = Permission(rawValue: "privileged")
+    /// A preview may be built by a builder without a user namespace, whose root is the node's.
+    public static let previewBuilds = Permission(rawValue: "preview-builds")
 
     /// A process may run as this user, spelt as in its `user`.
     public static func user(_ name: String) -> Permission {
@@ -28,7 +30,7 @@ public struct Permission: RawRepresentable, Codable, Hashable, Sendable, Compara
     }
 
     /// All permissions but those of single users.
-    public static let fixed = [root, nodeFiles, outsideKeys, containerEngine, metadata, privileged]
+    public static let fixed = [root, nodeFiles, outsideKeys, containerEngine, metadata, privileged, previewBuilds]
 
     private static let userPrefix = "user:"
 

@@ -15,6 +15,10 @@ public struct LaunchStore: Sendable {
     package var holdsBack: (@Sendable (_ next: AssemblySpecification, _ current: AssemblySpecification) -> Bool)?
     /// Gets the logs of the builds.
     package var buildWatch: BuildWatch?
+    /// The commit that a new revision notes.
+    package var gitCommit: GitCommit?
+    /// A deployment is stored or superseded only while these hold, such as an engine's leadership.
+    package var conditions: [Transaction.Compare] = []
     package let caller: String?
     /// nil rather than false, so that records leave the field out.
     package let verified: Bool?

@@ -71,6 +71,7 @@ public struct RefusalCause: Codable, Hashable, Sendable {
         case host, route, certificate, registry
         case incident, channel, zone
         case deployment, setting, trial
+        case repository, preview
         case session, provider
         case sshKey = "ssh-key"
         case catalogueEntry = "catalogue-entry"

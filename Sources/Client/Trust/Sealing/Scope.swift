@@ -23,7 +23,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case analytics
         /// The gateway's catalogue, uploads and signing keys, which are stored in its database, and the log by which gateways share that.
         case catalogue
-        /// The credentials for clouds, registries and channels, the recovery key, and the records of the clusters that this one has created.
+        /// The credentials for clouds, registries, repositories and channels, the recovery key, and the records of the clusters that this one has created.
         case cloud
         /// The private keys of routes, of their authority and of the ACME account.
         case certificates
@@ -59,7 +59,7 @@ package struct Scope: Hashable, Sendable, Codable {
             self.init(.assembly, assembly)
         // The organisation comes first in these keys, and then the assembly.
         case ("megam", "deployments", _), ("megam", "deployment-orders", _), ("megam", "deployment-logs", _),
-            ("megam", "waiting-settings", _):
+            ("megam", "waiting-settings", _), ("megam", "git-sources", _), ("megam", "git-statuses", _):
             self.init(.assembly, String(rest.prefix { $0 != "/" }))
         case ("megam", "trial-revisions", let assembly): self.init(.assembly, assembly)
         case ("megam", "secrets", let assembly) where parts.count == 4,
@@ -72,7 +72,7 @@ package struct Scope: Hashable, Sendable, Codable {
         case ("megam", "incidents", "channels"): self.init(.cloud)
         case ("megam", "analytics", _): self.init(.analytics)
         case ("megam", "cloud", "credentials"), ("megam", "cloud", "clusters"): self.init(.cloud)
-        case ("megam", "registries", _), ("megam", "upkeep", "recovery"): self.init(.cloud)
+        case ("megam", "registries", _), ("megam", "git-logins", _), ("megam", "upkeep", "recovery"): self.init(.cloud)
         case ("megam", "hosts", "keys"): self.init(.certificates)
         case ("camp", "plans", _), ("camp", "contents", _): self.init(.plans)
         case ("camp", "accounts", _): self.init(.catalogue)
@@ -82,7 +82,7 @@ package struct Scope: Hashable, Sendable, Codable {
 
     /// States, like events and requests, quote commands and the last lines of logs.
     private static let sealedRecords: Set<Substring> = [
-        "spec", "revisions", "sources", "former-secrets", "camp", "state", "drill",
+        "spec", "revisions", "sources", "former-secrets", "camp", "state", "drill", "previews",
     ]
 
     /// A user who may read all of these ranges gets the scope's key. Nil if no right of the store gives it.

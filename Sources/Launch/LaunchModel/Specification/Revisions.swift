@@ -34,6 +34,8 @@ public struct RevisionNote: Record {
     public var restarts: [String]?
     /// Release 0.4 had made routes' passwords from placeholders, and the engine has corrected this revision.
     public var passwordRepair: PasswordRepair?
+    /// The commit that was deployed; nil for a revision from anything else, such as a rollback.
+    public var commit: GitCommit?
 
     public init(
         number: Int, cause: Cause, time: Timestamp, by: String? = nil, restores: Int? = nil, reason: String? = nil

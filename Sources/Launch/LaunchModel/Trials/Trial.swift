@@ -6,6 +6,8 @@ public struct Trial: Record {
         case drill
         /// The copy is updated to the specification at ``TrialID/revisionKey(of:)``.
         case rehearsal
+        /// Deployments launch and update the copy, which serves until it is cancelled or expires.
+        case preview
         case other
 
         public init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
@@ -21,6 +23,8 @@ public struct Trial: Record {
         case updating
         /// The old revision is being tried on the migrated data.
         case rollingBack = "rolling-back"
+        /// The copy of a preview is launched.
+        case serving
         case other
 
         public init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
@@ -52,6 +56,22 @@ public struct Trial: Record {
         }
     }
 
+    /// The facts that only a preview has.
+    public struct Preview: Record {
+        /// Names it among the assembly's previews. That of a pull request is its number.
+        public var key: String
+        /// nil for a preview of `megam preview`.
+        public var pullRequest: Int?
+        /// Each new deployment moves it.
+        public var expiresAt: Timestamp
+
+        public init(key: String, pullRequest: Int?, expiresAt: Timestamp) {
+            self.key = key
+            self.pullRequest = pullRequest
+            self.expiresAt = expiresAt
+        }
+    }
+
     public var id: TrialID
     public var purpose: Purpose
     public var organisation: String
@@ -71,6 +91,8 @@ public struct Trial: Record {
     public var keepsFailed: Bool?
     /// A person or the deployment wants it ended, and its copies removed; nil for false.
     public var isCancelled: Bool?
+    /// Set if its purpose is a preview.
+    public var preview: Preview?
 
     // The engine writes the remaining fields.
 

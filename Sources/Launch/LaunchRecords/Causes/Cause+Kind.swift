@@ -329,6 +329,7 @@ extension Cause {
         case reportsFault = "reports-fault"
         case controllerFailing = "controller-failing"
         case drillFailed = "drill-failed"
+        case gitFailed = "git-failed"
         case diskFilling = "disk-filling"
         case storeNearQuota = "store-near-quota"
         case noSpareVoter = "no-spare-voter"

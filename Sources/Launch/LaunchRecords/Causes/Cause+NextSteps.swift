@@ -122,6 +122,7 @@ extension Cause {
                     .readProgramLog, node: names?.first, name: ControllerKind(rawValue: name ?? "")?.program?.rawValue)
             ]
         case .drillFailed: [NextStep(.drillAgain, assembly: name)]
+        case .gitFailed: [NextStep(.checkGit, assembly: name)]
         case .diskFilling: [NextStep(.freeDisk, node: node), NextStep(.limitRevisions)]
         case .storeNearQuota: [NextStep(.reclaimStore)]
         case .noSpareVoter: [NextStep(.listNodes)]

@@ -382,6 +382,7 @@ extension Cause {
         case .ownBackupBehind: "the backups of \(who) reach only up to \(when)"
         case .reportsFault: "\(who) reports a fault\(details)"
         case .controllerFailing: controllerFailure
+        case .gitFailed: "the git source of \(named) does not work\(details)"
         case .drillFailed: "the drill of \(name ?? "the cluster's backup") has failed\(details)"
         case .diskFilling: "\(place) is running out of \(named) at \(detail ?? "")"
         case .storeNearQuota:

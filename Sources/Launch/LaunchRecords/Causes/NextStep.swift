@@ -49,6 +49,7 @@ public struct NextStep: Record {
         case explain
         case backUpCluster = "back-up-cluster"
         case drillAgain = "drill-again"
+        case checkGit = "check-git"
         case reclaimStore = "reclaim-store"
         case checkCloud = "check-cloud"
         case openTunnelPort = "open-tunnel-port"
@@ -172,6 +173,7 @@ public struct NextStep: Record {
         case .backUpCluster: "fix the cause, and try again with megam offsite run"
         case .drillAgain:
             "fix the cause, make a new backup, and run megam backups drill \(self.assembly ?? "--cluster")"
+        case .checkGit: "megam git show \(self.assembly ?? "NAME") has the details, and megam git set takes a new token"
         case .reclaimStore: "megam store reclaim drops its history and frees the space"
         case .checkCloud: "megam clouds check \(name) tries the credentials"
         case .openTunnelPort:

@@ -13,6 +13,8 @@ package enum KeyKind: Int, CaseIterable, Sendable {
     case deployment, deploymentOrder, deploymentLog, waitingSettings
     // Trials
     case trial, trialRevision, drill
+    // Git and previews
+    case gitSource, gitLogin, gitStatus, gitNudge, previewSettings
     // The cluster
     case request, ticket, rules, registries, engineCandidate, engineStatus, analytics, analyticsAlive
     // Host names and certificates
@@ -115,6 +117,12 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .trial: Row("/megam/trials/ID", "Trial", by: .user, .engine)
         case .trialRevision: Row("/megam/trial-revisions/NAME/ID", "AssemblySpecification", by: .engine)
         case .drill: Row("/megam/assemblies/NAME/drill", "DrillStatus", by: .engine)
+
+        case .gitSource: Row("/megam/git-sources/ORGANISATION/NAME", "GitSource", by: .user, .engine)
+        case .gitLogin: Row("/megam/git-logins/ORGANISATION/NAME", "GitLogin", by: .user)
+        case .gitStatus: Row("/megam/git-statuses/ORGANISATION/NAME", "GitStatus", by: .engine)
+        case .gitNudge: Row("/megam/git-nudges/ORGANISATION/NAME", "GitNudge", by: .user)
+        case .previewSettings: Row("/megam/assemblies/NAME/previews", "PreviewSettings", by: .user)
 
         case .request: Row("/megam/requests/ID", "Request", by: .user, .engine)
         case .ticket: Row("/megam/tickets/HASH", nil, by: .user)

@@ -105,7 +105,8 @@ package enum StoreKey: Hashable, Sendable {
         case .doorCertificate, .doorChallenge, .source, .plan, .formerSecrets, .secret, .names, .ticket, .analytics,
             .analyticsAlive, .maintenance, .rollout, .recovery, .offsite, .offsiteTurn, .incident, .channel,
             .channelStatus, .delivery, .gatewayFailures, .network, .subnet, .builder, .deployment, .deploymentOrder,
-            .deploymentLog, .waitingSettings, .trial, .trialRevision, .drill, .oldestRelease:
+            .deploymentLog, .waitingSettings, .trial, .trialRevision, .drill, .oldestRelease, .gitSource, .gitLogin,
+            .gitStatus, .gitNudge, .previewSettings:
             self = .other(kind)
         }
     }

@@ -9,6 +9,8 @@ public struct TrialMark: Record {
     public var node: String
     /// The first content of the volumes, by the name of the copy's instance; nil if all begin empty.
     public var seeds: [String: VolumeSeed]?
+    /// The key of the preview that it is; nil for any other copy. Only a preview has routes.
+    public var preview: String?
 
     public init(id: TrialID, original: String, node: String, seeds: [String: VolumeSeed]? = nil) {
         self.id = id

@@ -49,6 +49,7 @@ struct RevisionWriter {
         var store = LaunchStore(
             client: journal.leading.client, caller: deployment.by, isVerified: deployment.verified == true)
         store.expectation = Expectation(deployment.assembly, launch: current?.launch)
+        store.gitCommit = deployment.source.commit
         do {
             try await read(deployment, on: current, in: store, &transcript)
             if let rehearsal = deployment.rehearsal {
@@ -133,7 +134,7 @@ struct RevisionWriter {
         store.holdsBack = { next, earlier in
             order.wantsRehearsal(of: next, after: earlier) && earlier.runsDifferently(in: next)
         }
-        var warnings = loaded.warnings
+        var warnings: [String] = (order.warnings ?? []) + loaded.warnings
         var hasSentFiles = read.hasSentFiles
         var revised: Revised?
         var failure: (any Error)?
@@ -256,7 +257,7 @@ struct RevisionWriter {
     private func requireNoNewForeignData() async throws {
         let (name, client) = (journal.id.assembly, journal.leading.client)
         var younger = GetOptions()
-        younger.minCreateRevision = journal.created
+        younger.minCreateRevision = min(journal.created, reading?.order.checkedAt ?? journal.created)
         let requests = try await client.get(.prefix(Keys.requests), options: younger).kvs
         var launchers: Set<String> = []
         for key in requests {

@@ -30,6 +30,8 @@ public struct Deployment: Record {
             case upload
             /// The kept file, with other settings or inputs.
             case settings
+            /// A commit that the engine has fetched.
+            case git
             case other
 
             public init(from decoder: any Decoder) throws {
@@ -44,6 +46,9 @@ public struct Deployment: Record {
         public var fileName: String?
         /// The names of the settings that it changes; at most 20.
         public var settings: [String]?
+        public var commit: GitCommit?
+        /// The key of the preview that it deploys; nil for production.
+        public var preview: String?
 
         public init(_ kind: Kind, fileName: String? = nil, settings: [String]? = nil) {
             self.kind = kind

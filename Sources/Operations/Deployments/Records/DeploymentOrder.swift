@@ -26,6 +26,10 @@ public struct DeploymentOrder: Record {
     public var rehearses: Bool?
     /// The copy of a failed rehearsal stays for a while; nil for false.
     public var keepsFailedCopy: Bool?
+    /// The store's revision at which a free name was found to have no other organisation's data; nil for the deployment's own.
+    public var checkedAt: Int64?
+    /// The warnings of a reading that no person has watched, such as that of a commit.
+    public var warnings: [String]?
 
     public init(_ revision: RevisionOrder, rights: Rights? = nil) {
         self.revision = revision

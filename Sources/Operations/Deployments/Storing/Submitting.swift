@@ -1,5 +1,4 @@
 import AssemblySources
-import EtcdClient
 import LaunchModel
 import Operations
 import Refusals
@@ -113,36 +112,7 @@ extension LaunchStore {
         deployment.verified = verified
         deployment.token = token
         deployment.launch = current?.launch
-        return (try await append(deployment, with: order), seen.answer.notes)
-    }
-
-    /// Gives a deployment the next number, and writes it with its order.
-    private func append(_ new: Deployment, with order: DeploymentOrder) async throws -> Deployment {
-        let all = KeyRange.prefix(Keys.deployments(in: new.organisation))
-        let json = order.json
-        var deployment = new
-        while true {
-            let found = try await client.get(all)
-            let stored = Deployment.all(among: found.kvs)
-            if let known = stored.first(where: { $0.assembly == new.assembly && $0.token == new.token }) {
-                return known
-            }
-            try DeploymentLimits.requireRoom(for: new.assembly, among: stored)
-            // The keys count, so that a record which cannot be read is not overwritten.
-            let ids = found.kvs.compactMap { DeploymentID(key: $0.keyText) }.filter { $0.assembly == new.assembly }
-            deployment.number = min(ids.map(\.number).max() ?? 0, Int.max - 1) + 1
-            deployment.time = .now
-            let id = deployment.id
-            let write = Transaction.if(.createRevision(all, .less, found.header.revision + 1))
-                .then(.put(id.key, deployment.json), .put(id.orderKey, json))
-            do {
-                if try await client.change(write, mayRepeat: true).succeeded { return deployment }
-            } catch let error as OperationError where error.kind == .tooLarge {
-                throw OperationError(
-                    .tooLarge, "the store refuses a deployment of this size; use megam launch or megam update",
-                    cause: RefusalCause(.tooLarge, .deployment))
-            }
-        }
+        return (try await appendDeployment(deployment, .order(order)), seen.answer.notes)
     }
 
     /// Returns the text of an error that an earlier deployment may remove, by bringing a value or a setting.
@@ -203,7 +173,9 @@ extension DeploymentLimits {
     ///
     /// - Parameter stored: the organisation's deployments.
     static func requireRoom(for name: String, among stored: [Deployment]) throws {
-        let open = stored.filter { !$0.hasEnded }
+        // Previews count apart, so that they never keep production from deploying.
+        let isPreview = TrialID(ofAssembly: name) != nil
+        let open = stored.filter { !$0.hasEnded && (TrialID(ofAssembly: $0.assembly) != nil) == isPreview }
         let isAssemblyFull = open.filter { $0.assembly == name }.count >= openPerAssembly
         guard isAssemblyFull || open.count >= openPerOrganisation else { return }
         let limit = isAssemblyFull ? openPerAssembly : openPerOrganisation

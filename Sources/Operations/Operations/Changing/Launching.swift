@@ -52,6 +52,7 @@ extension LaunchStore {
         (request.revision, request.generation, request.organisation) = (1, 1, organisation)
         specification.revision = RevisionNote(number: 1, cause: .launch, time: request.time, by: caller)
         specification.revision?.verified = verified
+        specification.revision?.commit = gitCommit
         let json = specification.json
         // An empty range meets any compare; a key that exists was created after revision 0.
         let isFree = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0), secretsStay)

@@ -137,6 +137,7 @@ extension LaunchStore {
         var note = RevisionNote(
             number: current + 1, cause: cause, time: request.time, by: caller, restores: draft.restores)
         note.verified = verified
+        note.commit = gitCommit
         if assembly.settledRevision != current, !assembly.isStopped { note.followsUnsettled = true }
         note.restarts = draft.restarts
         if draft.source.json != nil || draft.restarts != nil || draft.keepsFile, newFile == nil {

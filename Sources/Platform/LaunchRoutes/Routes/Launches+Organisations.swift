@@ -16,7 +16,8 @@ extension Launches {
                 .post, "\(one)/grant", "Grants permissions.", access: .admin, parameters: [Self.owner],
                 body: PermissionChoice.self, handler: grantPermissions
             ).described(
-                "They are root, user:NAME, node-files, outside-keys, container-engine, metadata and privileged."),
+                "They are root, user:NAME, node-files, outside-keys, container-engine, metadata, privileged and "
+                    + "preview-builds."),
             .json(
                 .post, "\(one)/revoke", "Revokes permissions.", access: .admin, parameters: [Self.owner],
                 body: PermissionChoice.self, handler: revokePermissions

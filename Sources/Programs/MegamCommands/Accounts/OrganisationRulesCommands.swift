@@ -5,7 +5,7 @@ import Operations
 /// The commands for permissions and quotas. These are in the store, so the commands also work without a gateway.
 extension OrganisationsCommand {
     private static let permissionHelp: ArgumentHelp =
-        "root, user:NAME, node-files, outside-keys, container-engine, metadata or privileged."
+        "root, user:NAME, node-files, outside-keys, container-engine, metadata, privileged or preview-builds."
 
     struct Show: StoreCommand {
         static let configuration = command("show", "Show an organisation's permissions, quota and usage.")

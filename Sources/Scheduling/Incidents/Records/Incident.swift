@@ -17,6 +17,8 @@ package struct Incident: Record {
         case backupFailed = "backup-failed"
         case backupOverdue = "backup-overdue"
         case drillFailed = "drill-failed"
+        /// A repository that was followed cannot be read any more, or its forge refuses the token.
+        case gitFailed = "git-failed"
         case certificate
         case nodeLost = "node-lost"
         case doorFailed = "door-failed"

@@ -22,6 +22,9 @@ public struct ClusterView: Sendable {
     package private(set) var trials: [TrialID: StoreEntry<Trial>] = [:]
     /// The specifications that are being rehearsed.
     private(set) var trialRevisions: [TrialID: StoreEntry<AssemblySpecification>] = [:]
+    package private(set) var gitSources: [GitSourceID: StoreEntry<GitSource>] = [:]
+    package private(set) var gitStatuses: [GitSourceID: StoreEntry<GitStatus>] = [:]
+    package private(set) var gitNudges: [GitSourceID: StoreEntry<GitNudge>] = [:]
     private(set) var offsite: StoreEntry<OffsiteStatus>?
     /// The doors' own reports, by node. ``doorNodes`` says which of them count.
     package private(set) var doors: [String: StoreEntry<DoorStatus>] = [:]
@@ -163,6 +166,9 @@ public struct ClusterView: Sendable {
         case .other(.trial): if let id = TrialID(key: key) { trials[id] = stored() }
         case .other(.trialRevision): if let id = TrialID(key: key) { trialRevisions[id] = stored() }
         case .other(.drill): changeDrill(at: key, to: stored())
+        case .other(.gitSource): if let id = GitSourceID(key: key) { gitSources[id] = stored() }
+        case .other(.gitStatus): if let id = GitSourceID(key: key) { gitStatuses[id] = stored() }
+        case .other(.gitNudge): if let id = GitSourceID(key: key) { gitNudges[id] = stored() }
         case .other(.secret):
             guard let id = SecretID(recordKey: key), ForeignComponent(id.name) != nil else { break }
             bindingSecrets[id] = stored()

@@ -81,7 +81,7 @@ struct TrialPlanning {
         case .checking: return awaitCommand()
         case .updating: step = awaitUpdate()
         case .rollingBack: step = awaitRollback()
-        case .queued, .other: step = nil
+        case .queued, .serving, .other: step = nil
         }
         return step.map { Action.commit($0) }
     }

@@ -57,6 +57,7 @@ import Trust
         let instance = try #require(InstanceID("shop.web.0"))
         let secret = try #require(SecretID(assembly: "shop", name: "db"))
         let deployment = DeploymentID(organisation: "red", assembly: "shop", number: 3)
+        let git = GitSourceID(organisation: "red", assembly: "shop")
         let expected: [Scope?: [String]] = [
             Scope(.node, "n1"): [
                 Keys.assignment("n1", instance), Preflight.ID(instance, on: "n1").key, Keys.report("n1", instance),
@@ -66,7 +67,7 @@ import Trust
                 Keys.specification("shop"), Keys.revision("shop", 2), Keys.source("shop", 2), Keys.state("shop"),
                 Keys.formerSecrets("shop"), Keys.waitingSettings(of: "shop", in: "red"), deployment.key,
                 deployment.orderKey, deployment.logKey(piece: 0), Keys.drill("shop"),
-                TrialID(bits: 7).revisionKey(of: "shop"),
+                TrialID(bits: 7).revisionKey(of: "shop"), git.key, git.statusKey, Keys.previewSettings("shop"),
             ],
             Scope(.events, "shop"): [Keys.event("shop", 1)],
             Scope(.secret, "shop/db"): [secret.valueKey, secret.recordKey],
@@ -78,11 +79,11 @@ import Trust
             ],
             Scope(.cloud): [
                 "/megam/upkeep/recovery", "/megam/cloud/credentials/aws", "/megam/cloud/clusters/test",
-                Keys.registries(of: "red"), "/megam/incidents/channels/red/mail",
+                Keys.registries(of: "red"), "/megam/incidents/channels/red/mail", git.loginKey,
             ],
             Scope(.certificates): ["/megam/hosts/keys/account", "/megam/hosts/keys/own/default/shop"],
             nil: [
-                "/megam/cloud/clouds/aws", "/megam/cloud/machines/m1",
+                "/megam/cloud/clouds/aws", "/megam/cloud/machines/m1", git.nudgeKey,
                 Keys.alive("n1"), Keys.node("n1"), Keys.binding("shop", "web"), Keys.wanted("shop"), Keys.cluster,
                 Keys.organisation("shop"), "/app/shop/secrets", "/app/shop/queues/secrets/1", "app/shop/secrets/db", "",
                 "/",

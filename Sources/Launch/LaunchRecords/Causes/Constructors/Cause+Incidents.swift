@@ -44,6 +44,13 @@ extension Cause {
         return cause
     }
 
+    package static func gitFailed(of assembly: String, detail: String) -> Cause {
+        var cause = Cause(.gitFailed, name: assembly, detail: detail)
+        // Release 0.4 does not know the kind, and shows this text.
+        cause.text = cause.fact
+        return cause
+    }
+
     package static func offsiteFailed(node: String?, detail: String) -> Cause {
         Cause(.offsiteFailed, node: node, detail: detail)
     }
