@@ -63,7 +63,7 @@ let hot: [SwiftSetting] = [
 ]
 
 /// gulpd and the gateway allocate with jemalloc where Debian's libjemalloc-dev is installed, as `make` sees to, and else with the C library, more slowly
-/// (docs/decisions/009-jemalloc.md).
+/// (docs/decisions/threads.md).
 let hasJemalloc = FileManager.default.fileExists(atPath: "/usr/include/jemalloc/jemalloc.h")
 let jemalloc = hasJemalloc ? ["CJemalloc"] : []
 
@@ -84,7 +84,7 @@ let staticSwift: [LinkerSetting] = [
         .when(configuration: .release))
 ]
 
-/// Each release of Debian has another RocksDB, so one set of packages must bring its own (docs/decisions/107-one-set-of-packages.md).
+/// Each release of Debian has another RocksDB, so one set of packages must bring its own (docs/decisions/packages.md).
 let rocksDB: [LinkerSetting] = [":librocksdb.a", "snappy", "lz4", "zstd", "bz2", "z"].map { .linkedLibrary($0) }
 
 /// It is linked into the gateway, so that an upgrade needs no further package.

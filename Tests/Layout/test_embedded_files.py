@@ -35,7 +35,7 @@ def test_no_committed_file_is_left_out(tmp_path: Path) -> None:
     manual = [f"docs/{Path(path).name}" for path in docs if path.endswith(".md") and not path.startswith("decisions/")]
     found = embedded(ROOT, tmp_path)
     assert {*page, *manual, *catalogue} - found.keys() == set()
-    assert "docs/120-embedded-files.md" not in found
+    assert "docs/consensus.md" not in found
 
 
 @pytest.mark.parametrize(("folder", "path"), list(zip(FOLDERS, ["part/a.md", "docs/a.md", "part/a.md"], strict=True)))

@@ -1,4 +1,4 @@
-"""What the platform does in one way is done nowhere else: docs/decisions/101-one-way-for-each.md."""
+"""What the platform does in one way is done nowhere else: docs/decisions/development.md."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Code reads typed values, never the product's own sentences: see docs/decisions/038-typed-causes.md."""
+"""Code reads typed values, never the product's own sentences: see docs/decisions/engine.md."""
 
 import re
 from pathlib import Path

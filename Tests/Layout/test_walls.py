@@ -1,4 +1,4 @@
-"""Each rule of the walls has one place in the sources: docs/decisions/100-walls-by-construction.md."""
+"""Each rule of the walls has one place in the sources: docs/decisions/isolation.md."""
 
 import re
 from pathlib import Path

@@ -10,7 +10,7 @@
 /// a node exists, its parent exists and is a directory. So a change has to compare only the nearest node that exists.
 ///
 /// The module keeps no data of its own and uses no leases. A node carries its TTL, and each voter's ``Expirer``
-/// removes it when it is due. docs/decisions/085-v2-api.md has the reasons.
+/// removes it when it is due. docs/decisions/etcd.md has the reasons.
 ///
 /// - `Messages` reads requests and writes answers.
 /// - `Keys` decides, without I/O: the layout, the transaction for a change, the events of a wait, the due times.

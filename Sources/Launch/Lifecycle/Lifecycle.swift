@@ -12,10 +12,10 @@ import LaunchRecords
 /// ```
 ///
 /// A step is in the journal before its script starts. So no step but `start` runs twice by itself, whatever is killed.
-/// docs/decisions/025-lifecycle.md has the reasons.
+/// docs/decisions/assembly-files.md has the reasons.
 ///
 /// Nobody leads a workflow. Each runner derives a ``WorkflowSurvey`` from the ``WorkflowOrder`` and the progress of all
-/// hosts, and performs the tasks that are due on its own (docs/decisions/073-playbooks-and-workflows.md).
+/// hosts, and performs the tasks that are due on its own (docs/decisions/assembly-files.md).
 public enum LifecycleLayout {
     /// The runner's folder within an instance's working directory.
     public static let folder = ".lifecycle"

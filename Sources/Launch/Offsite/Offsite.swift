@@ -8,7 +8,8 @@
 // ```
 //
 // restic reaches its repositories through a RepositoryRelay, and a component its archive by ArchiveRequests.
-// Only voters have the bucket's keys. The manual is docs/operate/backups.md, and docs/decisions/105-offsite.md gives the reasons.
+// Only voters have the bucket's keys. The manual is docs/operate/backups.md, and docs/decisions/backups.md gives the
+// reasons.
 
 import Certificates
 import CloudModel

@@ -16,4 +16,4 @@
 // - Texts from the store reach `wg`, `ip` and `nft` only as checked addresses, numbers and keys.
 // - While both features are off, the node keeps one watch, and no table or timer.
 //
-// docs/decisions/109-private-network.md and 110-network-walls.md give the reasons.
+// docs/decisions/network.md and docs/decisions/isolation.md give the reasons.

@@ -13,4 +13,4 @@
 // `Storing` has the callers' part. `Deciding` chooses steps, cuts logs and picks old records without I/O, for the driver in
 // `Caretaker`.
 //
-// docs/decisions/131-deployments.md has the reasons.
+// docs/decisions/updates.md has the reasons.

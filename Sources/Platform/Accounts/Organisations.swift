@@ -50,7 +50,7 @@ extension Accounts {
             if let twin = others.first(where: { WallTag(organisation: $0) == WallTag(organisation: name) }) {
                 throw Problem.invalid("name", "the network's walls could not tell it from \(twin); choose another name")
             }
-            // Kept logs, requests and the audit know an organisation only by its name (docs/decisions/046).
+            // Kept logs, requests and the audit know an organisation only by its name (docs/decisions/accounts.md).
             let wasRemoved = try sql.finds("DELETE FROM removed_organisations WHERE name = \(name) RETURNING name")
             if wasRemoved, new.restore != true {
                 let text =

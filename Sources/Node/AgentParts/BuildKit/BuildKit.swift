@@ -7,7 +7,7 @@
 /// ```
 ///
 /// The container runs Debian's Docker, and the scripts of `Files`. It holds no login and no key of the cluster: the node's
-/// engine pulls the base images, and the agent copies them in. docs/decisions/121-buildkit.md gives the reasons.
+/// engine pulls the base images, and the agent copies them in. docs/decisions/builds.md gives the reasons.
 enum BuildKit {
     static var dockerfile: [UInt8] { PackageResources.Dockerfile }
     static var daemonScript: String { String(decoding: PackageResources.daemon_sh, as: UTF8.self) }

@@ -20,7 +20,7 @@ import Waiting
 ///
 /// `DoorCore` decides. HAProxy outlives gulpd, and its files always describe a whole layout, so it serves and restarts while
 /// gulpd or the store is down. A door reports a revision only when it serves it and has saved it. The engine relies on that
-/// when it stops an old run. docs/decisions/074-doors.md has the reasons.
+/// when it stops an old run. docs/decisions/ingress.md has the reasons.
 package final class Door: AgentPart {
     private let context: NodeContext
     private let directory: String

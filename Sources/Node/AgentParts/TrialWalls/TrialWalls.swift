@@ -23,7 +23,7 @@ import Waiting
 /// - Only its own trial and the node's root reach a copy.
 /// - A node without copies keeps no table and no timer.
 ///
-/// docs/decisions/132-trial-copies.md gives the reasons.
+/// docs/decisions/trial-copies.md gives the reasons.
 package final class TrialWalls: AgentPart {
     /// The state of the disk and of the kernel.
     private struct Installed {

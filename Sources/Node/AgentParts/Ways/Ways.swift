@@ -22,7 +22,7 @@ import Waiting
 /// - It goes only where the door, the container or the agent in whose place it runs may go.
 /// - A round has a bounded number of probes, and the report changes only when a way breaks or works again.
 ///
-/// docs/decisions/124-probes.md has the reasons.
+/// docs/decisions/monitoring.md has the reasons.
 package final class Ways: AgentPart {
     private static let interval = Duration.seconds(10)
     /// The pause while a way is about to change its state.

@@ -14,7 +14,7 @@ extension RefusalCause {
 /// Has the images of `build` built before the revision is written, so that the revision can pin them.
 ///
 /// No call waits for a long build. It ends after a few seconds with ``Refusals/RefusalCause/isBuildUnderWay``, while the
-/// node builds on (docs/decisions/078-compose-and-builds.md).
+/// node builds on (docs/decisions/builds.md).
 extension LaunchStore {
     /// Builds the images of an update whose recipes have changed, or whose copies are all lost.
     ///

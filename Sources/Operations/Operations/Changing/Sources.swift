@@ -64,7 +64,7 @@ extension RevisionSource {
     }
 }
 
-/// Stores and finds the files of revisions (docs/decisions/043-kept-files.md).
+/// Stores and finds the files of revisions (docs/decisions/updates.md).
 extension LaunchStore {
     /// Throws if the settings that wait for a launch have changed since its file was read.
     func requireSameWaitingSettings(as source: RevisionSource, of name: String) async throws {

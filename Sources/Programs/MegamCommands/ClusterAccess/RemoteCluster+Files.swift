@@ -8,7 +8,7 @@ import LaunchRequests
 import Operations
 
 /// A file is read twice: here, to find its errors and the files that it needs, and by the gateway, which alone knows
-/// the secret inputs of earlier revisions (docs/decisions/031-megam-through-a-gateway.md).
+/// the secret inputs of earlier revisions (docs/decisions/gateway.md).
 extension RemoteCluster {
     func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
         let read = try await excerpt(of: file, inputs: file.inputs, lacksInputs: false, organisation: organisation)

@@ -1,5 +1,5 @@
 /// Makes jemalloc the allocator of the program that links this: of its own code and of every library's. Nothing has to be called for that.
-/// Why, and by which settings: docs/decisions/009-jemalloc.md.
+/// Why, and by which settings: docs/decisions/threads.md.
 #pragma once
 #include <stddef.h>
 
