@@ -13,7 +13,7 @@ runcmd:
     curl --fail --silent --show-error --location --retry 10 --retry-all-errors --output $package "$package_url"
     echo "$package_sha256  $package" | sha256sum --check
     DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install --yes $package
-    # podman, restic, HAProxy and WireGuard. Leave --dedicated out if the image has a Docker or podman that must stay as it is.
+    # podman, restic, git, HAProxy and WireGuard. Leave --dedicated out if the image has a Docker or podman that must stay as it is.
     engine=$(gulp-setup --dedicated)
     # Not every cloud has zones.
     fact() { cloud-init query "$1" | grep -vxE 'null|None|' || true; }

@@ -5,7 +5,7 @@
 #   cluster/install-deps.sh [--list] LEVEL
 #
 #   build       what the Swift toolchain needs, and the native libraries of the programs
-#   run         as `build`, and HAProxy, restic and the servers that the samples start
+#   run         as `build`, and HAProxy, restic, git-lfs, ssh and the servers that the samples start
 #   containers  as `run`, and podman, for `make run` as root
 #   test        as `build`, and the command-line tools of `make test`: linters, .venv (pytest, etcd 3.5.1) and .venv/etcd (etcd 3.5.16).
 #               It has no browser, container engine or service.
@@ -13,8 +13,8 @@
 #   deb         as `build`, and what makes Debian packages
 #   packages    as `system` and `deb`, and systemd-nspawn with Debian images in .build-packages: all that `make test-system` needs
 #   oracle      as `packages`, and Debian 13's Docker, Buildx and Compose, unpacked into .build-oracle
-#   long        as `system`, and Django, Celery, Gitea, lintian, libvirt, QEMU, MariaDB, MinIO, moto, MySQL, OpenStack, Patroni and
-#               VictoriaMetrics for `make test-long`
+#   long        as `system`, and Django, Celery, Gitea, lintian, libvirt, QEMU, MariaDB, MinIO, moto, MySQL, OpenStack, Patroni,
+#               sshd and VictoriaMetrics for `make test-long`
 #   bench       as `system`, and .build-etcd (the etcd of Debian's testing suite)
 #   plots       as `bench`, and .venv/plots (matplotlib)
 #   platform    as `system`, and .build-nomad (Nomad from conda-forge), for `make bench-platform`
@@ -56,10 +56,12 @@ packages+=(g++ binutils libcurl4 libncurses6 libxml2)
 packages+=(curl openssl procps iproute2 tzdata)
 # The samples start an nginx and a PostgreSQL of their own. HAProxy is the ingress, and restic backs volumes up.
 needs run nginx postgresql-15 python3-psycopg2 haproxy restic
+# Voters fetch commits with these and git.
+needs run git-lfs openssh-client
 needs containers podman runc catatonit containernetworking-plugins iptables nftables
 # The keyring has the keys of Debian 13's archive, which has a newer etcd.
 needs test make xz-utils python3-venv protobuf-compiler debian-archive-keyring shellcheck eslint node-typescript
-needs system sudo jq valgrind etcd-client etcd-discovery openssh-client nghttp2-client zsh fish sqlite3
+needs system sudo jq valgrind etcd-client etcd-discovery nghttp2-client zsh fish sqlite3
 # A registry, and the content of an image.
 needs system docker-registry busybox-static
 needs system chromium chromium-driver fonts-dejavu-core ganglia-monitor gmetad
@@ -72,6 +74,8 @@ needs system wireguard-tools wireguard-go tcpdump
 needs long python3-django python3-celery python3-sqlalchemy gunicorn lintian redis-tools wrk zbar-tools
 # libvirtd without its service, an emulator, and the tools that make a disk image.
 needs long libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-system-x86 qemu-utils
+# The tests fetch commits by SSH, from a server of their own.
+needs long openssh-server
 needs long syslinux syslinux-common mtools fdisk e2fsprogs
 needs deb dpkg-dev
 needs packages debootstrap systemd systemd-container
@@ -125,6 +129,7 @@ install_packages() {
     for service in nginx etcd-discovery docker-registry ganglia-monitor gmetad haproxy podman{,.socket,-restart,-auto-update{,.timer}}; do
         if [[ " ${missing[*]} " = *" ${service/podman*/podman} "* ]] && [ -d /run/systemd/system ]; then services+=("$service"); fi
     done
+    if [[ " ${missing[*]} " = *" openssh-server "* ]] && [ -d /run/systemd/system ]; then services+=(ssh); fi
     [ ${#services[@]} = 0 ] || as_root systemctl --quiet mask --runtime "${services[@]}"
     # PostgreSQL's package would create and start a database for the whole machine.
     local no_database=/etc/postgresql-common/createcluster.d/gulp.conf status=0
@@ -267,7 +272,7 @@ if includes long; then
         micromamba create --quiet --yes --prefix "$PWD/.build-minio" --channel conda-forge minio-server=2025.01.20.14.49.07 </dev/null >/dev/null ||
             die "micromamba could not install minio-server"
     fi
-    # A real OpenID Connect provider. Debian has no Gitea.
+    # A real OpenID Connect provider and forge. Debian has no Gitea.
     if [ ! -x .build-gitea/bin/gitea ] && command -v micromamba >/dev/null && begins "Gitea, into .build-gitea"; then
         micromamba create --quiet --yes --prefix "$PWD/.build-gitea" --channel conda-forge gitea=1.25.5 </dev/null >/dev/null ||
             die "micromamba could not install gitea"

@@ -198,7 +198,7 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
     laptop.megam("clusters", "destroy", "shop", code=1)
     laptop.megam("clusters", "destroy", "shop", "--yes")
     for machine in machines:
-        assert not {"gulpd", "megam", "megam-gateway", "megam-analytics", "podman", "haproxy", "restic", "wireguard-go"} & installed(machine)
+        assert not {"gulpd", "megam", "megam-gateway", "megam-analytics", "podman", "haproxy", "restic", "wireguard-go", "git"} & installed(machine)
         assert before[machine.name] <= installed(machine)
         assert not machine.processes("gulp-guard") + machine.processes("haproxy")
         # podman keeps one for a while after each health command.

@@ -94,7 +94,7 @@ def test_a_bare_server_gets_its_tools_when_the_lock_is_free(tmp_path: Path) -> N
     assert marked(said, "megam-step").count("finishing an interrupted run of dpkg") == 1
     # The mirror lacks it.
     assert [warning.partition(",")[0] for warning in marked(said, "megam-warning")] == ["cannot install ansible-core"]
-    assert machine.run(f"{MTU}; test -e {REGISTRIES}; test ! -e {SHORT_NAMES}; which restic haproxy wg >&2").stdout == "1400\n"
+    assert machine.run(f"{MTU}; test -e {REGISTRIES}; test ! -e {SHORT_NAMES}; which restic haproxy wg git git-lfs ssh >&2").stdout == "1400\n"
     assert "--quiet mask haproxy.service" in machine.run("cat /systemctl.log").stdout
     assert "--quiet unmask haproxy.service" in machine.run("dpkg --purge gulpd; cat /systemctl.log").stdout
 

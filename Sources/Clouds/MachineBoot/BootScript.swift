@@ -79,7 +79,10 @@ struct BootScript {
 
     private var setupOptions: [String] {
         let callsLibvirt = cloud == .libvirt && (services.contains(.engine) || services.contains(.gateway))
-        return (serverAddress == nil ? ["--dedicated"] : []) + (callsLibvirt ? ["--libvirt"] : [])
+        var options: [String] = serverAddress == nil ? ["--dedicated"] : []
+        if callsLibvirt { options.append("--libvirt") }
+        if !mayVote { options.append("--worker") }
+        return options
     }
 
     /// gulp-join refuses any other zone. The node then has it from its join URL, or not at all.

@@ -62,10 +62,13 @@ struct Script {
 
     // MARK: The changes
 
-    static func claiming(for record: ClusterRecord) -> Script {
+    static func claiming(for record: ClusterRecord, isVoter: Bool) -> Script {
         Script(
             PackageResources.claim_sh,
-            variables: ["mark": record.serverMark, "mark_file": markFile, "tools_file": ServerBoot.toolsFile])
+            variables: [
+                "mark": record.serverMark, "mark_file": markFile, "tools_file": ServerBoot.toolsFile,
+                "is_voter": "\(isVoter)",
+            ])
     }
 
     static func removing(_ record: ClusterRecord, deletingData: Bool) -> Script {

@@ -68,7 +68,7 @@ tools=$(known <"$tools_file")
 if echo "$tools" | grep -qx podman; then
     if [ -n "$(podman ps --all --quiet 2>/dev/null; ls -d /home/*/.local/share/containers 2>/dev/null)" ]; then
         echo "megam-warning: podman stays installed, because it has containers of others" >&2
-        tools=$(echo "$tools" | grep -x -e restic -e haproxy -e ansible-core -e wireguard-tools -e wireguard-go || true)
+        tools=$(echo "$tools" | grep -vx -e podman -e runc -e containernetworking-plugins -e catatonit || true)
     else
         systemctl stop podman.socket podman.service || true
         if "$deletes_data"; then podman image prune --all --force >/dev/null || true; fi

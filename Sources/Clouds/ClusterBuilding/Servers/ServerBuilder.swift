@@ -286,7 +286,8 @@ package struct ServerBuilder: Sendable {
     }
 
     private func prepare(_ server: Server, with packages: PackageSource) async throws(BuildProblem) {
-        try await remote(server).run("take the cluster's mark", Script.claiming(for: record).text)
+        let claim = Script.claiming(for: record, isVoter: server.isVoter)
+        try await remote(server).run("take the cluster's mark", claim.text)
         try await remote(server).upload(packages)
     }
 

@@ -17,6 +17,7 @@ the value for gulp-join --container-engine. It is safe to repeat.
 
 --dedicated    the machine has no other work: take over a podman that it has
 --libvirt      also install virsh
+--worker       the machine never votes, so it needs no git
 --patience N   wait N seconds for a mirror that fails; default: 60
 --refresh      only correct the settings of a machine that is set up
 END
@@ -112,6 +113,8 @@ for_each_tool() {
     "$1" "send mail" curl
     "$1" "join a private network" wireguard-tools
     "$1" "join a private network if its kernel lacks WireGuard" wireguard-go
+    $is_worker || "$1" "deploy from git" git openssh-client
+    $is_worker || "$1" "deploy from git with LFS" git-lfs
     ! $calls_libvirt || "$1" "call libvirt" libvirt-clients openssh-client
 }
 
@@ -251,13 +254,14 @@ start_podman() {
 }
 
 main() {
-    dedicated=false calls_libvirt=false refreshes=false patience=60
+    dedicated=false calls_libvirt=false is_worker=false refreshes=false patience=60
     has_lists=false mirror_deadline='' engine=none
     mirror_advice="let the machine reach a mirror of its system (on Ubuntu with universe)"
     while [ $# -gt 0 ]; do
         case $1 in
         --dedicated) dedicated=true ;;
         --libvirt) calls_libvirt=true ;;
+        --worker) is_worker=true ;;
         --refresh) refreshes=true ;;
         --patience)
             case ${2:-} in '' | *[!0-9]* | 0?*) die "--patience needs a number of seconds" 2 ;; esac

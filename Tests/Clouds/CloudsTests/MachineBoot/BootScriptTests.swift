@@ -142,6 +142,18 @@ import Testing
         #expect(scene.read("etc/default/gulpd") == settings)
     }
 
+    @Test(arguments: [false, true])
+    func onlyAVoterGetsGit(mayVote: Bool) async throws {
+        try scene.add("gulpd")
+        let tools = ["git", "git-lfs", "openssh-client"]
+        for tool in tools { try scene.write("absent-" + tool, "yes") }
+        let packages = try PackageFolder(scene.packages).packages(for: [])
+        let machine = BootScript(name: "m", labels: [:], services: [], patienceSeconds: 120, mayVote: mayVote)
+        #expect(try await scene.run(machine.joining(url, packages: packages, from: .engines([serve()]))).succeeded)
+        let installed = tools.filter { scene.read("absent-" + $0).isEmpty }
+        #expect(installed == (mayVote ? tools : []))
+    }
+
     @Test func anEngineKeepsAllPackagesAndAptBringsMissingDependencies() async throws {
         let files = try [scene.add("gulpd"), scene.add("gulpd", for: "arm64"), scene.add("megam")]
         try scene.write("lacks", "")
