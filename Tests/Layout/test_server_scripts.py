@@ -27,10 +27,12 @@ def test_a_server_is_rid_of_the_tools_that_it_was_given() -> None:
     common = packages(r'(?m)^ +"\$1" ".*" (.*)', function("for_each_tool", setup))
     common |= packages(r"apt_get [-a-z ]*install ([a-z][-a-z]*)", setup.read_text())
     podmans = packages(r"""podman_packages=['"](.*)['"]""", function("choose_podman_packages", setup))
+    voters = packages(r'(?m)^ +\$is_worker \|\| "\$1" ".*" (.*)', function("for_each_tool", setup))
     claim = (SCRIPTS / "claim.sh").read_text()
     assert packages(r"tools='(.*)'", claim) == common - LASTING_TOOLS
-    assert packages(r'tools="(.*)"', claim) == podmans - LASTING_TOOLS
-    assert packages(r"grep -x((?: -e \S+)+)", (SCRIPTS / "remove.sh").read_text()) - {"-e"} == common - LASTING_TOOLS
+    assert packages(r'docker.service; } \|\| tools="(.*)"', claim) == podmans - LASTING_TOOLS
+    assert packages(r'is_voter" \|\| tools="(.*)"', claim) == voters != set()
+    assert packages(r"grep -vx((?: -e \S+)+)", (SCRIPTS / "remove.sh").read_text()) - {"-e"} == podmans - LASTING_TOOLS
 
 
 def test_a_removal_undoes_the_set_up_as_a_purge_does() -> None:
