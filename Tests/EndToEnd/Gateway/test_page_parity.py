@@ -18,6 +18,15 @@ PLACES = {
     "deployments/proposal.js": {"deploy, up, launch": '"Launch"', "update": '"Update"', "plan": '"Show plan"'},
     "deployments/list.js": {"deployments list": 'getList("deployments"'},
     "deployments/deployment.js": {"deployments show": '"Deployment log"', "deployments cancel": "Cancel deployment…"},
+    "git/source.js": {
+        "git list": 'head("Repositories"', "git show": "sourceView", "git set": "Change source…", "git deploy": "Deploy again…",
+        "git look": "Look now", "git hook": "Webhook…", "git remove": "Disconnect…",
+    },
+    "git/previews.js": {
+        "preview list": 'section("Previews"', "preview remove": "`preview ${each.key}`", "preview on, preview off": "Preview each pull request",
+        "preview set": "Set up previews…", "preview env list": "Variables of previews", "preview env set": "Set a variable…",
+        "preview env unset": "The variable is removed.", "preview password": "Show the password",
+    },
     "parts/source.js": {"check": '"POST", "check"'},
     "parts/troubles.js": {"why": "What needs you"},
     "parts/advice.js": {"store reclaim": "Reclaim space…"},
@@ -114,6 +123,7 @@ LACKING = {
     "clusters inside, clusters restic": "megam runs them on a voter, and no person does",
     "doctor": "it tries DNS, ports and certificates from this computer, which a browser cannot; the page shows the incidents of the cluster's own probes",
     "convert": "it writes a file for a repository; the page deploys a compose file as it is",
+    "preview deploy": "it is for a CI's checkout; the page switches on the previews of pull requests",
     "routes log": "not built yet: the graphs show a route's requests and errors, but not each request",
     "catalogue update": "not built yet: Update takes the entry's present file if it is pasted",
     "network show, network private, network walls": "a created cluster has both on; switching them is a step in converting a cluster that was installed by hand",

@@ -8,6 +8,7 @@ import { assemblyFrame } from "./assembly/assembly.js";
 import { address } from "./base/address.js";
 import { deploymentView } from "./deployments/deployment.js";
 import { deploymentsView } from "./deployments/list.js";
+import { sourceView, sourcesView } from "./git/source.js";
 import { incidentView, incidentsView } from "./incidents/incidents.js";
 import { cloudsView } from "./machines/clouds.js";
 import { clustersView } from "./machines/clusters.js";
@@ -32,6 +33,8 @@ const routes = [
   ["assemblies", "#/", overviewView],
   ["assemblies/*/update", "#/", updateView],
   ["launch", "#/", launchView],
+  ["git", "#/", sourcesView],
+  ["git/*", "#/", sourceView],
   ["deployments", "#/history", deploymentsView],
   ["deployments/*/*", "#/history", deploymentView],
   ["incidents", "#/incidents", incidentsView],

@@ -5,7 +5,8 @@
  * @typedef {{name: string, component?: string, value?: string, isSecret: boolean, storedSecret?: string, origin: string, path?: string,
  *   overrides?: string, components: string[]}} Variable
  * @typedef {{kind: string, state: string, startedAt: string, endedAt?: string}} DeploymentStep
- * @typedef {{organisation: string, assembly: string, number: number, source: {kind: string, fileName?: string, settings?: string[]},
+ * @typedef {{kind: string, fileName?: string, settings?: string[], commit?: GitCommit, preview?: string}} DeploymentSource
+ * @typedef {{organisation: string, assembly: string, number: number, source: DeploymentSource,
  *   time: string, by?: string, verified?: boolean, cancellation?: object, state: string, steps: DeploymentStep[], endedAt?: string,
  *   reason?: {kind: string, text: string}, revision?: number, changed?: boolean, changes?: Change[], notes?: SettingNote[],
  *   warnings?: string[], addresses?: string[], rehearsal?: Rehearsal}} Deployment

@@ -34,7 +34,7 @@
  * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean, cause?: {kind: string}}} Progress
  * @typedef {{cause: string, time: string, by?: string, verified?: boolean, restores?: number, reason?: string,
  *   restarts?: string[]}} Note
- * @typedef {{revision: number, status: string, note?: Note, changes: Change[]}} Revision
+ * @typedef {{revision: number, status: string, note?: Note, commit?: GitCommit, changes: Change[]}} Revision
  * @typedef {{since: string, startedAt?: string, restarts: number, reason?: string, unhealthy?: string, outputs: Values,
  *   lastEnd?: {time: string, text: string}}} Run
  * @typedef {{instance: string, node?: string, state: string, revision?: number, addresses?: Values, report?: Run,

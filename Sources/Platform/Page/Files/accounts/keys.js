@@ -8,15 +8,15 @@ import { ask, confirmLoss, reveal } from "../parts/dialog.js";
 import { bind, button, checkbox, choice, field, labelled, rowButton } from "../parts/forms.js";
 import { aside, loaded, section, table } from "../parts/layout.js";
 
-const allVerbs = "read logs launch update scale restart rollback start stop destroy exec secrets backup metrics".split(" ");
+const allVerbs = "read logs launch update scale restart rollback start stop destroy exec secrets backup metrics preview".split(" ");
 
 /**
  * The verbs of the usual purposes. The others have no list: one has no limit, and in the last a person chooses.
  * @type {Record<string, string[] | undefined>}
  */
-const purposeVerbs = { deploy: ["read", "logs", "launch", "update"], watch: ["read", "logs"] };
+const purposeVerbs = { deploy: ["read", "logs", "launch", "update"], watch: ["read", "logs"], preview: ["preview"] };
 const purposes = [["all", "All that you may"], ["deploy", "Deploy, and read state and logs"], ["watch", "Read state and logs"],
-  ["chosen", "Only what I choose"]];
+  ["preview", "Deploy and remove previews"], ["chosen", "Only what I choose"]];
 
 /** @param {Key} key */
 function limitsOf({ assemblies, organisations, verbs }) {

@@ -58,6 +58,7 @@ const permissions = {
   "container-engine": "run containers as any user, with the engine's capabilities",
   metadata: "reach the cloud's metadata addresses",
   privileged: "give containers devices, further capabilities, the node's paths and the engine's socket",
+  "preview-builds": "be built for previews on a node whose builder has no user namespace",
 };
 
 /** @param {string} organisation */

@@ -7,6 +7,7 @@ import { rowOf, watched } from "../base/live.js";
 import { condition, count, plain, when, who } from "../base/words.js";
 import { consoleTab } from "../console/console.js";
 import { deploymentsTab } from "../deployments/list.js";
+import { gitTab } from "../git/source.js";
 import { empty, head, link, loaded, state, tabs, webLink } from "../parts/layout.js";
 import { drawTroubles } from "../parts/troubles.js";
 import { variablesTab } from "../variables/variables.js";
@@ -36,7 +37,8 @@ const parts = [
   ["", "Status", statusTab], ["log", "Log", logTab], ["console", "Console", consoleTab], ["variables", "Variables", variablesTab],
   ["routes", "Routes", routesTab], ["graphs", "Graphs", graphsTab], ["policies", "Policies", policiesTab],
   ["schedules", "Schedules", schedulesTab], ["data", "Data", dataTab], ["timeline", "Timeline", timelineTab],
-  ["deployments", "Deployments", deploymentsTab], ["revisions", "Revisions", revisionsTab], ["workflows", "Workflows", workflowsTab],
+  ["deployments", "Deployments", deploymentsTab], ["revisions", "Revisions", revisionsTab], ["git", "Git", gitTab],
+  ["workflows", "Workflows", workflowsTab],
 ];
 
 /** @param {Assembly} assembly */
@@ -45,7 +47,7 @@ function partsOf(assembly) {
   /** @type {Record<string, boolean>} */
   const applies = {
     console: mayChange(assembly), routes: components.some(isRoutable), schedules: components.some(each => each.schedule),
-    workflows: "workflows" in specification,
+    workflows: "workflows" in specification, git: !assembly.copyOf,
   };
   return parts.filter(([key]) => applies[key] ?? true);
 }

@@ -4,6 +4,7 @@ import { getList, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { watched } from "../base/live.js";
 import { when, who } from "../base/words.js";
+import { commitWords } from "../git/words.js";
 import { bind, choice, rowButton } from "../parts/forms.js";
 import { aside, loaded, state, table } from "../parts/layout.js";
 import { differences } from "../parts/plan.js";
@@ -43,7 +44,7 @@ export function revisionsTab({ signal, name }) {
   return assembly => loaded(revisions, "the revisions", list => table([...list.items].reverse(), each => each.revision, {
     "Revision.name": ({ revision, status }) =>
       [state(status === "current" ? "good" : status === "failed" ? "bad" : "idle", revision), aside(status)],
-    Change: ({ note, changes }) => [note ? origin(note) : "Launched", differences(changes)],
+    Change: ({ note, commit, changes }) => [note ? origin(note) : "Launched", commit && aside(commitWords(commit)), differences(changes)],
     ".actions": mayChange(assembly) && (({ revision, status }) =>
       status !== "current" && rowButton("Roll back…", `to revision ${revision}`, () => askRollback(assembly, revision))),
   }));

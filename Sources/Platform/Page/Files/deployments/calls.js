@@ -15,13 +15,13 @@ export const isUnknownRoute = ({ status, subject }) => status === 404 && subject
  * Makes a call that a gateway of release 0.4 lacks. During an upgrade, old and new gateways take turns.
  * @template T @param {() => Promise<T>} send @returns {Promise<T>}
  */
-export async function onNewGateway(send) {
+export async function onNewGateway(send, features = "deployments and settings") {
   for (let tries = 1; ; tries++) {
     try {
       return await send();
     } catch (error) {
       if (!isUnknownRoute(Problem.from(error))) throw error;
-      const detail = "A gateway of this cluster is too old for deployments and settings. Finish the cluster's upgrade.";
+      const detail = `A gateway of this cluster is too old for ${features}. Finish the cluster's upgrade.`;
       if (tries === triesOnOldGateways) throw new Problem({ status: 404, detail, cause: { code: "not-found", subject: "path" } });
     }
   }

@@ -7,6 +7,7 @@ import { rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { may } from "../base/session.js";
 import { plain, when, who } from "../base/words.js";
+import { gitLink } from "../git/calls.js";
 import { confirmLoss } from "../parts/dialog.js";
 import { button } from "../parts/forms.js";
 import { aside, head, link, loaded, section, warning, webLink } from "../parts/layout.js";
@@ -32,10 +33,12 @@ function buttons(deployment) {
   const form = isLaunched ? assemblyLink(assembly, source.kind === "settings" ? "variables" : "update") : "#/launch";
   return [
     isLaunched && h("a.button.main", { href: assemblyLink(assembly) }, "Show assembly"),
+    source.kind === "git" && !source.preview && h("a.button", { href: gitLink(deployment) }, "Show repository"),
     copy && rowOf(copy) && h("a.button", { href: assemblyLink(copy) }, "Show the copy"),
     may("operator", organisation) && [
       !endedAt && !cancellation && button("Cancel deployment…", () => askCancel(deployment)),
-      state === "failed" && h("a.button", { href: form, onclick: () => restoreDraft(deployment) }, "Deploy again…"),
+      state === "failed" && source.kind !== "git" && !source.preview
+        && h("a.button", { href: form, onclick: () => restoreDraft(deployment) }, "Deploy again…"),
     ],
   ];
 }

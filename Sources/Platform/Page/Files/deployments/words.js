@@ -1,6 +1,7 @@
 // A deployment's state, source and steps in words.
 
 import { span } from "../base/words.js";
+import { commitWords } from "../git/words.js";
 import { state } from "../parts/layout.js";
 
 /** @type {Values} */
@@ -29,7 +30,9 @@ export function drawStep({ kind, state: name, startedAt, endedAt }) {
 }
 
 /** @param {Deployment} deployment */
-export function sourceOf({ source: { kind, fileName, settings = [] } }) {
+export function sourceOf({ source: { kind, fileName, settings = [], commit, preview } }) {
+  if (preview) return `preview ${preview}${commit ? `, ${commitWords(commit)}` : ""}`;
+  if (commit) return commitWords(commit);
   if (kind === "settings") return settings.length ? `settings: ${settings.join(", ")}` : "settings";
   return kind === "folder" ? `megam deploy${fileName ? ` of ${fileName}` : ""}` : fileName ?? "a pasted file";
 }

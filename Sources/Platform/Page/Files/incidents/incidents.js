@@ -7,6 +7,7 @@ import { rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { isAdmin, may } from "../base/session.js";
 import { ago, count, plain, span, when } from "../base/words.js";
+import { gitLink } from "../git/calls.js";
 import { adviceFor } from "../parts/advice.js";
 import { ask, report, tell } from "../parts/dialog.js";
 import { button, choice } from "../parts/forms.js";
@@ -36,6 +37,7 @@ function askSilence({ id, title }) {
 function subjectButton({ kind, name = "", organisation }) {
   if (kind === "certificate") return h("a.button", { href: "#/routes" }, "Show routes");
   if (kind === "drill-failed") return h("a.button", { href: organisation ? assemblyLink(name, "data") : "#/data" }, "Show the drill");
+  if (kind === "git-failed") return h("a.button", { href: gitLink({ assembly: name, organisation }) }, "Show repository");
   if (organisation) return rowOf(name) && h("a.button", { href: assemblyLink(name) }, "Show assembly");
   if (["node-lost", "disk-filling", "door-failed"].includes(kind)) return h("a.button", { href: "#/nodes" }, "Show nodes");
   return kind === "pool-blocked" && h("a.button", { href: path`#/pools/${name}` }, "Show pool");

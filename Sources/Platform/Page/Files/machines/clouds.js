@@ -5,8 +5,8 @@ import { h } from "../base/draw.js";
 import { Resource } from "../base/resource.js";
 import { ask, tell } from "../parts/dialog.js";
 import { bind, button, checkbox, choice, field, labelled, rowButton } from "../parts/forms.js";
-import { aside, link, loaded, table, warning } from "../parts/layout.js";
-import { facts, items, machinesTop, pairs, readPairs } from "./frame.js";
+import { aside, facts, link, loaded, table, warning } from "../parts/layout.js";
+import { items, machinesTop, pairs, readPairs } from "./frame.js";
 
 const openCluster = "An open cluster stores no credentials. The engine and the gateway take them from their own environment.";
 const longestShown = 60;

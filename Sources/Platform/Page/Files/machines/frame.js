@@ -25,14 +25,5 @@ export const items = (text, separator = ",") => text.split(separator).map(item =
  */
 export const readPairs = texts => Object.fromEntries(texts.map(text => text.split("=")).map(([name, ...rest]) => [name, rest.join("=")]));
 
-/**
- * A sheet of names and values. A field without a value is left out.
- * @param {Record<string, Content>} fields
- */
-export function facts(fields) {
-  const rows = Object.entries(fields).filter(([, value]) => value);
-  return h("dl.sheet.padded.facts", {}, rows.map(([name, value]) => [h("dt.quiet", {}, name), h("dd", {}, value)]));
-}
-
 /** @param {string[]} [lines] */
 export const consoleOutput = (lines = []) => lines.length > 0 && h("pre.console", {}, lines.join("\n"));

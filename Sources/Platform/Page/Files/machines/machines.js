@@ -7,8 +7,8 @@ import { Resource } from "../base/resource.js";
 import { ago, assemblyOf, when } from "../base/words.js";
 import { ask, report, tell } from "../parts/dialog.js";
 import { bind, checkbox, field, rowButton } from "../parts/forms.js";
-import { aside, head, link, loaded, nodeLink, section, state, table, warning } from "../parts/layout.js";
-import { consoleOutput, facts, machinesTop, refreshSeconds } from "./frame.js";
+import { aside, facts, head, link, loaded, nodeLink, section, state, table, warning } from "../parts/layout.js";
+import { consoleOutput, machinesTop, refreshSeconds } from "./frame.js";
 
 /** @type {Values} */
 const tones = { requested: "busy", booting: "busy", ready: "good", unclaimed: "warn" };

@@ -6,8 +6,8 @@ import { Resource } from "../base/resource.js";
 import { bytes, count, when } from "../base/words.js";
 import { ask, confirmLoss, report, tell } from "../parts/dialog.js";
 import { button, checkbox, choice, field, rowButton } from "../parts/forms.js";
-import { aside, head, link, loaded, section, state, table, warning } from "../parts/layout.js";
-import { consoleOutput, facts, items, machinesTop, pairs, readPairs, refreshSeconds } from "./frame.js";
+import { aside, facts, head, link, loaded, section, state, table, warning } from "../parts/layout.js";
+import { consoleOutput, items, machinesTop, pairs, readPairs, refreshSeconds } from "./frame.js";
 import { machineTable } from "./machines.js";
 
 /** @param {number} seconds */

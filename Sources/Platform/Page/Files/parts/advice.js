@@ -6,6 +6,7 @@ import { h } from "../base/draw.js";
 import { rowOf } from "../base/live.js";
 import { isAdmin } from "../base/session.js";
 import { askMove, mayChange, versionOf } from "../assembly/actions.js";
+import { gitLink } from "../git/calls.js";
 import { backUpCluster } from "../views/offsite.js";
 import { askServer } from "../views/servers.js";
 import { confirmLoss, report } from "./dialog.js";
@@ -73,6 +74,7 @@ const sufficient = {
   "renew-certificate": showRoutes,
   "back-up-cluster": () => isAdmin() && button("Back up now", backUpCluster),
   "reclaim-store": () => isAdmin() && button("Reclaim space…", reclaim),
+  "check-git": ({ assembly, organisation }) => assembly && go("Show repository", gitLink({ assembly, organisation })),
   "check-cloud": () => isAdmin() && go("Show clouds", "#/clouds"),
 };
 

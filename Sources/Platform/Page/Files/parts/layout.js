@@ -78,6 +78,15 @@ export function table(items, keyOf, columns, ifEmpty) {
     h("tbody", {}, items.map(item => h("tr", { key: keyOf(item) }, shown.map(({ cell, props }) => h("td", props, cell(item))))))));
 }
 
+/**
+ * A sheet of names and values. A field without a value is left out.
+ * @param {Record<string, Content>} fields
+ */
+export function facts(fields) {
+  const rows = Object.entries(fields).filter(([, value]) => value);
+  return h("dl.sheet.padded.facts", {}, rows.map(([name, value]) => [h("dt.quiet", {}, name), h("dd", {}, value)]));
+}
+
 /** @param {Failure} problem */
 export function because(problem) {
   return problem.part && problem.part !== "agent" ? `The ${problem.part} does not answer.` : problem.message;

@@ -5,6 +5,7 @@ import { h } from "../base/draw.js";
 import { Resource } from "../base/resource.js";
 import { may } from "../base/session.js";
 import { Proposal } from "../deployments/proposal.js";
+import { RepositoryForm } from "../git/form.js";
 import { empty, head, help, link, loaded } from "../parts/layout.js";
 
 const notAllowed = "You may look, but not launch or update. An owner of your organisation can make you an operator.";
@@ -12,18 +13,21 @@ const notAllowed = "You may look, but not launch or update. An owner of your org
 /** @param {Visit} visit @returns {Draw} */
 export function launchView({ signal, query }) {
   const [entry, home] = [query.get("entry"), query.get("organisation") ?? "default"];
-  const proposal = new Resource(signal, async () => {
+  const forms = new Resource(signal, async () => {
     /** @type {List<Organisation>} */
     const { items } = await getList("organisations");
     const names = items.map(each => each.name).filter(name => may("operator", name));
     names.sort((a, b) => Number(b === home) - Number(a === home));
-    return new Proposal(signal, entry ? (await get(path`catalogue/${home}/${entry}`)).file : {}, names);
+    const proposal = new Proposal(signal, entry ? (await get(path`catalogue/${home}/${entry}`)).file : {}, names);
+    return { proposal, repository: new RepositoryForm(signal, names) };
   }, 0);
   return () => [
-    head("Launch", ["From a folder, a file or the ", link("#/catalogue", "catalogue"), ". You see the plan before anything starts. ",
+    head("Launch", ["From a ", link("#/git", "repository"), ", a folder, a file or the ", link("#/catalogue", "catalogue"), ". ",
       "The manual describes ", help("assemblies", "", "assembly files"), ", ", help("compose", "", "compose files"), " and ",
       help("tosca", "", "TOSCA"), "."]),
-    may("operator") ? loaded(proposal, "the form", value => value.draw()) : empty(notAllowed),
+    may("operator")
+      ? loaded(forms, "the form", ({ proposal, repository }) => [!entry && repository.draw(), !repository.isChosen && proposal.draw()])
+      : empty(notAllowed),
   ];
 }
 

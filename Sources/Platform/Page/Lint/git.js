@@ -1,0 +1,15 @@
+// The gateway's answers about git sources and previews. Like shapes.js, this file is global, and only tsc reads it.
+
+/**
+ * @typedef {{id: string, ref: string, subject?: string}} GitCommit
+ * @typedef {{kind: string, text: string}} GitFault
+ * @typedef {{organisation: string, assembly: string, url: string, branch?: string, tags?: string, folder?: string, file?: string,
+ *   pollSeconds?: number, forge?: {kind: string}, removedAt?: string}} GitSource
+ * @typedef {{source: GitSource, hasToken: boolean, publicKey?: string, knownHosts?: string, head?: GitCommit, deployment?: number,
+ *   isDeployed: boolean, fault?: GitFault, forgeFault?: GitFault, forks?: number, warnings: string[]}} GitDetail
+ * @typedef {{pullRequests: boolean, isPublic: boolean, hasData: boolean, hasInternet: boolean, limit: number, lifetimeSeconds: number,
+ *   file?: string}} PreviewRules
+ * @typedef {{key: string, copy: string, state: string, expiresAt: string, pullRequest?: number, deployment?: number, commit?: GitCommit,
+ *   addresses: string[], reason?: string}} Preview
+ * @typedef {{rules: PreviewRules, variables: {name: string, component?: string}[], previews: Preview[]}} PreviewOverview
+ */
