@@ -436,7 +436,7 @@ addWing(
                 ACME Certificates Controllers Engine EtcdClient HostModel HostPort IngressPlanning LaunchModel
                 Logging Planning Waiting
                 """),
-        .library("IngressPlanning", imports: "CloudModel HostModel LaunchRecords Retry Shares"),
+        .library("IngressPlanning", imports: "CloudModel HostModel LaunchModel LaunchRecords Retry Shares"),
         .library(
             "RouteOperations",
             imports: """

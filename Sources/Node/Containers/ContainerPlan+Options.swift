@@ -32,7 +32,7 @@ extension ContainerPlan {
         (host.dns, host.dnsSearch, host.dnsOptions) = (options.dns, options.dnsSearch, options.dnsOpt)
         if run.key.instance.trial != nil {
             // Without a server of its own, the engine may ask the node's resolver on the container's behalf.
-            host.dns = [TrialContract.nameServer]
+            if !run.isPreviewWithInternet { host.dns = [TrialContract.nameServer] }
             // When memory runs out, the kernel kills a copy before any of production.
             host.oomScoreAdj = 1_000
         }

@@ -4,6 +4,8 @@ import LaunchModel
 package struct MACPrefix: Hashable, Codable, Sendable, CustomStringConvertible {
     /// A container that may call the cloud's metadata addresses.
     package static let metadata = MACPrefix(bits: 0x06_676D)
+    /// The builder of an organisation's previews.
+    package static let previewBuilds = MACPrefix(bits: 0x06_6770)
 
     private static let ofOrganisations: UInt32 = 0x0A
     private static let ofTrials: UInt32 = 0x0E

@@ -95,6 +95,14 @@ package struct PreparedRun: Sendable {
             ? .metadata : MACPrefix(WallTag(organisation: organisation ?? Ownership.standard))
     }
 
+    /// Whether it is a preview's, which the doors may call.
+    package var isPreview: Bool { key.instance.trial != nil && component.environment[PreviewContract.variable] != nil }
+
+    /// Whether it is a preview's, and a person has allowed it the internet.
+    package var isPreviewWithInternet: Bool {
+        isPreview && component.environment[PreviewContract.internetVariable] == "1"
+    }
+
     /// The run's environment, without the defaults of its runtime (PATH, HOME). A runtime whose runs see other paths,
     /// ports or endpoints changes those fields in a copy first.
     package var environment: [String: String] {

@@ -5,6 +5,9 @@ package struct WalledCaller: Hashable, Sendable {
     /// Returns an organisation's signs once the kernel knows them; nil while the walls are off.
     package typealias Admission = @Sendable (_ organisation: String) async throws -> WalledCaller?
 
+    /// This bit of a mark says that the lowest 16 are a tag.
+    package static let tagFlag: UInt32 = 0x2000_0000
+
     package let tag: WallTag
     /// The primary group of a program. The metadata addresses are closed to it too.
     package let group: UInt32
@@ -15,5 +18,5 @@ package struct WalledCaller: Hashable, Sendable {
     }
 
     /// The mark for a socket of the agent itself, which cannot change its group.
-    package var packetMark: UInt32 { 0x2000_0000 | UInt32(tag.rawValue) }
+    package var packetMark: UInt32 { Self.tagFlag | UInt32(tag.rawValue) }
 }

@@ -1,5 +1,5 @@
 import HostModel
-import LaunchRecords
+import LaunchModel
 
 /// Makes one ``CertificatePlan``.
 package struct CertificatePlanner {
@@ -92,9 +92,11 @@ package struct CertificatePlanner {
         for case .order(let host) in situation.outcomes.keys where !names.contains(host) {
             plan.recorded.insert(.order(host: host))
         }
-        // Renewals get the free turns first, and names that keep failing get them last.
-        let queue = names.map { host in
-            (state.hosts[host]?.acme == nil ? 1 : 0, state.hosts[host]?.attempts?.failures ?? 0, host)
+        // Renewals get the free turns first, and names that keep failing get them late. Previews come last.
+        let queue = names.map { (host: String) -> (Int, Int, String) in
+            var rank = state.hosts[host]?.acme == nil ? 1 : 0
+            if PreviewContract.isPreview(host: host) { rank += 2 }
+            return (rank, state.hosts[host]?.attempts?.failures ?? 0, host)
         }
         for (_, _, host) in queue.sorted(by: <) where plan.hosts.count < CertificatePlan.maximumHosts {
             let record = planHost(host, sign)
@@ -208,6 +210,8 @@ package struct CertificatePlanner {
             plan.errands.append(errand)
         }
         if attempts.isUnderWay == true { return quiet }
+        // The cluster's authority serves a preview meanwhile, and nobody has anything to fix.
+        if budget.endOfPreviewsWait(for: host, record) != nil { return nil }
         if var failure = attempts.failure {
             failure.name = host
             // The shared budget is left out, or every order would rewrite the records of all hosts that wait.

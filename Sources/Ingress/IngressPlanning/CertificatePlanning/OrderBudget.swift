@@ -1,5 +1,5 @@
 import HostModel
-import LaunchRecords
+import LaunchModel
 import Shares
 
 /// Shares out the orders that Let's Encrypt takes from the whole cluster.
@@ -38,6 +38,8 @@ struct OrderBudget {
 
     private var orders = Window(seconds: Attempts.windowSeconds)
     private var belowDomain = Window(seconds: Attempts.week)
+    /// The previews' part of ``belowDomain``.
+    private var ofPreviews = Window(seconds: Attempts.week)
     /// The end of the names below the cluster's domain; nil without one, and for a private service.
     private let ending: String?
     private let isShared: Bool
@@ -48,16 +50,17 @@ struct OrderBudget {
         isShared = Set(owners).subtracting([PageGateway.owner]).count > 1
         for (host, record) in state.hosts.merging(state.released, uniquingKeysWith: { own, _ in own }) {
             guard let attempts = record.attempts, attempts.directory == state.settings?.directory else { continue }
-            orders.add(attempts.begun, of: record.organisation, at: now)
+            orders.add(attempts.begun, of: Self.holder(of: host, record), at: now)
             guard isBelowDomain(host) else { continue }
             let first = attempts.succeeded.first ?? (attempts.isUnderWay == true ? now : nil)
-            belowDomain.add(first.map { [$0] } ?? [], of: record.organisation, at: now)
+            if let first { count(certificateOf: host, record, issuedAt: first, at: now) }
         }
     }
 
     /// Returns when to ask again for a host's order; nil if it may begin.
     func endOfWait(for host: String, _ record: HostRecord) -> Timestamp? {
-        let owner = record.organisation
+        if let end = endOfPreviewsWait(for: host, record) { return end }
+        let owner = Self.holder(of: host, record)
         // Only a renewal that is due, and has not failed, may use what the new names leave.
         let isRenewal = record.acme != nil && record.isRenewalWanted != true && record.attempts?.failures ?? 0 == 0
         let capacity = isRenewal ? Self.mostRenewals : Self.mostNewNames
@@ -67,9 +70,31 @@ struct OrderBudget {
         return isFull && isBelowDomain(host) && owner != PageGateway.owner ? belowDomain.nextChange : nil
     }
 
+    /// The same for the lower limits of previews, which leave the rest to production. It is nil for any other host.
+    func endOfPreviewsWait(for host: String, _ record: HostRecord) -> Timestamp? {
+        guard PreviewContract.isPreview(host: host) else { return nil }
+        if orders.total >= PreviewLimits.recentOrders { return orders.nextChange }
+        guard record.acme == nil, isBelowDomain(host) else { return nil }
+        if ofPreviews.total >= PreviewLimits.weeklyCertificates { return ofPreviews.nextChange }
+        return belowDomain.total >= PreviewLimits.weeklyCertificatesOfAll ? belowDomain.nextChange : nil
+    }
+
     mutating func count(orderOf host: String, _ record: HostRecord, at now: Timestamp) {
-        orders.add([now], of: record.organisation, at: now)
-        if record.acme == nil, isBelowDomain(host) { belowDomain.add([now], of: record.organisation, at: now) }
+        orders.add([now], of: Self.holder(of: host, record), at: now)
+        if record.acme == nil, isBelowDomain(host) { count(certificateOf: host, record, issuedAt: now, at: now) }
+    }
+
+    private mutating func count(
+        certificateOf host: String, _ record: HostRecord, issuedAt time: Timestamp, at now: Timestamp
+    ) {
+        let holder = Self.holder(of: host, record)
+        belowDomain.add([time], of: holder, at: now)
+        if PreviewContract.isPreview(host: host) { ofPreviews.add([time], of: holder, at: now) }
+    }
+
+    /// An organisation's previews have a share of their own, so that they do not use up that of its production.
+    private static func holder(of host: String, _ record: HostRecord) -> String {
+        PreviewContract.isPreview(host: host) ? "\(record.organisation)/previews" : record.organisation
     }
 
     private func isBelowDomain(_ host: String) -> Bool { ending.map(host.hasSuffix) ?? false }

@@ -135,10 +135,14 @@ final class Builders: Sendable {
             image: image, command: ["/bin/bash", "-c", BuildKit.daemonScript, "builder"] + arguments, volume: name)
         settings.memoryBytes = limits.memoryBytes ?? Self.spareMemoryBytes
         if limits.memoryBytes == nil { settings.swapBytes = Self.bytes(ofMemory: "SwapFree:") }
-        if Self.hasAllIDs, try await engine.isPodman(), try await !engine.isRootless() {
-            settings.ids = Self.ids
-        }
+        if try await hasUserNamespace() { settings.ids = Self.ids }
         return settings
+    }
+
+    /// Whether this node's builders get a user namespace, so that their root is not the machine's.
+    func hasUserNamespace() async throws -> Bool {
+        guard Self.hasAllIDs, try await engine.isPodman() else { return false }
+        return try await !engine.isRootless()
     }
 
     /// The upper half of all ids, which no user of a node has. Archives and images give files owners above a billion.

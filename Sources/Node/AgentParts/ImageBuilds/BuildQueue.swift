@@ -129,5 +129,9 @@ actor BuildQueue {
 }
 
 extension BuildOrder {
-    var shareholder: String { organisation ?? Ownership.standard }
+    /// The holder of a builder, its cache and a share of the queue. A preview must neither read nor poison production's cache.
+    var shareholder: String {
+        let owner: String = organisation ?? Ownership.standard
+        return isPreview == true ? "\(owner)/previews" : owner
+    }
 }

@@ -5,6 +5,8 @@ import Retry
 import Waiting
 
 /// Builds one image, and stores it on the cluster's holders of bundles. BuildKit builds if it can be had, else the engine.
+///
+/// Only BuildKit builds for a preview, because the engine has one cache for all.
 struct ImageBuilder: Sendable {
     private let context: NodeContext
     private let engine: ContainerEngine
@@ -16,6 +18,7 @@ struct ImageBuilder: Sendable {
     private let sender: ImageSender
     private let builderImages: BuilderImages
     private let builders: Builders
+    private let previewWalls: PreviewBuildWalls
     private let frontends = Frontends()
     private let times = FileTimes()
 
@@ -30,6 +33,7 @@ struct ImageBuilder: Sendable {
         self.collector = collector
         self.loader = loader
         self.builders = builders
+        previewWalls = PreviewBuildWalls(context)
         sender = ImageSender(client: context.client)
         builderImages = BuilderImages(context, engine: engine, loader: loader, sender: sender)
     }
@@ -47,9 +51,17 @@ struct ImageBuilder: Sendable {
         var walled = order.closesMetadata == true ? walled : nil
         if try await walled?.isNeeded(for: order.organisation) == false { walled = nil }
         let caller = try await walled?.confirmFilter(for: order.organisation)
-        let network = walled == nil ? Builders.Network.node : .bridge(caller.map { MACPrefix($0.tag) })
+        var network = walled == nil ? Builders.Network.node : .bridge(caller.map { MACPrefix($0.tag) })
+        if order.isPreview == true {
+            try await requireUserNamespace(for: order)
+            try await previewWalls.install()
+            network = .bridge(MACPrefix.previewBuilds)
+        }
         let source = try await BuildSource(order.recipe, of: order, files: files, times: times)
         guard let session = try await openSession(for: order, on: network, log: log) else {
+            guard order.isPreview != true else {
+                throw AgentError("a preview's build needs BuildKit, which --agent-builder-image turns off on this node")
+            }
             let build = EngineBuild(
                 context: context, engine: engine, walled: walled, caller: caller, order: order, log: log)
             let id = try await build.make(from: source)
@@ -72,6 +84,15 @@ struct ImageBuilder: Sendable {
         }
     }
 
+    private func requireUserNamespace(for order: BuildOrder) async throws {
+        if order.mayLackUserNamespace == true { return }
+        if try await builders.hasUserNamespace() { return }
+        let organisation: String = order.organisation ?? Ownership.standard
+        throw AgentError(
+            "this node's builder has no user namespace, so a pull request could become root there; an admin allows "
+                + "that by megam organisations grant \(organisation) preview-builds")
+    }
+
     /// Returns nil if the engine must build. The log then has a warning, unless the node's owner wants it so.
     private func openSession(for order: BuildOrder, on network: Builders.Network, log: BuildLog) async throws
         -> BuilderSession?
@@ -88,6 +109,9 @@ struct ImageBuilder: Sendable {
             }
         } catch {
             try Task.checkCancellation()
+            if order.isPreview == true {
+                throw AgentError("a preview's build needs BuildKit, which cannot be had: \(error)")
+            }
             log.warn("\(error)")
             context.logger.warning("BuildKit cannot be had, so the engine builds", metadata: ["error": "\(error)"])
             return nil

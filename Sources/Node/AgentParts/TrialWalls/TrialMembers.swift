@@ -22,6 +22,10 @@ struct TrialMembers: Record {
         var wasRefused = false
         /// Whether the walls were gone for a moment while it was a member.
         var hasLostWalls = false
+        /// Whether it is a preview's, whose TCP ports the doors may call; nil for false.
+        var isServed: Bool?
+        /// Whether it is a preview's that may call the internet; nil for false.
+        var hasInternet: Bool?
     }
 
     struct Endpoint: Record {
@@ -32,6 +36,10 @@ struct TrialMembers: Record {
     private(set) var all: [InstanceID: Member] = [:]
     /// The boot ID of the kernel that was last given their walls.
     var boot: String?
+    /// nil unless a member is a preview's.
+    var bounds: InternetBounds?
+
+    var hasPreview: Bool { all.values.contains { $0.isServed == true } }
 
     /// The trials that have members, in the order of their ids.
     var trials: [TrialID] { Set(all.keys.compactMap(\.trial)).sorted() }
@@ -144,6 +152,8 @@ extension TrialMembers.Member {
         }
         if let owner = run.component.container?.networkOwner { networkOwner = instance.sibling(in: owner) }
         hasImageCheck = run.image?.check != nil
+        if run.isPreview { isServed = true }
+        if run.isPreviewWithInternet { hasInternet = true }
     }
 }
 

@@ -4,7 +4,7 @@ import NodeKit
 /// The two tables of nftables around a node's trials: one for routed packets, and one for the frames within a bridge.
 ///
 /// They list what a copy may call, and judge each of its packets before any address is translated. A copy answers only
-/// on connections that have a bit in their mark, which its own trial's calls and root's get.
+/// on connections that have a bit in their mark, which its own trial's calls and root's get, and for a preview the doors'.
 ///
 /// A copy's container sends with a TTL of 1, and only these rules raise it. Without them the node forwards none of its packets.
 struct TrialRules {
@@ -56,7 +56,10 @@ struct TrialRules {
             let isFrom = "meta iifkind \"bridge\" \(Self.source) == \(MACPrefix(trial: trial))"
             arriving.append("\(isFrom) goto from_\(index) \(Self.label(of: trial))")
         }
+        arriving += rulesFromNodes(toPreviews: "goto allowed_call")
         arriving += rules(toCopiesFrom: "iif != lo")
+        var starting: [String] = rulesFromProcesses(toPreviews: "goto allowed_call")
+        starting += rules(toCopiesFrom: "meta skuid != 0")
         let counting = "ct state new meta l4proto { tcp, udp } update @\(Self.refusedSet) { ether saddr }"
         let shared = [
             FilterChain("allowed_call", ["\(Self.marking) accept"]),
@@ -70,11 +73,43 @@ struct TrialRules {
         let byRoot = "ct state new meta oifkind \"bridge\" meta skuid 0 \(Self.marking)"
         let hooked = [
             FilterChain("trials_in", hook: "filter hook prerouting priority -170", arriving),
-            FilterChain(
-                "trials_output", hook: "filter hook output priority -170", rules(toCopiesFrom: "meta skuid != 0")),
+            FilterChain("trials_output", hook: "filter hook output priority -170", starting),
             FilterChain("trials_out", hook: "filter hook postrouting priority 0", [byRoot]),
         ]
-        return shared + ofTrials + hooked
+        return shared + ofTrials + hooked + chainsAgainstComponents
+    }
+
+    /// A component calls from a node's address too, and would pass the door's password by. Where the organisations' walls
+    /// give its connections a tag, at the priorities -160 and -150, it can be told from a door.
+    private var chainsAgainstComponents: [FilterChain] {
+        let refusal = "ct mark & \(WalledCaller.tagFlag) != 0 goto refuse"
+        let all: [FilterChain] = [
+            FilterChain(
+                "previews_in", hook: "filter hook prerouting priority -155", rulesFromNodes(toPreviews: refusal)),
+            FilterChain(
+                "previews_output", hook: "filter hook output priority -145", rulesFromProcesses(toPreviews: refusal)),
+        ]
+        return all.filter { !$0.rules.isEmpty }
+    }
+
+    /// Returns the rule for new connections to the previews' TCP ports at this node; none without such a port.
+    private func rulesFromProcesses(toPreviews action: String) -> [String] {
+        var ports: [String] = []
+        for member in members.all.values where member.isServed == true {
+            for port in member.ports where !port.isUDP { ports.append("\(port.number)") }
+        }
+        return rule(over: ports) { "ct state new tcp dport \($0) fib daddr type local \(action)" }
+    }
+
+    /// The same for the connections that come from a node's address.
+    private func rulesFromNodes(toPreviews action: String) -> [String] {
+        let nodes: [String: IPAddress] = members.bounds?.nodes ?? [:]
+        let addresses: [String] = nodes.values.map(\.description)
+        var all: [String] = []
+        for rest in rulesFromProcesses(toPreviews: action) {
+            all += rule(over: addresses) { "ip saddr \($0) \(rest)" }
+        }
+        return all
     }
 
     private func rules(from trial: TrialID) -> [String] {
@@ -82,11 +117,13 @@ struct TrialRules {
         var ports: [String] = []
         var addresses: [String] = []
         var toStore: [String] = []
+        var withInternet: [String] = []
         for (instance, member) in own {
             ports += member.ports.map(\.element)
             addresses += member.names.map(\.description)
             if let address = member.address { addresses.append(address.description) }
             guard let source = members.source(of: instance) else { continue }
+            if member.hasInternet == true { withInternet.append(source) }
             let endpoints: [String] = member.store.map { "\($0.address) . \($0.port)" }
             toStore += rule(over: endpoints) {
                 "\(Circle.source) == \(source) ip daddr . tcp dport \($0) goto allowed_call"
@@ -96,7 +133,11 @@ struct TrialRules {
         all += rule(over: ports) { "fib daddr type local meta l4proto . th dport \($0) goto allowed_call" }
         all += rule(over: addresses) { "ip daddr \($0) goto allowed_call" }
         all += rule(over: servicePorts.map { "\($0)" }) { "fib daddr type local tcp dport \($0) goto allowed_call" }
-        return all + toStore + ["goto refused_call"]
+        all += toStore
+        for rest in members.bounds?.rules(verdict: "goto allowed_call") ?? [] {
+            all += rule(over: withInternet) { "\(Circle.source) \($0) \(rest)" }
+        }
+        return all + ["goto refused_call"]
     }
 
     /// Returns the rules that refuse new connections to any copy.

@@ -21,6 +21,8 @@ import Waiting
 /// - A copy reaches its own trial and its own queues, and the store if it has a primary and declares `TRIAL_FROM`.
 /// - Without the tables, the node forwards none of a copy's IPv4 packets. The node itself and its bridge are open then.
 /// - Only its own trial and the node's root reach a copy.
+/// - A preview differs in two ways. The nodes reach its TCP ports, for their doors. It reaches the internet if it has
+///   `MEGAM_PREVIEW_INTERNET`.
 /// - A node without copies keeps no table and no timer.
 ///
 /// docs/decisions/trial-copies.md gives the reasons.
@@ -37,6 +39,7 @@ package final class TrialWalls: AgentPart {
     }
 
     private static let lookInterval = Duration.seconds(2)
+    private static let boundsInterval = Duration.seconds(30)
     private static let filterInterval = Duration.milliseconds(25)
     /// The container of a one-off command outlives its instance, and its guard waits a minute for its end.
     private static let afterlife = Duration.seconds(90)
@@ -86,11 +89,14 @@ package final class TrialWalls: AgentPart {
             return "the cluster is not secure yet"
         }
         if let gap = isolation.gaps?.first(where: { $0 != IsolationGap.metadata }) { return gap.description }
-        // The containers of another user's engine call out through that user's sockets, and so pass no bridge of the node.
+        return Self.hasEngineOfOtherUser(context) ? "its container engine is not root's" : nil
+    }
+
+    /// The containers of another user's engine call out through that user's sockets, and so pass no bridge of the node.
+    static func hasEngineOfOtherUser(_ context: NodeContext) -> Bool {
         let socketPath = (context.configuration.containerEngine ?? "").dropFirst("unix://".count)
         var status = stat()
-        let isOthers = stat(String(socketPath), &status) == 0 && status.st_uid != 0
-        return isOthers ? "its container engine is not root's" : nil
+        return stat(String(socketPath), &status) == 0 && status.st_uid != 0
     }
 
     // MARK: Runs
@@ -130,12 +136,25 @@ package final class TrialWalls: AgentPart {
         try check(prepared.component)
         try await messaging?.openForCopies()
         try await checkInheritedWalls()
+        let bounds: InternetBounds? = try await readBounds(for: prepared)
         defer { changes.signal() }
-        run.macAddress = try await blocking { try self.add(prepared, to: trial) }
+        run.macAddress = try await blocking { try self.add(prepared, to: trial, within: bounds) }
+    }
+
+    /// Returns nil unless the run is a preview's. The saved bounds serve while the store does not answer.
+    private func readBounds(for run: PreparedRun) async throws -> InternetBounds? {
+        guard run.isPreview else { return nil }
+        let known: InternetBounds? = walled.withLock { $0.bounds }
+        do {
+            return try await InternetBounds.read(context, after: known)
+        } catch {
+            if known == nil { throw error }
+            return known
+        }
     }
 
     /// Returns the run's MAC address. It blocks.
-    private func add(_ run: PreparedRun, to trial: TrialID) throws -> String {
+    private func add(_ run: PreparedRun, to trial: TrialID, within bounds: InternetBounds?) throws -> String {
         let instance = run.key.instance
         var member = TrialMembers.Member(run, macAddress: "")
         try installed.withLock { state in
@@ -147,6 +166,7 @@ package final class TrialWalls: AgentPart {
                 member.macAddress = members.macAddress(for: instance, in: trial, using: &random)
             }
             try members.add(member, as: instance)
+            if let bounds { members.bounds = bounds }
             state.absentSince[instance] = nil
             try install(members, &state)
         }
@@ -189,7 +209,7 @@ package final class TrialWalls: AgentPart {
                 watching = nil
                 return .atChange
             }
-            if watching == nil { watching = Task { await self.watchFilter() } }
+            if watching == nil { watching = Task { await self.watch() } }
             let listing = try await NetworkTool.nft("list", "set", "inet", table, TrialRules.refusedSet)
             let refused = TrialRules.sources(inListing: String(decoding: listing, as: UTF8.self))
             if !refused.isEmpty { _ = try await blocking { try self.keep(refused: refused) } }
@@ -220,6 +240,35 @@ package final class TrialWalls: AgentPart {
             members.noteLossOfWalls()
             try install(members, &state)
             context.logger.warning("trial copies have lost their walls while gulpd was stopped")
+        }
+    }
+
+    /// Runs while there are members. A slow store or DNS must not delay the look at the packet filter.
+    private func watch() async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await self.watchFilter() }
+            group.addTask { await self.followNodes() }
+        }
+    }
+
+    /// Lets the door of a new node reach the previews, and closes that node to them. After a failure the last bounds stay.
+    private func followNodes() async {
+        let loop = ControlLoop(to: "follow the nodes for the previews", logger: context.logger)
+        await loop.run(first: .after(Self.boundsInterval)) {
+            let known: InternetBounds? = walled.withLock { $0.bounds }
+            guard known != nil else { return .after(Self.boundsInterval) }
+            let bounds = try await InternetBounds.read(context, after: known)
+            if bounds != known { try await blocking { try self.install(bounds) } }
+            return .after(Self.boundsInterval)
+        }
+    }
+
+    /// It blocks.
+    private func install(_ bounds: InternetBounds) throws {
+        try installed.withLock { state in
+            var members = state.saved
+            members.bounds = bounds
+            try install(members, &state)
         }
     }
 
@@ -267,6 +316,7 @@ package final class TrialWalls: AgentPart {
     private func install(_ wanted: TrialMembers, _ state: inout Installed) throws {
         var members = wanted
         members.boot = Self.boot
+        if !members.hasPreview { members.bounds = nil }
         let path = Self.notePath(context)
         let script = TrialRules(members: members, servicePorts: messaging?.portsForCopies ?? []).script(table: table)
         if script != state.script { try context.tables.load(script, keepingAt: path, isUrgent: true) }

@@ -65,7 +65,7 @@ final class NodeSurvey: Sendable {
         sight.tunnel = tunnel().flatMap { $0.settings.privateNetwork == .on ? $0 : nil }
         sight.silentMirrors = names?.report?.silent ?? []
         sight.agentPort = configuration.listenPort
-        // A trial copy's ways are closed on purpose.
+        // A trial copy's ways are closed on purpose. A door tests its way to a preview by its own layout.
         let live = context.liveRuns.filter { $0.key.instance.trial == nil }
         sight.hasEngine = engine != nil
         sight.hasContainers = engine != nil && live.contains { $0.kind == .container }

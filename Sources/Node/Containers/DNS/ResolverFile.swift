@@ -1,8 +1,8 @@
 import NodeKit
 
 /// The name servers and search domains of a resolv.conf that a container on a bridge can use.
-struct ResolverFile: Equatable {
-    var servers: [String] = []
+package struct ResolverFile: Equatable {
+    package var servers: [String] = []
     var domains: [String] = []
 
     init(_ bytes: [UInt8]) {
@@ -18,7 +18,7 @@ struct ResolverFile: Equatable {
     }
 
     /// Behind systemd's resolver on loopback, the second file has the real servers.
-    static func ofNode() -> ResolverFile {
+    package static func ofNode() -> ResolverFile {
         let files = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"].map {
             ResolverFile((try? readSmallFile($0)) ?? [])
         }

@@ -15,8 +15,7 @@ struct WallRules {
     ]
     static let bridgeSets = [set(byFrame, of: "ether_addr . ether_addr")]
 
-    /// This bit of a connection's mark says that the lowest 16 are a tag.
-    private static let flag: UInt32 = 0x2000_0000
+    private static let flag: UInt32 = WalledCaller.tagFlag
     private static let isTagged = "ct mark & \(flag) != 0"
     /// The kernel also calls a connection new if it has missed its start, and may then mistake the server for the caller.
     private static let onlyStarts = "tcp flags & (syn | ack) != syn return"

@@ -1,0 +1,47 @@
+import LaunchModel
+import NodeKit
+import Synchronization
+
+/// Lets the builders of previews call the internet, and nothing else. They run the code of anybody who can push a branch.
+///
+/// The tables hold whether or not the node has walls between organisations, or metadata addresses to close.
+final class PreviewBuildWalls: Sendable {
+    private let context: NodeContext
+    private let last = Mutex<InternetBounds?>(nil)
+
+    init(_ context: NodeContext) { self.context = context }
+
+    /// Gives the kernel the tables, with the nodes that the cluster has now.
+    func install() async throws {
+        let isLocal = context.configuration.containerEngine?.hasPrefix("unix://") == true
+        guard PacketFilter.isUsable, isLocal, !TrialWalls.hasEngineOfOtherUser(context) else {
+            throw AgentError(
+                "this node cannot isolate a preview's build; that needs root, nftables and root's container engine")
+        }
+        let known: InternetBounds? = last.withLock { $0 }
+        let bounds = try await InternetBounds.read(context, after: known)
+        last.withLock { $0 = bounds }
+        let script = Self.script(table: "gulp_builds_\(context.data.identity)", within: bounds)
+        let stem = "\(context.data.path)/preview-builds"
+        try await blocking { try self.context.tables.load(script, keepingAt: stem, isUrgent: true) }
+    }
+
+    /// Returns the input of `nft -f` for both tables: one for routed packets, and one for the frames within a bridge.
+    static func script(table: String, within bounds: InternetBounds) -> String {
+        let isFrom = "ether saddr & ff:ff:ff:00:00:00 == \(MACPrefix.previewBuilds)"
+        let isTo = "ether daddr & ff:ff:ff:00:00:00 == \(MACPrefix.previewBuilds)"
+        // A builder answers nobody.
+        var calls: [String] = ["ct direction reply drop"]
+        calls += bounds.rules(verdict: "accept")
+        calls += ["meta pkttype { broadcast, multicast } drop", "meta l4proto tcp reject with tcp reset", "reject"]
+        let arriving: [String] = ["meta iifkind \"bridge\" \(isFrom) goto from_builder"]
+        let routed: [FilterChain] = [
+            FilterChain("from_builder", calls),
+            FilterChain("builds_in", hook: "filter hook prerouting priority -170", arriving),
+        ]
+        let frames: [String] = ["ether type arp accept", "\(isFrom) drop", "\(isTo) drop"]
+        let bridged = FilterChain("builds_forward", hook: "filter hook forward priority -230", frames)
+        return NameRules.replacing(table, family: "inet", routed)
+            + NameRules.replacing(table, family: "bridge", [bridged])
+    }
+}
