@@ -54,6 +54,12 @@ def test_the_guide_to_drills_and_rehearsals_has_at_most_600_words() -> None:
     assert len(text.split()) <= 600
 
 
+def test_the_guide_from_a_repository_to_a_preview_has_at_most_600_words() -> None:
+    text = (ROOT / "docs/guides/git.md").read_text()
+    assert "megam deploy https://" in text and "megam preview on" in text
+    assert len(text.split()) <= 600
+
+
 def test_the_code_names_only_pages_that_exist() -> None:
     files = [path for folder in ("Sources", "cluster", "chaos") for path in (ROOT / folder).rglob("*") if path.is_file()]
     texts = [path.read_text(errors="replace") for path in files if path.suffix != ".pyc"]
