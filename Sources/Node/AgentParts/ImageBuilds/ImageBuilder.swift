@@ -53,7 +53,8 @@ struct ImageBuilder: Sendable {
         let caller = try await walled?.confirmFilter(for: order.organisation)
         var network = walled == nil ? Builders.Network.node : .bridge(caller.map { MACPrefix($0.tag) })
         if order.isPreview == true {
-            try await requireUserNamespace(for: order)
+            let hasUserNamespace = try await builders.hasUserNamespace()
+            try PreviewBuildWalls.checkPermission(of: order, hasUserNamespace: hasUserNamespace)
             try await previewWalls.install()
             network = .bridge(MACPrefix.previewBuilds)
         }
@@ -82,15 +83,6 @@ struct ImageBuilder: Sendable {
         } catch is PipedCommand.Ended {
             throw AgentError("the builder has ended meanwhile, which a lack of memory can cause; try again")
         }
-    }
-
-    private func requireUserNamespace(for order: BuildOrder) async throws {
-        if order.mayLackUserNamespace == true { return }
-        if try await builders.hasUserNamespace() { return }
-        let organisation: String = order.organisation ?? Ownership.standard
-        throw AgentError(
-            "this node's builder has no user namespace, so a pull request could become root there; an admin allows "
-                + "that by megam organisations grant \(organisation) preview-builds")
     }
 
     /// Returns nil if the engine must build. The log then has a warning, unless the node's owner wants it so.

@@ -11,6 +11,15 @@ final class PreviewBuildWalls: Sendable {
 
     init(_ context: NodeContext) { self.context = context }
 
+    /// Throws if a preview's builder would be outside a user namespace without an admin's permission.
+    static func checkPermission(of order: BuildOrder, hasUserNamespace: Bool) throws(AgentError) {
+        if hasUserNamespace || order.mayLackUserNamespace == true { return }
+        let organisation: String = order.organisation ?? Ownership.standard
+        throw AgentError(
+            "this node's builder has no user namespace, so a pull request could become root there; an admin allows "
+                + "that by megam organisations grant \(organisation) preview-builds")
+    }
+
     /// Gives the kernel the tables, with the nodes that the cluster has now.
     func install() async throws {
         let isLocal = context.configuration.containerEngine?.hasPrefix("unix://") == true

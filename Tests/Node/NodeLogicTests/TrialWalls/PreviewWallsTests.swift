@@ -118,10 +118,26 @@ import Testing
         #expect(OwnTables.countRules(in: script) == counts)
     }
 
-    @Test func previewsHaveABuilderApartFromProductions() {
+    private func makeOrder() -> BuildOrder {
         let recipe = ImageBuild(context: FileBundle(digest: "", bytes: 0), dockerfile: "Dockerfile")
         var order = BuildOrder(assembly: "shop", recipe: recipe)
         order.organisation = "acme"
+        return order
+    }
+
+    @Test func aBuilderWithoutAUserNamespaceNeedsThePermission() throws {
+        let order = makeOrder()
+        try PreviewBuildWalls.checkPermission(of: order, hasUserNamespace: true)
+        var refusal = ""
+        do { try PreviewBuildWalls.checkPermission(of: order, hasUserNamespace: false) } catch { refusal = "\(error)" }
+        #expect(refusal.hasSuffix("megam organisations grant acme preview-builds"))
+        var permitted = order
+        permitted.mayLackUserNamespace = true
+        try PreviewBuildWalls.checkPermission(of: permitted, hasUserNamespace: false)
+    }
+
+    @Test func previewsHaveABuilderApartFromProductions() {
+        var order = makeOrder()
         #expect(order.shareholder == "acme")
         order.isPreview = true
         #expect(order.shareholder == "acme/previews")
