@@ -611,7 +611,7 @@ addWing(
                 Incidents LaunchModel LaunchRequests Logging MessageQueues Operations Planning Prometheus REST
                 RouteOperations SecretHiding Shares TextForms Voters Waiting
                 MachineBoot
-                Deployments
+                Deployments Digests
                 """),
         .library("Page", imports: "EmbeddedFiles REST", exclude: ["Files", "Lint"]),
         .library("REST", imports: "Digests HostPort LaunchRecords Refusals Shares TextForms"),

@@ -55,7 +55,7 @@ package struct PageLayout: Record {
         var text = "backend \(Self.backend)\n  option http-no-delay\n"
         if allowFrom != nil {
             text += "  http-request return status 403 content-type application/problem+json lf-string '\(Self.refusal)'"
-            text += " unless { src -f \(Layout.folder)/page.allow }\n"
+            text += " unless { src -f \(Layout.folder)/page.allow } || \(Self.webhook)\n"
         }
         // A gateway sees only the door, and one connection of HTTP/2 carries many requests.
         text += """
@@ -76,6 +76,9 @@ package struct PageLayout: Record {
         }
         return text
     }
+
+    /// A forge calls from addresses that nobody can list. The gateway checks its signature instead.
+    private static let webhook = "{ method POST } { path_reg ^/v2/hooks/[a-z0-9-]+/[a-z0-9-]+$ }"
 
     /// A client stays at one gateway, which keeps the pieces of its uploads and counts its wrong passwords.
     private static let choice = """

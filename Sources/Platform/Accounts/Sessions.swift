@@ -9,7 +9,7 @@ extension Accounts {
         let current = Route.json(.get, "/v2/session", "Shows who is logged in.", handler: currentSession)
         let logout = Route.json(.delete, "/v2/session", "Logs out.", handler: logOut)
         return [
-            current.openToKeys(with: [.read]).openWithoutSecondFactor(),
+            current.openToKeys(with: [.read, .preview]).openWithoutSecondFactor(),
             logout.openWithoutSecondFactor(),
             .json(.put, "/v2/session/password", "Sets a password.", body: PasswordChange.self, handler: setPassword),
             .json(

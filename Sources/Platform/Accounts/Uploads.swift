@@ -24,7 +24,7 @@ extension Accounts: UploadStore {
             body: UploadPiece.self, handler: addPiece
         )
         .unaudited()
-        .openToKeys(with: [.update, .launch])
+        .openToKeys(with: [.update, .launch, .preview])
         .described(
             """
             For a proxy that refuses large requests. Send the JSON in order, in pieces of 512 KiB; a piece may be \

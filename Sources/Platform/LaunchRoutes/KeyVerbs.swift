@@ -8,7 +8,7 @@ enum KeyVerbs {
     private static let one = "/v2/assemblies/{name}"
 
     private static let rows: [(verbs: [KeyLimits.Verb], routes: [String])] = [
-        ([.read], ["GET /v2/assemblies", "GET /v2/engine", "GET /v2/requests/{id}", "GET \(one)"]),
+        ([.read], ["GET /v2/assemblies", "GET /v2/requests/{id}", "GET \(one)"]),
         (
             [.read],
             "backups events feedback file history policies progress progress/stream schedules timeline ways why workflows"
@@ -19,9 +19,11 @@ enum KeyVerbs {
         ([.launch], ["POST /v2/assemblies"]),
         ([.update], ["PUT \(one)", "POST \(one)/cancel", "POST \(one)/routes", "DELETE \(one)/routes"]),
         ([.update, .launch], ["POST /v2/plan", "POST /v2/bundles"]),
-        ([.read], ["GET /v2/deployments", "GET /v2/deployments/{name}/{number}"]),
+        ([.read], ["GET /v2/deployments"]),
+        ([.read, .preview], ["GET /v2/engine", "GET /v2/deployments/{name}/{number}", "GET \(one)/previews"]),
+        ([.preview], ["PUT \(one)/previews/{key}", "DELETE \(one)/previews/{key}"]),
         ([.update, .launch], ["POST /v2/deployments", "POST /v2/deployments/plan"]),
-        ([.update, .launch], ["POST /v2/deployments/{name}/{number}/cancel"]),
+        ([.update, .launch, .preview], ["POST /v2/deployments/{name}/{number}/cancel"]),
         ([.update], ["POST /v2/settings/{name}"]),
         ([.scale], ["POST \(one)/scale"]),
         ([.restart], ["POST \(one)/restart"]),

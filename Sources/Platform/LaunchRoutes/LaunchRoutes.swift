@@ -59,7 +59,7 @@ public final class Launches: Sendable {
     public var routes: [Route] {
         [
             overviewRoutes, fileRoutes, readingRoutes, changeRoutes, logRoutes, feedbackRoutes, policyRoutes,
-            deploymentRoutes, [settingListRoute],
+            deploymentRoutes, [settingListRoute], gitRoutes, previewRoutes,
             workflowRoutes, volumeRoutes, drillRoutes, commandRoutes,
             nodeRoutes, dataRoutes, secretRoutes, registryRoutes, requestRoutes, commandLineRoutes, organisationRoutes,
             cloudRoutes, [joiningRoute],

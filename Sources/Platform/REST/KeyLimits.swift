@@ -2,11 +2,15 @@ import LaunchRecords
 
 /// The part of its person's rights to which a key is limited.
 public struct KeyLimits: Codable, Hashable, Sendable {
-    /// Something that a limited key may do to an assembly. Each includes ``read``, which a change needs to wait for its end.
+    /// Something that a limited key may do to an assembly. All but ``preview`` include ``read``, which a change
+    /// needs to wait for its end.
     public enum Verb: String, Codable, Sendable, CaseIterable {
         case read, logs, launch, update, scale, restart, rollback, start, stop, destroy, exec, secrets, backup
         /// Reads the platform's metrics, if the key is an admin's.
         case metrics
+        /// Deploys, lists and removes previews. It shows nothing of production, because a bundle's digest is enough to
+        /// mount its files.
+        case preview
     }
 
     /// The organisations that a gateway has found for a key of release 0.4, which named none.
@@ -35,6 +39,9 @@ public struct KeyLimits: Codable, Hashable, Sendable {
         self.assemblies = assemblies
         self.verbs = verbs
     }
+
+    /// Whether the key has no verb that includes ``Verb/read``.
+    package var onlyPreviews: Bool { verbs.map { Set($0) == [Verb.preview] } ?? false }
 
     /// Splits an entry of ``assemblies``.
     package static func parts(of entry: String) -> (organisation: String?, name: String) {
@@ -112,7 +119,8 @@ extension Caller {
         guard let first = needed.first else {
             throw Problem.forbidden("a limited key cannot do this; log in as a person")
         }
-        guard let verbs = limits.verbs, first != .read, !needed.contains(where: verbs.contains) else { return }
+        guard let verbs = limits.verbs, !needed.contains(where: verbs.contains) else { return }
+        if first == .read, !limits.onlyPreviews { return }
         throw Problem.forbidden("this key lacks the verb \(first.rawValue); make one that has it with megam keys add")
     }
 }

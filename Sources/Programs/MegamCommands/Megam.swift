@@ -53,6 +53,8 @@ struct Megam: ParsableCommand {
             guard let index = names.firstIndex(of: word) else {
                 // Its default command takes an assembly's name.
                 if command is DeploymentsCommand.Type { return }
+                // Its default command takes a preview's key.
+                if command is PreviewCommand.Type, !PreviewCommand.mistakenCommands.contains(word) { return }
                 let hint: String? =
                     HabitHints.advice(for: Array(words[...position]))
                     ?? Spelling.nearest(to: word, among: names).map { "did you mean \($0)?" }

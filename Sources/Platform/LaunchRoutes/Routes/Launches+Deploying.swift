@@ -97,7 +97,7 @@ extension Launches {
     ///
     /// The grant's store expects no particular launch, because an earlier deployment may launch the name at any moment.
     /// The store's functions compare the organisation instead.
-    private func grantDeployment(of name: String, in named: String?, _ call: Call) async throws -> Grant {
+    func grantDeployment(of name: String, in named: String?, _ call: Call) async throws -> Grant {
         if let complaint = Names.complaint(about: name) { throw Problem.invalid("name", complaint) }
         call.audit(subject: name)
         let caller = try call.caller.about(name)

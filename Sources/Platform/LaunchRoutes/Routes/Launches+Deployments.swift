@@ -68,11 +68,11 @@ extension Launches {
     }
 
     private func followDeployment(_ call: Call) async throws -> DeploymentProgress {
-        let id = try await addressedDeployment(call)
+        let (id, isOwnPreview) = try await addressedDeployment(call)
         let line = call[Self.firstLine]
         let position = call[Self.lastPosition].map { Int64($0) }
         // A key that may not read the log gets the record alone.
-        let first = call.caller.mayReadDeploymentLogs ? line : Int(Int32.max)
+        let first = isOwnPreview || call.caller.mayReadDeploymentLogs ? line : Int(Int32.max)
         var progress: DeploymentProgress = try await explaining {
             try await LaunchStore(client: client).deploymentProgress(
                 id, fromLine: first, after: position, wait: .seconds(15))
@@ -83,30 +83,45 @@ extension Launches {
 
     private func cancelDeployment(_ call: Call) async throws -> Deployment {
         call.audit(subject: call[Parameters.name])
-        let id = try await addressedDeployment(call)
+        let (id, isOwnPreview) = try await addressedDeployment(call)
         call.audit(organisation: id.organisation, detail: "deployment \(id.number)")
         try call.caller.requireUnreserved(id.assembly)
-        try call.caller.require(.operator, in: id.organisation)
+        let original: String = try await previewTrial(ofCopy: id.assembly)?.assembly ?? id.assembly
+        try call.caller.about(original).require(.operator, in: id.organisation)
+        let rights: DeploymentOrder.Rights? = isOwnPreview ? nil : call.caller.deploymentRights
+        if let rights, !rights.mayLaunch, !rights.mayUpdate {
+            throw Problem.forbidden(
+                "this key cancels only previews; make one that has the verb update with megam keys add")
+        }
         let redaction = try await snapshot().redaction(ofDeployment: id)
         let deployment: Deployment = try await explaining {
             try await forbidding {
-                try await store(as: call.caller).orderCancellation(of: id, rights: call.caller.deploymentRights)
+                try await store(as: call.caller).orderCancellation(of: id, rights: rights)
             }
         }
         return try redaction.hide(in: deployment)
     }
 
     /// Returns the deployment that the path names. One of another organisation looks like one that does not exist.
-    private func addressedDeployment(_ call: Call) async throws -> DeploymentID {
+    ///
+    /// - Returns: also whether it is a preview's, and the caller's key has the verb for those.
+    private func addressedDeployment(_ call: Call) async throws -> (id: DeploymentID, isOwnPreview: Bool) {
         let name = call[Parameters.name]
         guard let number = Int(call[Self.number]), number > 0 else {
             throw Problem.invalid("number", "must be the number of a deployment, such as 1")
         }
-        var chosen = call[Self.deployer]
+        let trial: Trial? = try await previewTrial(ofCopy: name)
+        if trial == nil, call.caller.limits?.onlyPreviews == true {
+            throw Problem.forbidden("this key sees only previews; make one that has the verb read with megam keys add")
+        }
+        var chosen: String? = call[Self.deployer] ?? trial?.organisation
         if chosen == nil { chosen = try await organisation(deploying: name, for: call.caller) }
         let id = DeploymentID(organisation: chosen ?? "", assembly: name, number: number)
-        guard chosen != nil, call.caller.sees(name, in: id.organisation) else { throw id.notFound.problem }
-        return id
+        guard chosen != nil, call.caller.sees(trial?.assembly ?? name, in: id.organisation) else {
+            throw id.notFound.problem
+        }
+        let hasVerb: Bool = call.caller.limits?.verbs?.contains(.preview) ?? false
+        return (id, trial != nil && hasVerb)
     }
 
     private func organisation(deploying name: String, for caller: Caller) async throws -> String? {

@@ -17,7 +17,7 @@ import Operations
 /// or follow go on where they were after an outage of the store or of the gateway.
 public protocol Cluster: DeploymentAccess,
     SecretAccess, RegistryAccess, OrganisationAccess, WorkflowAccess, VolumeAccess, CommandAccess,
-    SettingAccess, TrialAccess, Sendable
+    SettingAccess, TrialAccess, GitAccess, PreviewAccess, Sendable
 {
     /// Takes a warning as soon as it is known.
     typealias Warn = @Sendable (String) -> Void

@@ -51,8 +51,16 @@ extension RemoteCluster {
         }
     }
 
-    /// Calls a route that release 0.4 lacks. During an upgrade old and new gateways take turns, so it tries several times.
+    /// Calls a route for deployments or settings, which release 0.4 lacks.
     func requiringDeployments<Value>(_ call: () async throws -> Value) async throws -> Value {
+        let advice = "upgrade the cluster (megam upgrade), or use megam launch and megam update"
+        return try await requiringRoute(for: "deployments and settings; \(advice)", call)
+    }
+
+    /// During an upgrade old and new gateways take turns, so it tries several times.
+    ///
+    /// - Parameter purpose: completes "too old for", with the advice.
+    func requiringRoute<Value>(for purpose: String, _ call: () async throws -> Value) async throws -> Value {
         for _ in 0..<6 {
             do { return try await call() } catch let error as GatewayError
                 where error.status == 404 && error.cause?.subject == .path
@@ -61,9 +69,7 @@ extension RemoteCluster {
             }
         }
         throw OperationError(
-            .refused,
-            "the gateway \(gateway.address) is too old for deployments and settings; upgrade the cluster "
-                + "(megam upgrade), or use megam launch and megam update", cause: .init(.upgradeNeeded))
+            .refused, "the gateway \(gateway.address) is too old for \(purpose)", cause: .init(.upgradeNeeded))
     }
 }
 

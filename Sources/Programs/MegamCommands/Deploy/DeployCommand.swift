@@ -8,6 +8,9 @@ struct DeployCommand: StoreCommand {
             The values of megam env and the counts of megam scale override the file. A variable that the project \
             lacks keeps its last value.
 
+            With a repository's URL, the cluster fetches the project itself, and deploys each later push. \
+            megam git shows and changes that.
+
             The cluster carries the deployment out, so Ctrl-C ends only the wait. megam deployments shows it later.
 
             \(CommandStatus.help)

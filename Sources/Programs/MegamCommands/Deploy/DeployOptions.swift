@@ -7,7 +7,8 @@ import Operations
 
 /// The arguments and the work that `deploy` and `up` share.
 struct DeployOptions: ParsableArguments {
-    @Argument(help: "The project's folder or its file (default: this folder); - reads standard input.")
+    @Argument(
+        help: "The project's folder, its file or a repository's URL (default: this folder); - reads standard input.")
     var path: String?
 
     @Option(help: "The assembly's name, in place of the file's. Later commands in the folder use it too.")
@@ -45,6 +46,9 @@ struct DeployOptions: ParsableArguments {
     @Option(help: "How long to wait (default: until the deployment ends).", transform: duration)
     var waitTimeout: Duration?
 
+    @OptionGroup(title: "With a repository's URL")
+    var repository: RepositoryOptions
+
     // Habits from Docker Compose and from megam launch. A deployment does both anyway.
     @Flag(help: .private)
     var build = false
@@ -57,6 +61,11 @@ struct DeployOptions: ParsableArguments {
     func validate() throws {
         try NameOptions.validate(name: name, organisation: organisation)
         if detach, waitTimeout != nil { throw ValidationError("--detach does not wait; leave --wait-timeout out") }
+        if let address { return try validate(address: address) }
+        if let flag = repository.firstGiven {
+            throw ValidationError(
+                "\(flag) is for a repository's URL; give one, or name a folder or a file without a flag")
+        }
         if keep, rehearse == false { throw ValidationError("--no-rehearse makes no copy; leave --keep out") }
         try inputs.validate(besides: place)
         guard place == "-" || access(place, F_OK) == 0 else {
@@ -74,7 +83,44 @@ struct DeployOptions: ParsableArguments {
 
     private var isFolder: Bool { access(place + "/.", F_OK) == 0 }
 
+    /// The argument, if it is meant as a repository's URL and names nothing on this machine.
+    private var address: String? {
+        guard let path, GitURL.isMeant(path), access(path, F_OK) != 0 else { return nil }
+        return path
+    }
+
+    private func validate(address: String) throws {
+        // The text may have a password, so it is not quoted.
+        guard let url = GitURL(address) else { throw ValidationError("the URL cannot be used; \(GitURL.advice)") }
+        guard inputs.isEmpty, resetInput.isEmpty else {
+            throw ValidationError("a repository takes no inputs; set values by megam env set --name NAME")
+        }
+        guard imports.files.isEmpty else {
+            throw ValidationError("-f is for local files; name the repository's by --file")
+        }
+        let flags: [(name: String, isGiven: Bool)] = [
+            ("--plan", onlyPlans), ("--import-map", !imports.importMap.isEmpty), ("--own-machines", ownMachines),
+            ("--rehearse", rehearse == true), ("--no-rehearse", rehearse == false), ("--keep", keep),
+        ]
+        if let flag = flags.first(where: { $0.isGiven }) {
+            throw ValidationError(
+                "\(flag.name) is for a folder or a file, and not for a repository's URL; leave it out")
+        }
+        guard name != nil || Names.complaint(about: repository.assemblyName(for: url)) == nil else {
+            throw ValidationError("no name can be made of this URL; give --name NAME")
+        }
+    }
+
     func deploy(in session: Session) async throws {
+        guard let address, let url = GitURL(address) else { return try await deployFiles(in: session) }
+        var change = try repository.change(in: session)
+        change.url = url.description
+        change.organisation = organisation
+        let assembly: String = name ?? repository.assemblyName(for: url)
+        try await SourceWait(session: session, detaches: detach, limit: waitTimeout).deploy(assembly, with: change)
+    }
+
+    private func deployFiles(in session: Session) async throws {
         let note = SourceFile.projectFolder(of: place).flatMap { NotedName(ofFolder: $0, session.environment) }
         let noted: String? = try name == nil ? note?.read() : nil
         if let noted { session.inform("using the name \(noted), which --name last gave to this folder") }
@@ -106,6 +152,7 @@ struct DeployOptions: ParsableArguments {
             throw error
         }
         try show(planned, of: reading, in: session)
+        await warnIfFollowing(reading.name, in: session)
         if onlyPlans { return }
 
         let stored = try await session.cluster.deploy(order, reading: reading, organisation: organisation) {
@@ -135,6 +182,15 @@ struct DeployOptions: ParsableArguments {
         if let refusal = planned.plan?.refusals?.first {
             throw CommandFailure(.failed, "\(reading.name) cannot be deployed: \(printable(refusal.sentence))")
         }
+    }
+
+    /// A limited key cannot ask, and an older gateway cannot answer. Neither stops the deployment.
+    private func warnIfFollowing(_ assembly: String, in session: Session) async {
+        guard let detail = try? await session.cluster.gitSource(of: assembly, organisation: organisation),
+            detail.source.removedAt == nil
+        else { return }
+        let advice = "megam git remove \(detail.arguments) ends that"
+        session.warn(["\(assembly) follows \(detail.source.url), so the next push replaces these files; \(advice)"])
     }
 
     /// The deployment is stored by now, so a failure here is only a warning.

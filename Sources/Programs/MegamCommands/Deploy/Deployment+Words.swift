@@ -60,8 +60,9 @@ extension DeploymentProgress {
 }
 
 extension Deployment.Source {
-    /// `compose.yaml`, or `settings: LOG, KEY`
+    /// `compose.yaml`, `settings: LOG, KEY`, or the commit.
     var summary: String {
+        if let commit { return commit.summary }
         guard kind == .settings, let settings, !settings.isEmpty else { return fileName ?? kind.rawValue }
         return "settings: \(settings.joined(separator: ", "))"
     }

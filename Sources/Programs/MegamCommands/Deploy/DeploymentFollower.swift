@@ -7,10 +7,12 @@ extension Session {
     ///
     /// - Parameters:
     ///   - limit: nil to wait for as long as it takes.
+    ///   - spent: the part of the limit that the caller has waited already.
     ///   - hasShownPlan: the caller has just printed the plan, with which the log begins.
     ///   - shownWarnings: the warnings that the caller has printed, and that the log may have too.
     func awaitEnd(
-        of deployment: Deployment, limit: Duration?, hasShownPlan: Bool = false, shownWarnings: [String] = []
+        of deployment: Deployment, limit: Duration?, spent: Duration = .zero, hasShownPlan: Bool = false,
+        shownWarnings: [String] = []
     ) async throws -> Deployment {
         let goesOn = "\(deployment.title) goes on; \(deployment.waysOn)"
         let note = InterruptNote("\nmegam: \(goesOn)\n")
@@ -20,7 +22,8 @@ extension Session {
         let follower = DeploymentFollower(
             session: self, id: deployment.id, skipsPlan: hasShownPlan, shownWarnings: shownWarnings)
         guard let limit else { return try await follower.run() }
-        if let ended = try await within(limit, { try await follower.run() }) { return ended }
+        let left: Duration = max(Duration.zero, limit - spent)
+        if let ended = try await within(left, { try await follower.run() }) { return ended }
         let blocker: String = await follower.blocker.map { ", because \($0)" } ?? ""
         var rest = goesOn
         if let request = await follower.request, await isRollingBack(request: request) {

@@ -42,9 +42,10 @@ struct DeploymentsCommand: ParsableCommand {
             var table = Table("ASSEMBLY", "#", "STATE", "REVISION", "SOURCE", authors.title, "AGE", "TOOK", "REASON")
             for row in rows {
                 let revision: String = row.revision.map { "\($0)" } ?? "-"
+                let width: Int = row.source.commit == nil ? 30 : 60
                 table.add(
                     row.assembly, "\(row.number)", row.state.rawValue, revision,
-                    Words.shortened(row.source.summary, to: 30), authors.cell(row.by, isVerified: row.verified),
+                    Words.shortened(row.source.summary, to: width), authors.cell(row.by, isVerified: row.verified),
                     Words.age(since: row.time), row.took ?? "-", Words.shortened(row.reason?.text ?? "", to: 60))
             }
             if !showsAssembly { table.remove(column: "ASSEMBLY") }
@@ -90,6 +91,7 @@ struct DeploymentsCommand: ParsableCommand {
             for warning in deployment.warnings ?? [] { fields.append(("warning", warning)) }
             fields.append(("revision", deployment.revision.map { "\($0)" }))
             fields.append(("source", deployment.source.summary))
+            fields.append(("preview", deployment.source.preview))
             fields.append(("by", authors.cell(deployment.by, isVerified: deployment.verified)))
             fields.append(("time", Words.time(deployment.time)))
             fields.append(("cancelled by", deployment.cancellation?.by))

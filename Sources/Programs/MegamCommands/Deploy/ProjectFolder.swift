@@ -9,13 +9,13 @@ import Operations
 enum ProjectFolder {
     static var exists: Bool { SourceFile.isProject(folder: ".") }
 
-    /// Returns the name of the project's assembly.
-    fileprivate static func assemblyName(environment: [String: String]) throws -> String {
-        guard exists else {
+    /// Returns the name of the assembly of a folder's project.
+    static func assemblyName(in folder: String = ".", environment: [String: String]) throws -> String {
+        guard SourceFile.isProject(folder: folder) else {
             throw CommandFailure(.usage, "this folder has no project; name the assembly, or go to its folder")
         }
-        if let noted = try NotedName(ofFolder: ".", environment)?.read() { return noted }
-        let source = try SourceFile(path: ".")
+        if let noted = try NotedName(ofFolder: folder, environment)?.read() { return noted }
+        let source = try SourceFile(path: folder)
         guard let name = try source.outline().name ?? source.nameOfFolder else {
             throw CommandFailure(.usage, "\(source.displayName) has no name; name the assembly")
         }

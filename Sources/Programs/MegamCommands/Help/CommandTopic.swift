@@ -26,10 +26,11 @@ struct CommandTopic: Sendable {
     static let all: [CommandTopic] = [
         CommandTopic(
             "Deploy",
-            Row("Deploy the project in this folder", DeployCommand.self, UpCommand.self),
+            Row("Deploy this folder, or a repository's URL", DeployCommand.self, UpCommand.self),
+            Row("Follow pushes; preview pull requests", GitCommand.self, PreviewCommand.self),
             Row("Launch a file, or a ready-made application", LaunchCommand.self, CatalogueCommand.self),
             Row("Check a file, or print it in megam's own form", CheckCommand.self, ConvertCommand.self),
-            Row("Preview, roll out or undo a change", PlanCommand.self, UpdateCommand.self, RollbackCommand.self),
+            Row("Plan, roll out or undo a change", PlanCommand.self, UpdateCommand.self, RollbackCommand.self),
             Row("Set the number of instances, or autoscale", ScaleCommand.self, PolicyCommand.self),
             Row("Stop an application, or start it again", StopCommand.self, StartCommand.self, RestartCommand.self),
             Row("Run a command, or a TOSCA workflow", RunCommand.self, ExecCommand.self, WorkflowCommand.self),

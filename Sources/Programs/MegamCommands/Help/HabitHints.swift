@@ -3,6 +3,8 @@ enum HabitHints {
     /// The words after `megam`, with commas between the habits, and the advice for them.
     static let rows: [(habits: String, advice: String)] = [
         ("push, release, apply, create, init", "megam deploy launches or updates the project in this folder"),
+        ("git push, git add, git connect", "megam deploy URL follows a repository, and deploys each push"),
+        ("previews, review-apps", "megam preview list lists the previews"),
         ("build, pull", "megam deploy builds and pulls the images on the cluster"),
         ("compose, docker", "leave that word out, as in megam up, megam ps and megam logs"),
         ("down, rm, delete, apps:destroy", "megam destroy NAME removes an assembly, and megam stop NAME only ends it"),

@@ -25,11 +25,14 @@ struct HistoryCommand: StoreCommand {
                 let images = (entry.images ?? [:]).filter { shown[$0.key] != $0.value }.sorted { $0.key < $1.key }
                 shown = entry.images ?? [:]
                 let note = entry.note
+                var lines: [String] = []
+                if let commit = entry.commit { lines.append("commit: \(commit.summary)") }
+                if let reason = note?.reason { lines.append("reason: \(reason)") }
+                lines += entry.changes.map(\.line)
+                lines += images.map { "image of \($0.key): \($0.value)" }
                 table.add(
                     "\(entry.revision)", entry.status.rawValue, note.map { Words.time($0.time) } ?? "-",
-                    note?.summary ?? "launch", authors.cell(note?.by, isVerified: note?.verified),
-                    notes: (note?.reason.map { ["reason: \($0)"] } ?? []) + entry.changes.map(\.line)
-                        + images.map { "image of \($0.key): \($0.value)" })
+                    note?.summary ?? "launch", authors.cell(note?.by, isVerified: note?.verified), notes: lines)
             }
             return table.text(within: session.console.width)
         }
