@@ -1,0 +1,188 @@
+"""Git sources and the settings of previews on the page, in Chromium."""
+
+from collections.abc import Iterator
+
+import pytest
+from browser import Browser
+from git_forge import Forge, Repository, SSHServer
+from git_scene import GitSite, project, running_git_site
+from harness import Processes, Server
+from launch_harness import Programs
+from page_scene import faults_of_views
+
+pytestmark = [pytest.mark.long("pushes"), pytest.mark.gulpd_only("the page does not depend on the kind of store")]
+
+HOSTILE = "<img src=x class=planted onerror=window.planted=1>"
+
+
+@pytest.fixture(scope="module")
+def scene(server: Server, programs: Programs, module_processes: Processes) -> Iterator[GitSite]:
+    with running_git_site(server, programs, module_processes) as scene:
+        yield scene
+
+
+@pytest.fixture(scope="module")
+def browser(scene: GitSite) -> Iterator[Browser]:
+    with Browser(scene.site.processes) as browser:
+        browser.log_in(scene.platform.login_link())
+        yield browser
+
+
+@pytest.fixture
+def page(browser: Browser, scene: GitSite) -> Iterator[Browser]:
+    """The test must leave no error in the console."""
+    yield browser
+    errors = browser.errors()
+    browser.driver.get(scene.platform.url)
+    assert errors == []
+
+
+def follow(scene: GitSite, name: str) -> tuple[Forge, Repository]:
+    forge = scene.forge()
+    repository = forge.repository(f"acme/{name}")
+    repository.commit(project("one"))
+    scene.follow(repository, name)
+    return forge, repository
+
+
+def test_a_pasted_url_launches_and_each_revision_shows_its_commit(page: Browser, scene: GitSite) -> None:
+    forge = scene.forge()
+    repository = forge.repository("acme/all")
+    first = repository.commit(project("one", "shop"), message=HOSTILE)
+    page.go("#/launch")
+    page.fill("Repository URL", repository.url)
+    page.fill("Folder", "shop")
+    page.fill("Token", forge.token)
+    forge.revoke()
+    assert page.barriers() == []
+    page.press("Deploy")
+    page.wait(lambda: page.count("[role=alert]"), "the refusal of the token")
+    assert scene.admin.get("/v2/git/shop").status_code == 404
+
+    page.fill("Token", forge.token)
+    page.press("Deploy")
+    page.see("Deployment 1 of shop")
+    page.see("succeeded", ".head")
+    page.see(f"{first[:8]} of main: {HOSTILE}", ".head")
+
+    page.press("Show assembly", "Git", "Webhook…")
+    second = repository.commit(project("two", "shop"), message="Say two")
+    assert repository.send_hook(page.value("URL"), page.value("Secret")) == 204
+    old = page.value("Secret")
+    page.press("Make a new secret")
+    page.wait(lambda: page.value("Secret") != old, "another secret")
+    assert repository.send_hook(page.value("URL"), old) == 401
+    page.confirm("Close")
+    scene.wait_commit("shop", second)
+    page.see(f"{second[:8]} of main: Say two", "dl")
+    page.press("Revisions")
+    page.see(f"{second[:8]} of main: Say two", "table")
+    page.see(f"{first[:8]} of main: {HOSTILE}", "table")
+    assert not page.count(".planted") and not page.run("return window.planted")
+    assert forge.token not in page.driver.page_source
+
+    page.go("#/launch")
+    page.fill("Repository URL", repository.url)
+    page.fill("Name", "shop")
+    page.press("Deploy")
+    page.see("shop exists already")
+    scene.forget("shop")
+
+
+def test_a_source_is_changed_deployed_again_and_disconnected(page: Browser, scene: GitSite) -> None:
+    _, repository = follow(scene, "blog")
+    tagged = repository.commit(project("two"), "release")
+    repository.tag("v1.0.0", tagged)
+    page.go("#/assemblies/blog/git")
+    page.press("Change source…")
+    page.choose("Follow", "The highest of some tags")
+    page.fill("Tags", "v*")
+    page.confirm("Save")
+    page.see("the tags v*")
+    number = scene.wait_commit("blog", tagged)["number"]
+
+    page.press("Deploy again…", "Deploy")
+    page.see(f"Deployment {number + 1} of blog")
+    page.see("succeeded", ".head")
+    page.press("Show repository", "Disconnect…")
+    page.confirm("Disconnect")
+    page.see("blog follows no repository")
+    assert scene.admin.ok("GET", "/v2/assemblies/blog")["name"] == "blog"
+
+
+def test_the_incident_of_a_revoked_token_leads_to_a_new_one(page: Browser, scene: GitSite) -> None:
+    forge, _ = follow(scene, "wiki")
+    token = forge.revoke()
+    page.go("#/incidents")
+    page.see("wiki cannot use its repository", ".needs")
+    page.press("Show repository")
+    page.see("cannot be read", "dl")
+    page.press("New token…")
+    page.fill("Token", token)
+    page.confirm("Set")
+    page.see("followed", "dl")
+    scene.forget("wiki")
+
+
+def test_previews_are_set_up(page: Browser, scene: GitSite) -> None:
+    follow(scene, "docs")
+    page.go("#/assemblies/docs/git")
+    page.see("Pull requests get no previews.")
+    page.press("Set up previews…", "Preview each pull request", "Allow the internet")
+    page.fill("Days to keep one", "2")
+    page.confirm("Save")
+    page.see("Each open pull request gets a preview.")
+    rules = scene.admin.ok("GET", "/v2/assemblies/docs/previews")["rules"]
+    assert rules == {"pullRequests": True, "hasInternet": True, "hasData": False, "isPublic": False, "limit": 3, "lifetimeSeconds": 2 * 86_400}
+
+    page.press("Set a variable…")
+    page.fill("Name", "API_URL")
+    page.fill("Value", "https://sandbox.example.com")
+    page.confirm("Set")
+    page.see("API_URL", "td")
+    page.press("Remove… API_URL")
+    page.confirm("Remove")
+    page.see("No variables.")
+
+    password = scene.admin.ok("POST", "/v2/assemblies/docs/preview-password")["password"]
+    assert password not in page.driver.page_source
+    page.press("Show the password")
+    assert (page.value("User"), page.value("Password")) == ("preview", password)
+    page.confirm("Close")
+    scene.forget("docs")
+
+
+def test_the_views_have_no_barriers_and_fit_a_phone(page: Browser, scene: GitSite) -> None:
+    follow(scene, "news")
+
+    def tour() -> Iterator[str]:
+        for address, words in [("git", "the branch main"), ("git/news", "Look now"), ("assemblies/news/git", "No previews.")]:
+            page.go(f"#/{address}")
+            page.see(words)
+            yield address
+        for button in ("Change source…", "Set up previews…"):
+            page.press(button)
+            yield button
+            page.confirm("Cancel")
+
+    assert faults_of_views(page, tour()) == {}
+    scene.forget("news")
+
+
+@pytest.mark.needs_root("sshd needs it")
+def test_a_launch_over_ssh_waits_for_its_deploy_key(server: Server, programs: Programs, processes: Processes) -> None:
+    """It has a scene of its own, because the module's belongs to an ordinary user."""
+    with running_git_site(server, programs, processes) as scene, Browser(processes) as page:
+        forge = scene.forge("plain")
+        repository = forge.repository("acme/keyed")
+        repository.commit(project("one"))
+        with SSHServer(forge, processes) as ssh:
+            page.log_in(scene.platform.login_link())
+            page.go("#/launch")
+            page.fill("Repository URL", ssh.url(repository))
+            page.press("Deploy")
+            page.see("The deployment begins when the repository can be read.")
+            ssh.authorize(page.value("Deploy key"))
+            page.see("Deployment 1 of keyed")
+            page.see("succeeded", ".head")
+        assert page.errors() == []
