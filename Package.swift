@@ -398,7 +398,9 @@ addWing(
                 AdmissionReader AgentCalls Deployments Refusals Shares
                 SecretHiding Trust
                 """),
-        .library("Deployments", imports: "AssemblySources EtcdClient LaunchModel Operations Refusals SecretHiding"),
+        .library(
+            "Deployments",
+            imports: "AgentCalls AssemblySources EtcdClient LaunchModel Operations Refusals SecretHiding"),
         .library(
             "IncidentOperations",
             imports:

@@ -18,7 +18,8 @@ struct PasswordRepairer {
     mutating func work(on view: ClusterView) async throws {
         checked = checked.filter { view.assemblies[$0.key]?.specification?.createRevision == $0.value.launch }
         var failure: (any Error)?
-        for (name, assembly) in view.assemblies {
+        // Release 0.4 writes no copy, and the routes of a preview are not those of its file.
+        for (name, assembly) in view.assemblies where TrialID(ofAssembly: name) == nil {
             guard let stored = assembly.specification, let specification = stored.value else { continue }
             let number = specification.revisionNumber
             let last = checked[name]?.revision ?? 0

@@ -15,6 +15,8 @@ public struct LaunchStore: Sendable {
     package var holdsBack: (@Sendable (_ next: AssemblySpecification, _ current: AssemblySpecification) -> Bool)?
     /// Gets the logs of the builds.
     package var buildWatch: BuildWatch?
+    /// Set while the engine launches or changes the copy of a preview.
+    package var previewing: Previewing?
     /// The commit that a new revision notes.
     package var gitCommit: GitCommit?
     /// A deployment is stored or superseded only while these hold, such as an engine's leadership.

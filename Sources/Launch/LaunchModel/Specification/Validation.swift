@@ -112,7 +112,7 @@ extension ComponentSpecification {
             if variable.isEmpty || variable.contains("=") || variable.hasNul || value.hasNul {
                 return of("env", "\"\(variable)\" cannot be the name of a variable, or its value contains NUL")
             }
-            if variable.hasPrefix("MEGAM_") || variable == "GULP_RUN" {
+            if variable.hasPrefix("MEGAM_") || variable == "GULP_RUN", !isVariableOfPreview(variable) {
                 return of("env", "\(variable) is set by the agent; choose a name that does not begin with MEGAM_")
             }
         }

@@ -48,7 +48,7 @@ extension AssemblySpecification {
     }
 
     /// The components that a copy has, with their counts there.
-    private var componentsOfCopy: [ComponentSpecification] {
+    var componentsOfCopy: [ComponentSpecification] {
         var named: Set<String> = []
         for component in components {
             named.formUnion(component.awaitsStartOf ?? [])
@@ -103,7 +103,7 @@ extension ComponentSpecification {
     package var databaseVolume: String? { DatabaseCopy(for: self)?.source }
 
     /// A secret without a place becomes an empty variable.
-    fileprivate mutating func moveSecrets(to places: [String: String], latch: SecretReference) {
+    mutating func moveSecrets(to places: [String: String], latch: SecretReference) {
         var moved: [SecretReference] = []
         var emptied: Set<String> = []
         for secret in secrets ?? [] {
@@ -125,7 +125,7 @@ extension ComponentSpecification {
         }
     }
 
-    fileprivate mutating func useArchive(of original: String, _ use: ArchiveUse) {
+    mutating func useArchive(of original: String, _ use: ArchiveUse) {
         let canRestore = restoresIntoCopies && hasArchive
         archive = nil
         if environment[TrialContract.sourceVariable] != nil { environment[TrialContract.sourceVariable] = "" }
@@ -140,7 +140,7 @@ extension ComponentSpecification {
     }
 
     /// Lets the agent choose the numbers at the node's address. Those inside the container stay.
-    fileprivate mutating func freePorts() {
+    mutating func freePorts() {
         let fixed = (ports ?? []).filter { $0.isUDP != true && $0.number != nil }
         // A check may name a port by the number that it loses here.
         func renamed(_ port: String?) -> String? {
@@ -160,7 +160,8 @@ extension ComponentSpecification {
     }
 
     /// Drops the fields by which it would serve visitors, write backups or claim capacity.
-    fileprivate mutating func withdrawFromProduction() {
+    mutating func withdrawFromProduction() {
+        for variable in PreviewContract.variables { environment[variable] = nil }
         routes = nil
         schedule = nil
         backup = nil

@@ -8,6 +8,7 @@ public enum PreviewContract {
     public static let addressVariable = "MEGAM_PREVIEW_URL"
     /// It is `1` if a person has allowed the internet.
     public static let internetVariable = "MEGAM_PREVIEW_INTERNET"
+    static let variables: [String] = [variable, addressVariable, internetVariable]
     /// The user of the password in front of a preview.
     public static let user = "preview"
 

@@ -140,6 +140,9 @@ public struct Trial: Record {
     /// The name of the assembly's own copy.
     public var copyName: String { id.name(ofCopyOf: assembly) }
 
+    /// Whether it is a preview that has not ended and is not cancelled, so that it takes deployments.
+    public var isOpenPreview: Bool { purpose == .preview && result == nil && isCancelled != true }
+
     /// Whether its copies count against their node's capacity and their organisations' quotas.
     public var holdsCapacity: Bool { node != nil && removedAt == nil }
 }

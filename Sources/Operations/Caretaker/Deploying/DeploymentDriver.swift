@@ -81,7 +81,7 @@ actor DeploymentDriver {
         for entry in all.filter({ !$0.hasEnded }).sorted(by: { $0.created < $1.created }) {
             let assembly = Keys.deployments(of: entry.id.assembly, in: entry.id.organisation)
             guard seen.insert(assembly).inserted, runs[assembly] == nil else { continue }
-            guard let turn = turns.take(for: entry.id.organisation) else {
+            guard let turn = turns.take(for: entry.shareholder) else {
                 withoutTurn.append(entry)
                 continue
             }

@@ -267,6 +267,7 @@ struct DeploymentRun {
         // Somebody else's later revision must not be taken back.
         canceller.expectation = Expectation(
             deployment.assembly, launch: deployment.launch, revision: deployment.revision)
+        if TrialID(ofAssembly: deployment.assembly) != nil { canceller.previewing = Previewing() }
         var effect: String
         do {
             let revised = try await canceller.cancelUpdate(deployment.assembly)

@@ -51,11 +51,12 @@ struct RevisionWriter {
         store.expectation = Expectation(deployment.assembly, launch: current?.launch)
         store.gitCommit = deployment.source.commit
         do {
-            try await read(deployment, on: current, in: store, &transcript)
+            let preview = try await PreviewRevision.read(for: journal, isLaunch: current == nil)
+            try await read(deployment, on: current, as: preview, in: store, &transcript)
             if let rehearsal = deployment.rehearsal {
                 try await write(rehearsed: rehearsal, of: deployment, in: store, &transcript)
             } else {
-                try await write(deployment, on: current, in: store, &transcript)
+                try await write(deployment, on: current, as: preview, in: store, &transcript)
             }
             return .written
         } catch {
@@ -72,21 +73,24 @@ struct RevisionWriter {
 
     /// Reads the order, unless the last reading still holds. It logs and records what the reading would change.
     private mutating func read(
-        _ deployment: Deployment, on current: Assembly?, in store: LaunchStore,
+        _ deployment: Deployment, on current: Assembly?, as preview: PreviewRevision?, in store: LaunchStore,
         _ transcript: inout DeploymentTranscript
     ) async throws {
         let basis: [Int64] = current.map { [$0.launch, Int64($0.specification.revisionNumber)] } ?? []
         if reading?.basis == basis { return }
         let (name, organisation) = (journal.id.assembly, journal.id.organisation)
-        guard let order = try await journal.readOrder() else {
+        guard let given = try await journal.readOrder() else {
             throw OperationError(
                 .refused, "the order of this deployment cannot be read; deploy again",
                 cause: RefusalCause(.unreadable, .deployment))
         }
+        let order: DeploymentOrder = preview?.adapt(given) ?? given
+        // A preview's file is always read as a launch, so that it keeps no value of an earlier commit.
+        let earlier: Assembly? = preview == nil ? current : nil
         transcript.hide(values: order.secrets(of: [current?.specification]))
         try order.rights?.requireVerb(launching: current == nil, name)
         let loaded = try await ReadingThreads.acting(for: organisation) {
-            try await order.revision.load(name: name, organisation: organisation, after: current, in: store)
+            try await order.revision.load(name: name, organisation: organisation, after: earlier, in: store)
         }
         transcript.hide(values: order.secrets(of: [loaded.specification]))
         try order.rights?.requireProviders(of: loaded.specification, in: organisation, after: current?.specification)
@@ -98,8 +102,10 @@ struct RevisionWriter {
 
         var changes: [FieldChange] = []
         if let current {
-            let plan = try await store.plan(loaded.specification, source: loaded.source)
-            changes = transcript.hidden(changes: plan.changes)
+            if preview == nil {
+                let plan = try await store.plan(loaded.specification, source: loaded.source)
+                changes = transcript.hidden(changes: plan.changes)
+            }
             transcript.add("updating \(name) from revision \(current.specification.revisionNumber)")
         } else {
             transcript.add("launching \(name)")
@@ -118,7 +124,7 @@ struct RevisionWriter {
     }
 
     private mutating func write(
-        _ deployment: Deployment, on current: Assembly?, in reader: LaunchStore,
+        _ deployment: Deployment, on current: Assembly?, as preview: PreviewRevision?, in reader: LaunchStore,
         _ transcript: inout DeploymentTranscript
     ) async throws {
         guard let read = reading else { return }
@@ -135,6 +141,7 @@ struct RevisionWriter {
             order.wantsRehearsal(of: next, after: earlier) && earlier.runsDifferently(in: next)
         }
         var warnings: [String] = (order.warnings ?? []) + loaded.warnings
+        if let preview { warnings += try await preview.prepare(&store, for: loaded.specification) }
         var hasSentFiles = read.hasSentFiles
         var revised: Revised?
         var failure: (any Error)?
@@ -297,6 +304,10 @@ struct RevisionWriter {
             if faults.errors.count > 1 { for fault in faults.errors.prefix(100) { transcript.add(fault.message) } }
             let more = faults.errors.count > 1 ? " (and \(faults.errors.count - 1) more, see the log)" : ""
             return .failed(Deployment.Reason(.invalidSource, (faults.errors.first?.message ?? "") + more))
+        }
+        if error is PreviewRevision.NotYet { return .pending }
+        if let problem = error as? TrialProblem {
+            return .failed(Deployment.Reason(.refused, "the preview cannot be deployed: \(problem.text)"))
         }
         if error is Expectation.Unmet, mayReadAgain() { return .pending }
         guard let refusal = error as? OperationError else { return .failed(Deployment.Reason(.refused, "\(error)")) }

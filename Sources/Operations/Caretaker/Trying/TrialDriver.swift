@@ -1,4 +1,5 @@
 import Controllers
+import Deployments
 import Engine
 import EtcdClient
 import LaunchModel
@@ -8,7 +9,7 @@ import SecretHiding
 import Trust
 import Waiting
 
-/// # Trying: the leading engine runs drills and rehearsals on trial copies
+/// # Trying: the leading engine runs drills and rehearsals on trial copies, and removes previews
 ///
 /// ```
 ///   the engine's view ──▶ TrialPlanner ──▶ TrialDriver ─┬─▶ the store: records, the copies' specifications and secrets
@@ -75,15 +76,31 @@ actor TrialDriver {
     private func commit(_ step: Step) async throws {
         guard case .trial(let id) = step.subject else { return }
         let wasOpen = await leading.snapshot()?.trials[id]?.value?.result == nil
-        guard try await leading.commit(step), wasOpen, let json = step.puts.first(where: { $0.key == id.key })?.value,
-            let trial = try? Trial(json: json), let result = trial.result
-        else { return }
+        let json: [UInt8]? = step.puts.first(where: { $0.key == id.key })?.value
+        let written: Trial? = json.flatMap { try? Trial(json: $0) }
+        if let preview = written, preview.purpose == .preview, preview.removedAt != nil {
+            guard try await deleteDeployments(of: preview) else { return }
+        }
+        guard try await leading.commit(step), wasOpen, let trial = written, let result = trial.result else { return }
         logger.info(
             "a \(trial.purpose.rawValue) has ended",
             metadata: [
                 "subject": "\(trial.assembly)", "trial": "\(id)", "outcome": "\(result.outcome.rawValue)",
                 "problem": "\(result.problem?.kind.rawValue ?? "none")",
             ])
+    }
+
+    /// Deletes the deployments of a preview that has ended. Returns false while one is open.
+    ///
+    /// That one ends at its next step. Until then it may store secrets, which the sweep must not miss.
+    private func deleteDeployments(of preview: Trial) async throws -> Bool {
+        let (organisation, name) = (preview.organisation, preview.copyName)
+        let found = try await leading.client.get(.prefix(Keys.deployments(of: name, in: organisation)))
+        guard Deployment.all(among: found.kvs).allSatisfy({ $0.hasEnded }) else { return false }
+        let kinds: [KeyKind] = [.deployment, .deploymentOrder, .deploymentLog]
+        let deletions = kinds.map { Transaction.Operation.delete(.prefix($0.key(organisation, name))) }
+        let write = Transaction.if(leading.condition).then(deletions)
+        return try await leading.client.commit(write, mayRepeat: true).succeeded
     }
 
     private func storeSecrets(of id: TrialID, in view: ClusterView) async throws {

@@ -17,6 +17,11 @@ package enum DeploymentRetention {
             self.hasEnded = hasEnded
             self.bytes = bytes
         }
+
+        /// Previews count apart from their organisation, so that they take neither production's turns nor its history.
+        package var shareholder: String {
+            TrialID(ofAssembly: id.assembly) == nil ? id.organisation : "\(id.organisation)/previews"
+        }
     }
 
     /// Returns the deployments to delete. An open one neither counts nor goes.
@@ -28,7 +33,7 @@ package enum DeploymentRetention {
         var countsByAssembly: [[String]: Int] = [:]
         var full: Set<String> = []
         for entry in entries.filter(\.hasEnded).sorted(by: { $0.created > $1.created }) {
-            let owner = entry.id.organisation
+            let owner = entry.shareholder
             let assembly = [owner, entry.id.assembly]
             countsByAssembly[assembly, default: 0] += 1
             if countsByAssembly[assembly, default: 0] > DeploymentLimits.keptPerAssembly {

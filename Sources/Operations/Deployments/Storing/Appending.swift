@@ -82,7 +82,7 @@ extension LaunchStore {
         }
     }
 
-    private func requireHolding(_ compares: [Transaction.Compare], for name: String) async throws {
+    func requireHolding(_ compares: [Transaction.Compare], for name: String) async throws {
         if try await client.change(Transaction.if(compares), mayRepeat: true).succeeded { return }
         throw OperationError(
             .refused, "\(name) was changed meanwhile; try again", cause: RefusalCause(.changed, .deployment))

@@ -51,7 +51,9 @@ extension LaunchStore {
         guard !components.isEmpty else { return [] }
         guard components.count <= 32 else { throw OperationError(.invalid, "an assembly builds at most 32 images") }
         let (name, nodes) = (specification.name, try await builders(for: specification.name))
-        let granted = try await enforcedPermissions(of: organisation)
+        let isPreview = previewing != nil
+        let ofOrganisation: Permissions? = try await enforcedPermissions(of: organisation)
+        let granted: Permissions? = isPreview ? ofOrganisation?.ofTrialCopy : ofOrganisation
         let ofBuilds = specification.components.compactMap(\.container?.imageBuild?.secretTexts).flatMap(\.values)
         let secrets = SecretFilter(SecretInputs.values(of: [specification]).union(ofBuilds))
         try await buildWatch?.willBuild()
@@ -61,6 +63,10 @@ extension LaunchStore {
                 var order = BuildOrder(assembly: name, recipe: recipe)
                 order.organisation = organisation ?? Ownership.standard
                 order.seenLines = buildWatch?.seenLines
+                if isPreview {
+                    order.isPreview = true
+                    if ofOrganisation?.allows(.previewBuilds) == true { order.mayLackUserNamespace = true }
+                }
                 if !recipe.usedComponents.isEmpty { order.bases = specification.bases(of: recipe) }
                 if let granted, !Confinement(of: .image, granted: granted).reachesMetadata {
                     order.closesMetadata = true
@@ -101,7 +107,9 @@ extension LaunchStore {
             .filter {
                 $0.has(.containers) && $0.has(Capability.builds) && ($0.reservation?.assembly ?? assembly) == assembly
             }
-        return able.filter { $0.fullDisk == nil } + able.filter { $0.fullDisk != nil }
+        // An older agent would build a preview with production's cache, and without its walls.
+        let fit: [NodeRecord] = previewing == nil ? able : able.filter { $0.has(Capability.git) }
+        return fit.filter { $0.fullDisk == nil } + fit.filter { $0.fullDisk != nil }
     }
 }
 

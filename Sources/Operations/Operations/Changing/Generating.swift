@@ -94,6 +94,36 @@ extension LaunchStore {
         return new
     }
 
+    /// Turns a file into the copy of a preview, and gives each stored secret of that a value. Otherwise it does nothing.
+    ///
+    /// It must follow `resolveGeneratedInputs`, which reads the file again.
+    func reshapeForPreview(
+        _ specification: inout AssemblySpecification, from source: RevisionSource, adding generated: NewSecrets
+    ) async throws -> NewSecrets {
+        guard let previewing, let shape = previewing.shape else { return generated }
+        specification = try specification.previewCopy(shape)
+        var new = generated
+        let records = Self.records(among: try await client.get(.prefix(Keys.secretRecords(new.assembly))).kvs)
+        for (id, record) in records where record.organisation == new.organisation { new.present[id.name] = record }
+        let references: [SecretReference] = specification.components.flatMap { $0.secrets ?? [] }
+        for reference in references {
+            guard let id = SecretID(valueKey: reference.location), id.assembly == new.assembly,
+                new.values[id.name] == nil
+            else { continue }
+            let present: SecretRecord? = new.present[id.name]
+            if present != nil, source.generated.names.contains(id.name) { continue }
+            var given: String = previewing.variables[id.name] ?? ""
+            while given.last?.isNewline == true { given.removeLast() }
+            if !given.isEmpty {
+                if present?.value != given { new.values[id.name] = (given, true) }
+            } else if present == nil || present?.isFromInput == true {
+                // The value of a variable that was unset must not stay.
+                _ = new.draw(id.name)
+            }
+        }
+        return new
+    }
+
     /// Returns an assembly's revisions, the newest first, and the values that its secrets had before.
     ///
     /// - Parameter isNeeded: if false, only the current revision is returned, and nothing is read.

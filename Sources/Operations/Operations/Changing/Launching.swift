@@ -24,8 +24,9 @@ extension LaunchStore {
     ) async throws -> Launched {
         let name = specification.name
         var specification = specification
-        let newSecrets = try await resolveGeneratedInputs(
+        let generated = try await resolveGeneratedInputs(
             of: &specification, from: source, replacing: nil, organisation: organisation)
+        let newSecrets = try await reshapeForPreview(&specification, from: source, adding: generated)
         try await requireSealedSecrets(in: specification, from: source, replacing: nil)
         specification = try await namingRoutes(of: specification, after: nil)
         _ = try await keepVolumes(of: &specification, after: nil)
@@ -56,9 +57,11 @@ extension LaunchStore {
         let json = specification.json
         // An empty range meets any compare; a key that exists was created after revision 0.
         let isFree = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0), secretsStay)
+        // The rider of a preview writes the ownership, with the copy's mark.
+        let owner: String? = previewing == nil ? organisation : nil
         let launch = source.takingWaitingSettings(isFree)
             .then(.put(Keys.specification(name), json), .put(Keys.wanted(name), Wanted(.running).json))
-            .then(organisation.map { [.put(Keys.organisation(name), Ownership(organisation: $0).json)] } ?? [])
+            .then(owner.map { [.put(Keys.organisation(name), Ownership(organisation: $0).json)] } ?? [])
         var submitted: TrackedRequest?
         var warnings: [String] = []
         do {

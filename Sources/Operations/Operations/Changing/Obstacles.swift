@@ -12,7 +12,7 @@ extension LaunchStore {
         var found: [OperationError] = []
         do {
             try next.requireSound()
-            try OperationError.refuseCopy(next.name)
+            if previewing == nil { try OperationError.refuseCopy(next.name) }
             if current == nil {
                 try await requireFreeName(next.name)
                 _ = try await requireOwnSecrets(of: next.name, organisation: organisation)

@@ -62,7 +62,7 @@ extension LaunchStore {
         of name: String, cause: RevisionNote.Cause, prepare: () async throws -> Void = {},
         _ makeDraft: (Assembly) async throws -> RevisionDraft
     ) async throws -> Revised {
-        try OperationError.refuseCopy(name)
+        if previewing == nil { try OperationError.refuseCopy(name) }
         while true {
             let (assembly, inventory) = try await read(name, with: [])
             try assembly.wanted?.refuseDestroyed(name)

@@ -11,6 +11,10 @@ extension LaunchStore {
             self.compares = compares
             self.operations = operations
         }
+
+        package func adding(_ more: Rider) -> Rider {
+            Rider(compares: compares + more.compares, operations: operations + more.operations)
+        }
     }
 
     func newRequest(_ action: Request.Action, _ subject: String) -> Request {

@@ -11,11 +11,12 @@ extension LaunchStore {
         _ specification: AssemblySpecification, source: RevisionSource = RevisionSource(),
         inputsFrom earlier: AssemblySpecification? = nil, prepare: () async throws -> Void = {}
     ) async throws -> Revised {
-        try OperationError.refuseCopy(specification.name)
+        if previewing == nil { try OperationError.refuseCopy(specification.name) }
         var specification = specification
         let current = try await assembly(specification.name)
-        let newSecrets = try await resolveGeneratedInputs(
+        let generated = try await resolveGeneratedInputs(
             of: &specification, from: source, replacing: current, organisation: current.organisation)
+        let newSecrets = try await reshapeForPreview(&specification, from: source, adding: generated)
         func prepareAll() async throws {
             try await prepare()
             try await store(newSecrets)

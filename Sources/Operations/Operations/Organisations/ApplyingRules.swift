@@ -20,7 +20,7 @@ extension LaunchStore {
     }
 
     /// Returns an organisation's permissions; nil in an open cluster, which needs none.
-    func enforcedPermissions(of organisation: String?) async throws -> Permissions? {
+    package func enforcedPermissions(of organisation: String?) async throws -> Permissions? {
         let organisation = organisation ?? Ownership.standard
         let read = try await inventory([.key(Keys.rules(of: organisation))])
         return read.admissions.isEnforced ? read.rules[organisation]?.value.permissions ?? [] : nil
@@ -64,6 +64,8 @@ extension LaunchStore {
                 $0.missingPermissions(assembly: goal.name, organisation: organisation, granted: rules.permissions)
             }
         }
+        // The placement of a preview charges it to the quota.
+        if previewing != nil { return causes }
         causes += changed.compactMap { rules.quota.undeclaredResource(of: $0, organisation: organisation) }
         guard causes.isEmpty, rules.quota != Quota() else { return causes }
         let dryRun = try await usageInventory(of: organisation).dryRun

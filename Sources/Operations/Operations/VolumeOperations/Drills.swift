@@ -76,14 +76,15 @@ extension LaunchStore {
         }
     }
 
-    /// Reads an assembly and the readable trials of the whole cluster as of one revision.
+    /// Reads an assembly and the readable trials of the whole cluster as of one revision. It leaves out previews.
     private func readTrials(beside name: String) async throws -> TrialReading {
         let ranges: [KeyRange] = Assembly.ranges(name) + [KeyRange.prefix(Keys.trials)]
         let (inventory, keys) = try await inventoryAndKeys(ranges)
         guard let assembly = Assembly(name, in: inventory) else { throw try await notFound(name) }
         var reading = TrialReading(assembly: assembly, revision: inventory.revision)
         for stored in keys {
-            guard let id = TrialID(key: stored.keyText), let trial = try? Trial(json: stored.value), trial.id == id
+            guard let id = TrialID(key: stored.keyText), let trial = try? Trial(json: stored.value), trial.id == id,
+                trial.purpose != .preview
             else { continue }
             reading.all.append(TrialReading.Entry(trial: trial, stored: stored))
         }

@@ -10,7 +10,8 @@ extension AssemblyPlanning {
     /// Writes the routes if they differ from the published ones. They are the step's first edit, so that a run leaves
     /// them no later than its assignment says that it is withdrawn.
     mutating func publishRoutes() {
-        let routed: [ComponentSpecification] = isCopy ? [] : goal.specification.components
+        let isServed: Bool = !isCopy || view.mark(asCopy: name)?.preview != nil
+        let routed: [ComponentSpecification] = isServed ? goal.specification.components : []
         let targets = routed.flatMap(targets(of:))
         var edit = Edit(nil)
         if targets.isEmpty {

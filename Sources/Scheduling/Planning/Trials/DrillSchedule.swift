@@ -14,7 +14,7 @@ struct DrillSchedule {
             !trials.contains(where: { $0.isWeekly && $0.removedAt == nil })
         else { return nil }
         self.view = view
-        self.trials = trials
+        self.trials = trials.filter { $0.purpose != .preview }
         interval = Int64(min(max(1, seconds), 1 << 30)) * 1_000
     }
 

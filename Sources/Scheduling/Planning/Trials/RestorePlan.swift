@@ -61,6 +61,12 @@ struct RestorePlan {
         }
     }
 
+    /// The nodes that hold the repositories which are restored.
+    var repositoryNodes: Set<String> {
+        let all: [VolumeSeed.Source] = seeds.values.flatMap { $0.sources }
+        return Set(all.compactMap { $0.backup?.holder })
+    }
+
     private static func seed(_ sources: [VolumeSeed.Source], backup: BackupSpecification?, bytes: Int64) -> VolumeSeed {
         var seed = VolumeSeed(sources, backup: backup)
         // Every token is later, so an agent fills only a volume that does not exist.

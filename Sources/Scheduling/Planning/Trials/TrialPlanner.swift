@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// # TrialPlanner: the next step of each drill and rehearsal
+/// # TrialPlanner: the next step of each drill, rehearsal and preview
 ///
 /// ```
 ///   queued ──admit──▶ starting ─┬────────────────────────────┬─▶ result ──▶ destroy ──▶ sweep ──▶ the record goes
@@ -9,6 +9,8 @@ import LaunchModel
 /// ```
 ///
 /// It only writes specifications and wishes for the copies. The ordinary ``Planner`` places, updates and destroys them.
+///
+/// Deployments launch and update the copy of a preview, so for that it plans only the end and the removal.
 ///
 /// It keeps no memory, so a new leader goes on anywhere. Each step compares the trial's record and writes it, and so
 /// is executed at most once. A step destroys only an assembly that has the trial's ``TrialMark``.

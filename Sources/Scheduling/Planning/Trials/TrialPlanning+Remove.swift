@@ -28,6 +28,7 @@ extension TrialPlanning {
             guard other.id != own.id, other.assembly == own.assembly, other.organisation == own.organisation else {
                 return false
             }
+            if other.purpose == .preview { return false }
             return other.startedAt.map { $0 > result.endedAt } ?? (other.result == nil)
         }
         guard !hasSuccessor, reasonToStop(in: room) == nil else { return false }

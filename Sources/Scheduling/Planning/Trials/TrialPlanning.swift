@@ -59,6 +59,7 @@ struct TrialPlanning {
     mutating func next(in room: TrialRoom, mayAdmit: inout Bool) -> Action? {
         if let result = trial.result { return stepAfterEnd(result, in: room).map { Action.commit($0) } }
         if let problem = reasonToStop(in: room) { return .commit(end(with: problem)) }
+        if trial.purpose == .preview { return watchPreview().map { Action.commit($0) } }
         // Only a later release knows how any other trial goes on, so this one lets it expire.
         let isKnown = trial.purpose != .other && trial.phase != .other
         if isKnown, trial.node == nil { return admit(in: room, mayAdmit: &mayAdmit).map { Action.commit($0) } }
@@ -86,6 +87,17 @@ struct TrialPlanning {
         return step.map { Action.commit($0) }
     }
 
+    /// Ends a preview at its time, and notes the absence of its node.
+    private mutating func watchPreview() -> Step? {
+        // The clock distrusts a beginning in the future, so the wait is counted from the earliest possible one.
+        let longest = Int64(PreviewLimits.lifetimeSeconds.upperBound) * 1_000
+        let expiry: Timestamp = trial.preview?.expiresAt ?? trial.time
+        if clock.hasPassed(longest, since: Timestamp(milliseconds: expiry.milliseconds - longest)) {
+            return end(with: TrialProblem(.timedOut, "it has expired; the next deployment brings it back"))
+        }
+        return trial.node == nil ? nil : noteAbsence()
+    }
+
     /// Returns a step that changes the trial's record, unless another step has done so first.
     func makeStep(_ change: (inout Trial) -> Void) -> Step {
         var changed = trial
@@ -110,7 +122,7 @@ struct TrialPlanning {
     // MARK: Admission
 
     private mutating func admit(in room: TrialRoom, mayAdmit: inout Bool) -> Step? {
-        let others = view.readableTrials.filter { $0.id != trial.id && $0.result == nil }
+        let others = view.readableTrials.filter { $0.id != trial.id && $0.result == nil && $0.purpose != .preview }
         // An order whose answer was lost may be executed after the next one.
         if trial.isWeekly, others.contains(where: { $0.isWorking && $0.isWeekly && $0.assembly == trial.assembly }) {
             return end(with: TrialProblem(.cancelled, "another drill of \(trial.assembly) is under way"))
@@ -198,7 +210,8 @@ struct TrialPlanning {
         var step = makeStep { record in
             record.result = result
             record.findings = nil
-            if record.node == nil { record.removedAt = now }
+            // A preview has deployments, and may have secrets, before it has a node.
+            if record.node == nil, record.purpose != .preview { record.removedAt = now }
         }
         guard trial.purpose == .drill, result.outcome != .cancelled, let assembly = original else { return step }
         let hasRun = result.outcome == .checked || result.outcome == .restored || result.outcome == .failed

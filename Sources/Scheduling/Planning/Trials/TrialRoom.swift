@@ -12,8 +12,17 @@ struct TrialRoom {
         case refused(String)
     }
 
+    /// The needs of a trial's copies.
+    struct Demand {
+        var copies: [Trial.Copy]
+        /// The components that may run.
+        var components: [ComponentSpecification]
+        /// The nodes that hold the repositories which are restored.
+        var repositoryNodes: Set<String>
+    }
+
     private let view: ClusterView
-    /// The trials that hold capacity, the oldest first.
+    /// The trials that hold capacity, the oldest first. The previews follow all others, and so give way to them.
     private let holders: [Trial]
     /// The claims of all assemblies but copies, by node and by organisation.
     private var onNodes: [String: Usage] = [:]
@@ -21,7 +30,8 @@ struct TrialRoom {
 
     init(_ view: ClusterView, trials: [Trial]) {
         self.view = view
-        holders = trials.filter(\.holdsCapacity).sorted { ($0.startedAt ?? $0.time) < ($1.startedAt ?? $1.time) }
+        let byAge = trials.filter(\.holdsCapacity).sorted { ($0.startedAt ?? $0.time) < ($1.startedAt ?? $1.time) }
+        holders = byAge.filter { $0.purpose != .preview } + byAge.filter { $0.purpose == .preview }
         guard trials.contains(where: { $0.removedAt == nil }) else { return }
         for (name, assembly) in view.assemblies where TrialID(ofAssembly: name) == nil {
             for holding in assembly.assignments.keys.flatMap(assembly.holdings) where !holding.isCompleted {
@@ -32,14 +42,31 @@ struct TrialRoom {
         }
     }
 
-    /// Finds a node for a queued trial.
+    /// Finds a node for a queued drill or rehearsal. The capacity of previews counts as free.
     func admit(_ trial: Trial, _ scope: TrialScope) -> Answer {
-        let answer = place(trial, scope, beside: holders)
+        let demand = Demand(
+            copies: scope.parts.map(\.record), components: scope.components, repositoryNodes: scope.repositoryNodes)
+        let others = holders.filter { $0.purpose != .preview }
+        let answer = place(trial, demand, beside: others)
         if case .node = answer { return isWithinLimits(trial) ? answer : .later }
-        guard !holders.isEmpty else { return answer }
-        let alone = place(trial, scope, beside: [])
+        guard !others.isEmpty else { return answer }
+        let alone = place(trial, demand, beside: [])
         if case .node = alone { return .later }
         return alone
+    }
+
+    /// Finds a node for a preview, or checks that its node has the capacity. A preview never waits.
+    func admit(preview trial: Trial, _ demand: Demand) -> Answer {
+        let others = holders.filter { $0.id != trial.id }
+        guard let node = trial.node else { return place(trial, demand, beside: others) }
+        if lacksCapacity(on: node, for: demand.copies, beside: others) {
+            return .refused(
+                "its node \(node) lacks the capacity for this revision; remove the preview, and deploy again")
+        }
+        guard let lack = lackOfQuota(for: demand.copies, of: trial.organisation, beside: others) else {
+            return .node(node)
+        }
+        return .refused(lack)
     }
 
     /// Returns why a trial must give its capacity back; nil if it may stay. Older trials come first.
@@ -49,26 +76,34 @@ struct TrialRoom {
         if view.drains.contains(node) { return "its node \(node) is being drained" }
         if record.fullDisk != nil { return "the disk of its node \(node) is full" }
         let older = Array(holders.prefix(while: { $0.id != trial.id }))
-        let own = Self.sum(trial.copies)
-        let total = usage(on: node, beside: older) + own
-        let lacksCores = own.millicores > 0 && total.millicores > record.capacity.millicores
-        let lacksMemory = own.memoryBytes > 0 && total.memoryBytes > record.capacity.memoryBytes
-        if lacksCores || lacksMemory { return "production needs the capacity of \(node)" }
+        if lacksCapacity(on: node, for: trial.copies, beside: older) {
+            let claimant = trial.purpose == .preview ? "production or a trial" : "production"
+            return "\(claimant) needs the capacity of \(node)"
+        }
         return lackOfQuota(for: trial.copies, of: trial.organisation, beside: older)
     }
 
+    private func lacksCapacity(on node: String, for copies: [Trial.Copy], beside others: [Trial]) -> Bool {
+        guard let capacity = view.nodes[node]?.value?.capacity else { return true }
+        let own = Self.sum(copies)
+        let total = usage(on: node, beside: others) + own
+        let lacksCores = own.millicores > 0 && total.millicores > capacity.millicores
+        let lacksMemory = own.memoryBytes > 0 && total.memoryBytes > capacity.memoryBytes
+        return lacksCores || lacksMemory
+    }
+
     private func isWithinLimits(_ trial: Trial) -> Bool {
-        let working = holders.filter(\.isWorking)
+        let working = holders.filter { $0.isWorking && $0.purpose != .preview }
         let own = working.filter { $0.organisation == trial.organisation }
         if trial.isWeekly, working.contains(where: \.isWeekly) { return false }
         return working.count < TrialLimits.working && own.count < TrialLimits.workingPerOrganisation
     }
 
-    private func place(_ trial: Trial, _ scope: TrialScope, beside others: [Trial]) -> Answer {
-        let copies = scope.parts.map(\.record)
+    private func place(_ trial: Trial, _ demand: Demand, beside others: [Trial]) -> Answer {
+        let copies = demand.copies
         if let lack = lackOfQuota(for: copies, of: trial.organisation, beside: others) { return .refused(lack) }
         // `Needs` adds the components' resources up, and a copy has none. So one of them stands for all.
-        var components = scope.components
+        var components = demand.components
         if !components.isEmpty { components[0].requirements.resources = Self.sum(copies).asResources }
         let needs = Needs(components, isOfCopy: true)
         let original = view.assemblies[trial.assembly]?.assignments.values.flatMap(\.keys) ?? []
@@ -76,7 +111,8 @@ struct TrialRoom {
         var best: (rank: (Int, Int64), node: String)?
         var obstacles: [(node: String, obstacle: Obstacle)] = []
         // A worker gives its repositories to voters, and to no other worker.
-        let workers: [String] = scope.repositoryNodes.filter { !view.admissions.isTrusted($0) }.sorted()
+        let workers: [String] = demand.repositoryNodes.filter { !view.admissions.isTrusted($0) }.sorted()
+        let neighbours: [Trial] = others + holders.filter { $0.purpose == .preview }
         for (name, stored) in view.nodes.inOrder where view.alive[name] != nil {
             guard view.admissions.isTrusted(name) || workers.allSatisfy({ $0 == name }) else { continue }
             guard let record = stored.value.map({ view.admissions.checked($0, of: name) }) else { continue }
@@ -86,7 +122,7 @@ struct TrialRoom {
                 continue
             }
             // The walls tell a node's trials apart by their tags.
-            guard !others.contains(where: { $0.node == name && $0.id.tag == trial.id.tag }) else { continue }
+            guard !neighbours.contains(where: { $0.node == name && $0.id.tag == trial.id.tag }) else { continue }
             let free = max(0, record.capacity.memoryBytes) - used.memoryBytes
             let rank: (Int, Int64) = (occupied.contains(name) ? 0 : 1, free)
             if let known = best, known.rank >= rank { continue }

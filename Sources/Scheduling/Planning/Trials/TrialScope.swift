@@ -62,10 +62,7 @@ struct TrialScope {
     var backupTime: Timestamp? { parts.compactMap(\.data.backupTime).min() }
 
     /// The nodes that hold the repositories which are restored.
-    var repositoryNodes: Set<String> {
-        let seeds: [VolumeSeed] = parts.flatMap { Array($0.data.seeds.values) }
-        return Set(seeds.flatMap(\.sources).compactMap { $0.backup?.holder })
-    }
+    var repositoryNodes: Set<String> { Set(parts.flatMap { $0.data.repositoryNodes }) }
 
     /// The components that may run in the copies, in either revision.
     var components: [ComponentSpecification] {
@@ -73,7 +70,7 @@ struct TrialScope {
         return all.filter { $0.count > 0 }
     }
 
-    private static func requireFit(_ view: ClusterView) throws(TrialProblem) {
+    static func requireFit(_ view: ClusterView) throws(TrialProblem) {
         guard view.admissions.isEnforced else {
             throw TrialProblem(.notCopyable, "an open cluster cannot isolate a copy; gulpctl secure converts it")
         }

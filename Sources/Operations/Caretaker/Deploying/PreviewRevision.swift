@@ -1,0 +1,124 @@
+import AssemblySources
+import Deployments
+import Engine
+import EtcdClient
+import LaunchModel
+import Operations
+import Planning
+import Refusals
+import SecretHiding
+
+/// The steps by which the deployment of a preview differs from any other. Each attempt reads one anew.
+///
+/// It takes only the added routes from production, and the backups if a person has allowed that.
+struct PreviewRevision: Sendable {
+    /// The attempt cannot be made yet, and is repeated.
+    struct NotYet: Error {}
+
+    private let journal: DeploymentJournal
+    private let trial: Trial
+    private let key: String
+    private let settings: PreviewSettings
+
+    /// Returns nil unless the deployment is a preview's. Throws if that preview has ended.
+    static func read(for journal: DeploymentJournal, isLaunch: Bool) async throws -> PreviewRevision? {
+        guard let id = TrialID(ofAssembly: journal.id.assembly) else { return nil }
+        let trial = try await readTrial(id, for: journal, isLaunch: isLaunch).trial
+        // A withdrawn choice cancels the trial in the same transaction, so the rider's compare covers the settings too.
+        let store = LaunchStore(client: journal.leading.client)
+        guard let key = trial.preview?.key, let settings = try await store.previewSettings(of: trial.assembly) else {
+            throw ended
+        }
+        return PreviewRevision(journal: journal, trial: trial, key: key, settings: settings)
+    }
+
+    /// Returns the order with the previews' variables in place of any other values.
+    func adapt(_ given: DeploymentOrder) -> DeploymentOrder {
+        let changes: SettingChanges? = settings.variables.isEmpty ? nil : SettingChanges(set: settings.variables)
+        // No rights are needed, because the copy can neither bind an assembly nor read an archive.
+        var order = DeploymentOrder(RevisionOrder(excerpt: given.revision.excerpt, settings: changes))
+        order.rehearses = false
+        order.warnings = given.warnings
+        return order
+    }
+
+    /// Makes a store launch or update the copy, and returns warnings. It refuses a copy without capacity before any build.
+    func prepare(_ store: inout LaunchStore, for file: AssemblySpecification) async throws -> [String] {
+        guard let view = await journal.leading.snapshot(), view.trials[trial.id] != nil, !hasPredecessor(in: view)
+        else { throw NotYet() }
+        guard let production = view.assemblies[trial.assembly]?.specification?.value else { throw Self.ended }
+        var shape = try await store.shape(ofPreview: key, of: production)
+        shape.hasInternet = settings.rules.hasInternet
+        if !settings.rules.isPublic {
+            let salt = "\(trial.id)\(trial.id)"
+            shape.password = RoutePassword(user: PreviewContract.user, password: settings.password, salt: salt)
+        }
+        let copy = try file.previewCopy(shape)
+        let placement = try PreviewPlacement(
+            trial, file: file, copy: copy, hasData: settings.rules.hasData, in: view, at: .now)
+        var variables: [String: String] = [:]
+        for variable in settings.variables where variable.component == nil { variables[variable.name] = variable.value }
+        store.previewing = Previewing(shape, variables: variables)
+        let preview = self
+        store.rider = { request, id in
+            let own = try await preview.journal.rider(for: request, id: id)
+            let placing = try await preview.rider(isLaunch: request.action == .launch, file: file, copy: copy)
+            return own.adding(placing)
+        }
+        var warnings: [String] = placement.notes
+        if shape.ending == nil {
+            warnings.append(
+                "the preview has no address, because the cluster has no door and no domain; add a door (gulp-join --door)"
+            )
+        } else if copy.routes.isEmpty {
+            warnings.append("the preview has no address, because no component has a route or a TCP port")
+        }
+        return warnings
+    }
+
+    /// Whether the copy of an ended preview with this key is still there. That one holds the hosts, and capacity.
+    private func hasPredecessor(in view: ClusterView) -> Bool {
+        for entry in view.trials.values {
+            guard let other = entry.value, other.id != trial.id, other.assembly == trial.assembly,
+                other.preview?.key == key, !other.isOpenPreview
+            else { continue }
+            if view.assemblies[other.copyName]?.specification != nil { return true }
+        }
+        return false
+    }
+
+    /// Returns the part of the revision's transaction that writes the trial, and at a launch the copy's mark.
+    ///
+    /// A build may have taken minutes, so the copy is placed again.
+    private func rider(isLaunch: Bool, file: AssemblySpecification, copy: AssemblySpecification) async throws
+        -> LaunchStore.Rider
+    {
+        let found = try await Self.readTrial(trial.id, for: journal, isLaunch: isLaunch)
+        guard let view = await journal.leading.snapshot() else { throw NotYet() }
+        let placement = try PreviewPlacement(
+            found.trial, file: file, copy: copy, hasData: settings.rules.hasData, in: view, at: .now)
+        let json: [UInt8] = placement.trial.json(keepingUnknownFieldsOf: found.stored.value)
+        var operations: [Transaction.Operation] = [.put(trial.id.key, json)]
+        if let ownership = placement.ownership { operations.append(.put(Keys.organisation(copy.name), ownership.json)) }
+        let isUnchanged = Transaction.Compare.modRevision(.key(trial.id.key), .equal, found.stored.modRevision)
+        return LaunchStore.Rider(compares: [isUnchanged], operations: operations)
+    }
+
+    private static func readTrial(_ id: TrialID, for journal: DeploymentJournal, isLaunch: Bool) async throws -> (
+        trial: Trial, stored: KeyValue
+    ) {
+        guard let stored = try await journal.leading.client.get(.key(id.key)).first,
+            let trial = try? Trial(json: stored.value), trial.isOpenPreview, trial.copyName == journal.id.assembly,
+            trial.organisation == journal.id.organisation
+        else { throw ended }
+        // A copy that a person has destroyed is not launched again, and an assembly without the mark is not updated.
+        guard let copy = trial.copies.first, copy.isLaunched != isLaunch else { throw ended }
+        return (trial, stored)
+    }
+
+    private static var ended: OperationError {
+        OperationError(
+            .refused, "the preview has ended meanwhile; megam preview list says why",
+            cause: RefusalCause(.notFound, .preview))
+    }
+}

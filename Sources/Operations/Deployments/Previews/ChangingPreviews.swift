@@ -1,0 +1,189 @@
+import AssemblySources
+import EtcdClient
+import LaunchModel
+import Operations
+import Refusals
+
+/// Changes the settings of previews, and ends previews.
+extension LaunchStore {
+    /// Changes the settings of an assembly's previews. A change of their data, internet or password ends the open ones.
+    public func changePreviews(of name: String, _ change: PreviewChange) async throws -> PreviewOverview {
+        while true {
+            let found = try await readPreviews(of: name)
+            let old: PreviewSettings = found.settings ?? newPreviewSettings()
+            var new = try old.applying(change)
+            let source = GitSourceID(organisation: found.organisation, assembly: name)
+            if change.pullRequests == true {
+                try await requirePreviews(beside: found.assembly)
+                try await requireForge(of: source)
+            }
+            if new == found.settings { return try await previews(of: name) }
+            new.time = .now
+            new.by = caller
+            let json: [UInt8] = new.json(keepingUnknownFieldsOf: found.storedSettings?.value)
+            var write = Transaction.if(found.compares).then(.put(Keys.previewSettings(name), json))
+            var ended: [Trial] = []
+            // One transaction does both, so that no preview outlasts a choice that was withdrawn.
+            if new.differsInAccess(from: old) {
+                write = write.and([found.hasNoNewTrial])
+                for entry in found.openPreviews {
+                    var trial = entry.trial
+                    trial.isCancelled = true
+                    let cancelled: [UInt8] = trial.json(keepingUnknownFieldsOf: entry.stored.value)
+                    let isSame = Transaction.Compare.modRevision(.key(trial.id.key), .equal, entry.stored.modRevision)
+                    write = write.and([isSame]).then(.put(trial.id.key, cancelled))
+                    ended.append(trial)
+                }
+            }
+            guard try await client.change(write).succeeded else { continue }
+            for trial in ended { try await cancelDeployments(ofPreview: trial) }
+            try await nudgeGitSource(source)
+            var overview = try await previews(of: name)
+            overview.warnings = new.warnings(after: old, ending: ended.count, leaving: found.openPreviews)
+            return overview
+        }
+    }
+
+    /// Returns the login in front of an assembly's previews. It creates the settings if there are none.
+    public func previewLogin(of name: String) async throws -> PreviewLogin {
+        while true {
+            let found = try await readPreviews(of: name)
+            if let settings = found.settings {
+                return PreviewLogin(user: PreviewContract.user, password: settings.password)
+            }
+            let write = Transaction.if(found.compares).then(.put(Keys.previewSettings(name), newPreviewSettings().json))
+            _ = try await client.change(write, mayRepeat: true)
+        }
+    }
+
+    /// Orders the end of a preview and the removal of its copy, and does not wait for either.
+    public func removePreview(_ key: String, of name: String) async throws -> PreviewSummary {
+        if let complaint = PreviewContract.complaint(aboutKey: key) { throw OperationError.field("key", complaint) }
+        while true {
+            let found = try await readPreviews(of: name)
+            guard let entry = found.openPreview(key), let cancellation = Trial.cancellation(of: entry.stored) else {
+                throw OperationError(
+                    .notFound, "\(name) has no preview \(key); megam preview list \(name) lists them",
+                    cause: RefusalCause(.notFound, .preview, key))
+            }
+            if try await client.change(cancellation.and(conditions)).succeeded {
+                var trial = entry.trial
+                trial.isCancelled = true
+                try await cancelDeployments(ofPreview: trial)
+                return try await summary(ofPreview: trial)
+            }
+            if !conditions.isEmpty { try await requireHolding(conditions, for: name) }
+        }
+    }
+
+    func newPreviewSettings() -> PreviewSettings {
+        PreviewSettings(password: GeneratedInputs.draw(), time: .now, by: caller)
+    }
+
+    /// Throws unless the cluster can run a preview of this assembly.
+    func requirePreviews(beside assembly: Assembly) async throws {
+        guard assembly.wanted?.state != .destroyed else {
+            throw OperationError(
+                .refused, "\(assembly.name) is being destroyed, and gets no preview",
+                cause: RefusalCause(.beingDestroyed, .assembly, assembly.name))
+        }
+        guard try await enforcedPermissions(of: assembly.organisation) != nil else {
+            throw OperationError(
+                .refused, "an open cluster cannot isolate a preview; gulpctl secure converts it",
+                cause: RefusalCause(.conflict, .preview))
+        }
+        try await requireEngine(with: .gitInEngine, for: "a preview")
+        try await requireAgents(with: .git, for: "a preview")
+    }
+
+    private func requireForge(of id: GitSourceID) async throws {
+        if let stored = try await client.get(.key(id.key)).first, let source = try? GitSource(json: stored.value),
+            source.removedAt == nil, let forge = source.forge, forge.kind != .plain
+        {
+            return
+        }
+        throw OperationError.field(
+            "pullRequests",
+            "\(id.assembly) must follow a repository at GitHub, GitLab or Gitea with a token; use megam deploy URL "
+                + "--token-file PATH, or megam preview KEY from your CI")
+    }
+
+    private func cancelDeployments(ofPreview trial: Trial) async throws {
+        try await supersedeDeployments(
+            of: trial.copyName, in: trial.organisation, by: "the removal of the preview", where: { _ in true })
+    }
+}
+
+extension PreviewSettings {
+    /// Returns the settings after a change, with the next generation if the previews must be deployed again.
+    func applying(_ change: PreviewChange) throws -> PreviewSettings {
+        var new = self
+        if let isOn = change.pullRequests { new.rules.pullRequests = isOn }
+        if let isOn = change.isPublic { new.rules.isPublic = isOn }
+        if let isOn = change.hasData { new.rules.hasData = isOn }
+        if let isOn = change.hasInternet { new.rules.hasInternet = isOn }
+        if change.renewsPassword == true { new.password = GeneratedInputs.draw() }
+        if let limit = change.limit {
+            guard (1...PreviewLimits.perAssembly).contains(limit) else {
+                throw OperationError.field("limit", "give a number from 1 to \(PreviewLimits.perAssembly)")
+            }
+            new.rules.limit = limit
+        }
+        if let seconds = change.lifetimeSeconds {
+            let range = PreviewLimits.lifetimeSeconds
+            guard range.contains(seconds) else {
+                throw OperationError.field(
+                    "lifetimeSeconds",
+                    "give a time from \(range.lowerBound) seconds to \(range.upperBound / 86_400) days")
+            }
+            new.rules.lifetimeSeconds = seconds
+        }
+        if let file = change.file {
+            let climbs: Bool = file.split(separator: "/").contains(where: { $0 == ".." })
+            let hasControls: Bool = file.utf8.contains(where: { $0 < 0x20 })
+            guard file.utf8.count <= 1_024, !file.hasPrefix("/"), !climbs, !hasControls else {
+                throw OperationError.field(
+                    "file", "give a path within the project's folder, such as compose.preview.yaml")
+            }
+            new.rules.file = file.isEmpty ? nil : file
+        }
+        if let changes = change.variables {
+            guard changes == SettingChanges(unset: changes.unset, envFile: changes.envFile, set: changes.set) else {
+                throw OperationError.field("variables", "previews take only `set`, `unset` and `envFile`")
+            }
+            guard (changes.set ?? []).allSatisfy({ $0.storedSecret == nil }) else {
+                throw OperationError.field("variables", "a preview gets no stored secret of production; give a `value`")
+            }
+            new.variables = try changes.applied(toPreviews: variables)
+        }
+        if new.differsInAccess(from: self) || new.variables != variables || new.rules.file != rules.file {
+            new.generation = min(generation, Int.max - 1) + 1
+        }
+        return new
+    }
+
+    /// Whether they differ in what a preview may have or reach, or in who may visit it.
+    func differsInAccess(from other: PreviewSettings) -> Bool {
+        if password != other.password || rules.isPublic != other.rules.isPublic { return true }
+        return rules.hasData != other.rules.hasData || rules.hasInternet != other.rules.hasInternet
+    }
+
+    /// - Parameter open: the previews that were open before the change.
+    fileprivate func warnings(after old: PreviewSettings, ending ended: Int, leaving open: [PreviewReading.Entry])
+        -> [String]
+    {
+        var found: [String] = []
+        if rules.hasData, !old.rules.hasData {
+            found.append("everybody who can push a branch or deploy a preview can now read production's data")
+            found.append("a restored database keeps production's password, which a preview does not get")
+        }
+        if ended > 0 {
+            found.append(
+                "the open previews are removed with their volumes; those of pull requests return by themselves, "
+                    + "and the others with the next megam preview")
+        } else if generation != old.generation, open.contains(where: { $0.trial.preview?.pullRequest == nil }) {
+            found.append("a preview of megam preview gets this change with its next deployment")
+        }
+        return found
+    }
+}

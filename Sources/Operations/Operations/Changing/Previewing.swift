@@ -1,0 +1,28 @@
+import HostModel
+import LaunchModel
+
+/// Lets a launch or an update write the copy of a preview, which nobody else may change.
+package struct Previewing: Sendable {
+    /// Turns the file into the copy; nil if the call only restores an earlier revision of the copy.
+    let shape: PreviewShape?
+    /// The previews' own variables. Each is the value of the copy's stored secret of its name.
+    let variables: [String: String]
+
+    package init(_ shape: PreviewShape? = nil, variables: [String: String] = [:]) {
+        self.shape = shape
+        self.variables = variables
+    }
+}
+
+extension LaunchStore {
+    /// Returns the shape of a preview at the cluster's doors, without a password.
+    package func shape(ofPreview key: String, of production: AssemblySpecification) async throws -> PreviewShape {
+        let read = try await inventory(Inventory.doorRanges)
+        let ending: String? = RouteNames(read.hosts.domain, addresses: read.outerAddresses).endings.first
+        var result = PreviewShape(key: key, original: production.name, ending: ending) { read.address(of: $0) }
+        for component in production.components {
+            result.addedRoutes[component.name] = component.routes?.filter { $0.isAdded == true }
+        }
+        return result
+    }
+}
