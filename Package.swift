@@ -389,7 +389,7 @@ addWing(
             imports: """
                 AgentCalls AssemblyFile Bundles CArchive CZlib ComposeFile LaunchModel Lifecycle Operations
                 SecretHiding TOSCA TOSCAMapping TOSCAModel TextForms YAMLInput
-                EtcdClient Waiting
+                EtcdClient Waiting Digests
                 """),
         .library(
             "Caretaker",
@@ -400,7 +400,7 @@ addWing(
                 """),
         .library(
             "Deployments",
-            imports: "AgentCalls AssemblySources EtcdClient LaunchModel Operations Refusals SecretHiding"),
+            imports: "AgentCalls AssemblySources Digests EtcdClient LaunchModel Operations Refusals SecretHiding"),
         .library(
             "IncidentOperations",
             imports:
@@ -417,7 +417,7 @@ addWing(
             imports: """
                 AdmissionReader AgentAPI AgentCalls AssemblyFile CloudModel Digests EtcdClient Feedback GRPC
                 HostModel HostPort LaunchModel Lifecycle MessageQueues NIOCore NIOPosix Planning Policy PoolPlanning
-                Refusals Retry SecretHiding TOSCAModel Timetable Trust Voters Waiting
+                Refusals Retry SecretHiding TOSCAModel Timetable Trust Voters Waiting Bundles
                 """),
         .tests(
             "OperationsTests",
@@ -515,7 +515,7 @@ addWing(
                 ComponentFiles Containers Controllers Digests DoorCore EtcdClient EventStream Feedback GRPC Guard
                 HostModel HostPort Isolation LaunchModel Lifecycle Logging MessageQueues NIOCore NIOPosix NodeKit
                 Offsite Release Retry RunModel SecretHiding Shares SwiftProtobuf TLS TextForms Timetable Trust
-                Waiting WebClient
+                Waiting WebClient NIOHTTP1
                 """,
             embedding: ["Dockerfile", "daemon.sh", "runtime.sh", "session.sh"].map { "BuildKit/Files/\($0)" }),
         .library("ComponentFiles", imports: "CGuard"),

@@ -12,6 +12,7 @@ import Waiting
 ///   the engine's view ──▶ VolumeCarrier ───▶ Operations: moves with data, restores, deletions of originals
 ///                     ├─▶ PasswordRepairer ▶ Operations: revisions whose routes have a public password
 ///                     ├─▶ SubnetPlan ──────▶ SubnetKeeper: each node's subnet for containers
+///                     ├─▶ GitFollower ─────▶ Deployments: pushes and previews; statuses at the forge
 ///                     ├─▶ TrialPlanner ────▶ TrialDriver: drills and rehearsals on copies
 ///                     └─▶ RolloutPlanner ──▶ RolloutKeeper: the record, and one node's order
 ///   the deployments ────▶ DeploymentDriver ▶ Operations: launches and updates
@@ -29,6 +30,7 @@ package enum Caretaker {
         async let repairing: Void = repairPasswords(leading)
         async let deploying: Void = DeploymentDriver(leading: leading, logger: logger).run()
         async let drilling: Void = TrialDriver(leading: leading, logger: logger).run()
+        async let following: Void = GitFollower.run(leading)
         var keeper = RolloutKeeper(leading: leading, engine: engine, logger: logger)
         await control(.rollout, leading) { try await keeper.work(on: $0) }
         await carrying
@@ -36,6 +38,7 @@ package enum Caretaker {
         await dividing
         await deploying
         await drilling
+        await following
     }
 
     private static func giveSubnets(_ leading: Leading, from ranges: [IPRange]) async {

@@ -11,6 +11,7 @@
 // deleted as soon as it has become a revision.
 //
 // `Storing` has the callers' part. `Deciding` chooses steps, cuts logs and picks old records without I/O, for the driver in
-// `Caretaker`.
+// `Caretaker`. `Git` turns the commits of a repository into deployments, and reports their outcomes to its forge.
+// `Previews` deploys to trial copies.
 //
 // docs/decisions/updates.md has the reasons.

@@ -84,6 +84,9 @@ public struct GitLogin: Record {
     public var knownHosts: String?
     /// The cluster generates it. It is nil only in the copy that an agent gets.
     public var hookSecret: String?
+    /// The forge's kind and web address, if a person has named them. A new token is tried only there.
+    public var forgeKind: GitSource.Forge.Kind?
+    public var forgeURL: String?
 
     public init() {}
 }

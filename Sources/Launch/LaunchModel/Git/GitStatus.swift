@@ -2,6 +2,24 @@
 public struct GitStatus: Record {
     /// A commit status that the forge does not have in its final state yet.
     public struct Report: Record {
+        /// The end of a report's deployment.
+        public enum Verdict: String, Codable, Sendable, CaseIterable {
+            case succeeded
+            /// The revision is written, and the assembly is stopped.
+            case stored
+            case failed
+            /// A later push has taken its place.
+            case replaced
+            case cancelled
+            /// The source was removed first.
+            case removed
+
+            /// A later release may add verdicts.
+            public init(from decoder: any Decoder) throws {
+                self = Self(rawValue: try String(from: decoder)) ?? .cancelled
+            }
+        }
+
         public var commit: String
         /// The deployment whose outcome it reports. That of a preview has the name of the copy.
         public var assembly: String
@@ -11,6 +29,10 @@ public struct GitStatus: Record {
         /// The forge shows it as pending; nil for false.
         public var isPending: Bool?
         public var since: Timestamp
+        /// nil while the deployment is open. Its record may be deleted before the forge answers again.
+        public var verdict: Verdict?
+        /// The revision that the deployment has written.
+        public var revision: Int?
 
         public init(commit: String, assembly: String, deployment: Int, since: Timestamp) {
             self.commit = commit

@@ -60,15 +60,18 @@ extension LaunchStore {
             deployment.logBytes = log.reduce(0) { $0 + $1.value.count }
             _ = try await client.change(deployment.replacing(stored), mayRepeat: true)
         }
-        try await cancelTrials { $0.purpose == .rehearsal }
+        try await cancelTrials { $0.purpose == .rehearsal || $0.purpose == .preview }
     }
 
-    /// Deletes the deployments and the waiting settings of an organisation, so that the next one of its name gets none.
+    /// Deletes an organisation's deployments, waiting settings and git sources, so that the next of its name gets none.
     ///
     /// It also cancels the organisation's trials.
     package func removeDeployments(of organisation: String) async throws {
         try await cancelTrials { $0.organisation == organisation }
-        let kinds: [KeyKind] = [.deployment, .deploymentOrder, .deploymentLog, .waitingSettings]
+        let kinds: [KeyKind] = [
+            .deployment, .deploymentOrder, .deploymentLog, .waitingSettings, .gitSource, .gitLogin, .gitStatus,
+            .gitNudge,
+        ]
         let deletions = kinds.map { Transaction.Operation.delete(.prefix($0.key(organisation))) }
         _ = try await client.change(Transaction().then(deletions), mayRepeat: true)
     }

@@ -22,6 +22,8 @@ public struct History: Sendable {
         public var changes: [FieldChange]
         /// The image of each container, with its pinned build; nil without containers.
         public var images: [String: String]?
+        /// The commit whose files it has; nil if they came from elsewhere.
+        public var commit: GitCommit?
     }
 
     let current: AssemblySpecification
@@ -38,8 +40,20 @@ public struct History: Sendable {
             Entry(
                 revision: number, status: status(of: number), note: stored.value.revision,
                 changes: revisions[number - 1].map { FieldChange.between($0.value, stored.value) } ?? [],
-                images: stored.value.images)
+                images: stored.value.images, commit: commit(of: number))
         }
+    }
+
+    /// A rollback has the commit of the revision that it restores. A revision without a new file has that of the last.
+    private func commit(of revision: Int) -> GitCommit? {
+        var number = revision
+        while let note = revisions[number]?.value.revision {
+            if let commit = note.commit { return commit }
+            let isCommand: Bool = note.cause == .scale || note.cause == .policy || note.restarts != nil
+            guard isCommand || note.keepsFile == true || note.restores != nil else { return nil }
+            number = min(note.restores ?? number, number - 1)
+        }
+        return nil
     }
 
     func status(of number: Int) -> Status {

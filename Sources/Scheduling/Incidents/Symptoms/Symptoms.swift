@@ -18,6 +18,7 @@ package struct Symptoms: Sendable {
             examination.openFindings[entry.incident.subject] = entry.incident.finding
         }
         for name in view.assemblies.keys.sorted() { examination.examineAssembly(name) }
+        examination.examineGitSources()
         examination.examineCluster()
         examination.examineControllers()
         all = examination.found

@@ -1,0 +1,125 @@
+import Foundation
+import LaunchModel
+
+/// Reads a forge's answers. Each function throws a `GitFault`, whose text quotes nothing of the answer.
+extension ForgeAPI {
+    struct Comment: Decodable, Hashable, Sendable {
+        var id: Int64
+        var body: String?
+    }
+
+    private struct Identified: Decodable {
+        var id: Int64
+    }
+
+    /// A pull request in the form of GitHub and Gitea.
+    private struct HubPull: Decodable {
+        struct Branch: Decodable {
+            var label: String?
+            var ref: String?
+            var sha: String?
+            var repo: Identified?
+        }
+
+        var number: Int
+        var state: String?
+        var head: Branch?
+        var base: Branch?
+    }
+
+    private struct LabPull: Decodable {
+        enum CodingKeys: String, CodingKey {
+            case iid, state, sha
+            case source = "source_project_id"
+            case target = "target_project_id"
+        }
+
+        var iid: Int
+        var state: String?
+        var sha: String?
+        var source: Int64?
+        var target: Int64?
+    }
+
+    /// Throws unless the forge has done what it was asked.
+    ///
+    /// - Parameter work: completes "cannot".
+    func requireSuccess(_ answer: ForgeAnswer, to work: String) throws {
+        if (200..<300).contains(answer.status) { return }
+        let start = "cannot \(work) at \(forge.api): status \(answer.status)"
+        if Self.isThrottled(answer) { throw GitFault(.busy, "\(start); the forge limits its calls") }
+        switch answer.status {
+        case 401: throw GitFault(.denied, "\(start); the token is wrong, revoked or expired")
+        case 403, 404: throw GitFault(.denied, "\(start); the token lacks the right to that in \(forge.repository)")
+        case 300..<400: throw GitFault(.other, "\(start); if the repository has moved, follow its new URL")
+        default: throw GitFault(.other, start)
+        }
+    }
+
+    /// Whether the forge accepts the token, and hides or refuses this one thing.
+    static func isOutOfReach(_ answer: ForgeAnswer) -> Bool {
+        (answer.status == 403 || answer.status == 404) && !isThrottled(answer)
+    }
+
+    /// A web server may answer any path with a page, so the status alone proves nothing.
+    func requireRepository(in answer: ForgeAnswer) throws {
+        _ = try decode(Identified.self, from: answer, to: "read the repository")
+    }
+
+    func pulls(in answer: ForgeAnswer) throws -> [PullRequest] {
+        let work = "list the pull requests"
+        if isGitLab { return try decode([LabPull].self, from: answer, to: work).map { pull(fromLab: $0) } }
+        return try decode([HubPull].self, from: answer, to: work).map { pull(fromHub: $0) }
+    }
+
+    func pull(in answer: ForgeAnswer) throws -> PullRequest {
+        let work = "read a pull request"
+        if isGitLab { return pull(fromLab: try decode(LabPull.self, from: answer, to: work)) }
+        return pull(fromHub: try decode(HubPull.self, from: answer, to: work))
+    }
+
+    func comments(in answer: ForgeAnswer) throws -> [Comment] {
+        try decode([Comment].self, from: answer, to: "read comments")
+    }
+
+    func commentID(in answer: ForgeAnswer) throws -> Int64 {
+        try decode(Identified.self, from: answer, to: "write a comment").id
+    }
+
+    private static func isThrottled(_ answer: ForgeAnswer) -> Bool {
+        guard answer.status == 403 else { return answer.status == 429 }
+        return answer.headers["x-ratelimit-remaining"] == "0" || answer.headers["retry-after"] != nil
+    }
+
+    private func decode<Value: Decodable>(_ type: Value.Type, from answer: ForgeAnswer, to work: String) throws -> Value
+    {
+        try requireSuccess(answer, to: work)
+        guard let value = try? JSONDecoder().decode(type, from: Data(answer.body.utf8)) else {
+            throw GitFault(.other, "cannot \(work) at \(forge.api): the answer is not that of \(forge.kind.rawValue)")
+        }
+        return value
+    }
+
+    private func pull(fromHub found: HubPull) -> PullRequest {
+        let own: Int64? = found.base?.repo?.id
+        let isSameRepository: Bool = own != nil && found.head?.repo?.id == own
+        let ref = "refs/pull/\(found.number)/head"
+        // Gitea lets every reader open a request by a push to refs/for/ (AGit). That names this repository and no branch.
+        let lacksBranch: Bool = found.head?.label == "" || found.head?.ref == ref
+        return PullRequest(
+            number: found.number, head: Self.commit(found.head?.sha, at: ref), isFork: !isSameRepository || lacksBranch,
+            isClosed: found.state == "closed")
+    }
+
+    private func pull(fromLab found: LabPull) -> PullRequest {
+        let isSameRepository: Bool = found.target != nil && found.source == found.target
+        let isClosed: Bool = found.state == "closed" || found.state == "merged"
+        let head = Self.commit(found.sha, at: "refs/merge-requests/\(found.iid)/head")
+        return PullRequest(number: found.iid, head: head, isFork: !isSameRepository, isClosed: isClosed)
+    }
+
+    private static func commit(_ id: String?, at ref: String) -> GitCommit? {
+        guard let id, GitCommit.isID(id) else { return nil }
+        return GitCommit(id: id, ref: ref)
+    }
+}

@@ -1,0 +1,132 @@
+import LaunchModel
+
+/// The calls of the forge's API. A fault ends only the job that has met it.
+extension GitRounds {
+    private static let mostPages = 4
+
+    mutating func sendReports(_ plan: inout GitPlanner) async throws {
+        guard let forge = plan.forge, faults[.reports] == nil else { return }
+        do {
+            for report in plan.dueReports {
+                if try await send(plan.commitStatus(of: report), to: forge) {
+                    plan.noteSent(report)
+                } else {
+                    plan.drop(report)
+                }
+            }
+        } catch let fault as GitFault {
+            faults[.reports] = fault
+        }
+    }
+
+    /// Returns nil after a fault, so that a failed listing ends no preview.
+    mutating func listPulls(_ plan: GitPlanner) async throws -> PullListing? {
+        guard let forge = plan.forge, faults[.listing] == nil else { return nil }
+        do {
+            var found = PullListing()
+            var seen: Set<Int> = []
+            for page in 1...Self.mostPages {
+                let pulls = try forge.pulls(in: try await call(forge.listPulls(page: page)))
+                for pull in pulls where !pull.isClosed && seen.insert(pull.number).inserted { found.open.append(pull) }
+                if pulls.count < ForgeAPI.pullsPerPage { break }
+            }
+            // A listing misses a request that moves between two pages, or is beyond the last.
+            for number in plan.followedPulls where !seen.contains(number) {
+                let answer = try await call(forge.readPull(number))
+                // The token has just listed the requests, so a 404 means that this one was deleted.
+                var pull: PullRequest?
+                if answer.status != 404 { pull = try forge.pull(in: answer) }
+                if let pull, !pull.isClosed { found.open.append(pull) } else { found.closed.append(number) }
+            }
+            return found
+        } catch let fault as GitFault {
+            faults[.listing] = fault
+            return nil
+        }
+    }
+
+    mutating func sendComments(_ comments: [PullComment], _ plan: inout GitPlanner) async throws {
+        guard let forge = plan.forge, faults[.comments] == nil else { return }
+        do {
+            for comment in comments {
+                let id = try await send(comment, marker: plan.commentMarker, to: forge)
+                plan.noteSent(comment, id: id)
+            }
+        } catch let fault as GitFault {
+            faults[.comments] = fault
+        }
+    }
+
+    /// Sets or clears the status's fault of the forge. Only an answer clears it.
+    mutating func concludeForgeFault(_ plan: inout GitPlanner) async throws {
+        guard let forge = plan.forge else { return }
+        if plan.status.forgeFault != nil, gravestFault == nil, !hasForgeAnswered {
+            do {
+                try forge.requireRepository(in: try await call(forge.readRepository()))
+            } catch let fault as GitFault {
+                faults[.probe] = fault
+            }
+        }
+        plan.note(forgeFault: gravestFault)
+    }
+
+    private var gravestFault: GitFault? {
+        var all: [GitFault] = []
+        for job in Job.allCases {
+            // Any other fault of a preview's fetch soon becomes a failed deployment.
+            if let fault = faults[job], job != .previews || fault.kind == .busy { all.append(fault) }
+        }
+        return all.first(where: { $0.kind == .denied }) ?? all.first
+    }
+
+    private mutating func call(_ request: ForgeRequest) async throws -> ForgeAnswer {
+        let answer = try await world.call(request)
+        hasForgeAnswered = true
+        return answer
+    }
+
+    /// Returns false if the forge will never take a status for this commit.
+    private mutating func send(_ status: CommitStatus, to forge: ForgeAPI) async throws -> Bool {
+        let answer = try await call(forge.post(status))
+        if answer.status == 422 { return false }
+        // GitLab refuses a state that the commit has already.
+        if answer.status == 400, forge.isGitLab { return true }
+        // After a force push, GitLab and Gitea may not find the commit. GitHub says 404 for a missing right.
+        if answer.status == 404, forge.forge.kind != .github {
+            try forge.requireRepository(in: try await call(forge.readRepository()))
+            return false
+        }
+        try forge.requireSuccess(answer, to: "set a commit status")
+        return true
+    }
+
+    /// Edits or posts a comment, and returns its id. A closed request gets no new comment.
+    private mutating func send(_ comment: PullComment, marker: String, to forge: ForgeAPI) async throws -> Int64? {
+        let number = comment.pull.number
+        var known: Int64? = comment.pull.commentID
+        if known == nil { known = try await findComment(on: comment.pull, marker: marker, at: forge) }
+        if let known {
+            let answer = try await call(forge.editComment(known, on: number, to: comment.text))
+            if !ForgeAPI.isOutOfReach(answer) {
+                try forge.requireSuccess(answer, to: "edit a comment")
+                return known
+            }
+        }
+        if comment.pull.isClosed == true { return nil }
+        return try forge.commentID(in: try await call(forge.postComment(comment.text, on: number)))
+    }
+
+    private mutating func findComment(on pull: GitStatus.Pull, marker: String, at forge: ForgeAPI) async throws
+        -> Int64?
+    {
+        var ids: [Int64] = []
+        for page in 1...Self.mostPages {
+            let answer = try await call(forge.listComments(on: pull.number, page: page))
+            if pull.isClosed == true, ForgeAPI.isOutOfReach(answer) { return nil }
+            let comments = try forge.comments(in: answer)
+            ids += comments.filter { $0.body?.hasPrefix(marker) == true }.map { $0.id }
+            if !forge.pagesComments || comments.count < ForgeAPI.commentsPerPage { break }
+        }
+        return ids.max()
+    }
+}

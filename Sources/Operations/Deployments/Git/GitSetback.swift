@@ -1,0 +1,50 @@
+import AssemblySources
+import EtcdClient
+import LaunchModel
+import Operations
+import Refusals
+
+/// Says why a commit has got no ordinary deployment.
+enum GitSetback: Sendable {
+    /// The commit is at fault, so it gets a deployment that has failed.
+    case broken(Deployment.Reason, log: [String])
+    /// The fault may pass, so the commit is tried again.
+    case fault(GitFault)
+    /// There are as many open deployments or previews as there may be.
+    case full
+
+    /// Throws the errors of the store, and ``GitFactsOutdated``.
+    init(_ error: any Error) throws {
+        if error is EtcdError || error is CancellationError || error is GitFactsOutdated { throw error }
+        if let fault = error as? GitFault {
+            self = fault.isOfCommit ? .broken(Deployment.Reason(.invalidSource, fault.text), log: []) : .fault(fault)
+        } else if let refusal = error as? OperationError {
+            self = try Self.setback(of: refusal)
+        } else if let faults = error as? SourceError {
+            self = .broken(faults.reasonOfDeployment, log: faults.linesOfDeployment)
+        } else {
+            self = .fault(GitFault(.other, "\(error)".printable(limit: 300)))
+        }
+    }
+
+    private static func setback(of refusal: OperationError) throws -> GitSetback {
+        let code = refusal.cause.code
+        if refusal.kind == .unreachable || refusal.cause.mayHaveBeenDone == true || code == .storeFull { throw refusal }
+        switch code {
+        case .changed: throw GitFactsOutdated()
+        case .limitReached where refusal.cause.subject == .deployment || refusal.cause.subject == .preview: return .full
+        default: return .broken(Deployment.Reason(.refused, refusal.description, refusal: refusal.cause), log: [])
+        }
+    }
+}
+
+extension SourceError {
+    /// The first error, as the reason of a deployment that has failed.
+    package var reasonOfDeployment: Deployment.Reason {
+        let more = errors.count > 1 ? " (and \(errors.count - 1) more, see the log)" : ""
+        return Deployment.Reason(.invalidSource, (errors.first?.message ?? "") + more)
+    }
+
+    /// The lines that such a deployment's log has before its reason.
+    package var linesOfDeployment: [String] { errors.count > 1 ? errors.prefix(100).map { $0.message } : [] }
+}
