@@ -52,6 +52,15 @@ REFUSED = {
         DELETE="/v2/sign-on/provider /v2/sessions/{id} /v2/people/{email}/identity /v2/people/{email}/second-factor",
     ),
     **_rows(STRANGERS | {VIEWER}, POST="/v2/bundles"),
+    # A webhook needs a signature in place of a login, which test_git_routes.py tries.
+    **_rows(set(), POST="/v2/hooks/{organisation}/{assembly}"),
+    **_rows(STRANGERS, GET="/v2/git"),
+    **_rows(STRANGERS | {OUTSIDER}, GET=f"/v2/git/{{name}} {SHOP}/previews"),
+    **_rows(
+        STRANGERS | {VIEWER, OUTSIDER},
+        POST=f"/v2/git/{{name}}/look /v2/git/{{name}}/hook {SHOP}/preview-password", PATCH=f"{SHOP}/previews",
+        PUT=f"/v2/git/{{name}} {SHOP}/previews/{{key}}", DELETE=f"/v2/git/{{name}} {SHOP}/previews/{{key}}",
+    ),
     **_rows(STRANGERS, GET="/v2/deployments"),
     **_rows(STRANGERS | {OUTSIDER}, GET="/v2/deployments/{name}/{number}"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST="/v2/deployments /v2/deployments/plan /v2/deployments/{name}/{number}/cancel /v2/settings/{name}"),
@@ -116,7 +125,7 @@ REFUSED = {
 #: Without an organisation in the body, these would act in the caller's own.
 NAMING_THEIR_ORGANISATION = {"POST /v2/assemblies", "POST /v2/catalogue", "POST /v2/plan", "PUT /v2/secrets/{name}/{secret}"}
 NAMING_THEIR_ORGANISATION |= {"POST /v2/certificates", "POST /v2/registries", "POST /v2/channels"}
-NAMING_THEIR_ORGANISATION |= {"POST /v2/deployments", "POST /v2/deployments/plan", "POST /v2/settings/{name}"}
+NAMING_THEIR_ORGANISATION |= {"POST /v2/deployments", "POST /v2/deployments/plan", "POST /v2/settings/{name}", "PUT /v2/git/{name}"}
 
 
 class Probes:

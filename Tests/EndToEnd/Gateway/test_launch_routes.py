@@ -130,6 +130,7 @@ def every_call(world: World, client: Client, name: str, changes: bool) -> Iterat
         "policies": {"text": GROW}, "{policy}": {"text": GROW}, "delete": {"directories": [f"{name}.web.0:data"]},
         "retry": {"all": True}, "discard": {"all": True}, "stream": {"subject": name},
         "commands": {"command": ["true"]}, "input": {"id": "unknown"}, "routes": {"component": "web", "address": "a.test"},
+        "{key}": {"base64": ""},
     }  # fmt: skip
     bodies["{transfer}"], transfer = {"offset": 0, "data": ""}, {"volume": f"{name}.web.0:data", "transfer": "0123abcd"}
     for template, methods in admin.ok("GET", "/v2/openapi.json")["paths"].items():
@@ -139,7 +140,7 @@ def every_call(world: World, client: Client, name: str, changes: bool) -> Iterat
             if changes == ((method == "get" and "{transfer}" not in template) or last in ("check", "policy-test", "stream")):
                 continue
             identifier = request["id"] if "requests" in template else f"{name}.web.0"
-            path = template.format(name=name, node=node, id=identifier, policy="mend", queue="jobs", workflow="backup", **transfer)
+            path = template.format(name=name, node=node, id=identifier, policy="mend", queue="jobs", workflow="backup", key=1, **transfer)
             known = {each["name"] for each in operation.get("parameters", []) if each["in"] == "query"}
             filters = [{key: name} for key in known & {"assembly", "name"}] + [{"probe": 1}] * ("probe" in known)
             usual = {"follow": "false"} if "follow" in known else {}

@@ -22,6 +22,7 @@ from certificates import Authority
 from cloud_scene import TIME, delete, fake_cloud, put, put_machine, without_engines
 from fake_provider import FakeProvider, Key
 from gateway_rights import REFUSED, Probes
+from git_forge import Forge
 from harness import Processes, Server, clean_environment
 from launch_harness import Programs, Site, running_site
 from login_scene import Terminal, add_person
@@ -51,6 +52,8 @@ components:
         exec sleep 600
     ready-after: 10ms
 """
+#: A process is not copied, so no node fetches an image for this preview.
+PREVIEW = base64.b64encode(b"components: {web: {command: sleep 600}}").decode()
 FLOW = """
 tosca_definitions_version: tosca_simple_yaml_1_3
 topology_template:
@@ -257,6 +260,43 @@ def tour_deployments(tour: Tour, site: Site) -> None:
     site.megam("destroy", name, "--wait")
 
 
+def tour_previews(tour: Tour, site: Site, name: str) -> None:
+    previews = "/v2/assemblies/{name}/previews"
+    tour.call(f"PATCH {previews}", {"limit": 2, "variables": {"set": [{"name": "A", "value": "b"}]}}, name=name)
+    tour.call("POST /v2/assemblies/{name}/preview-password", name=name)
+    for method, body, reason in ("PUT", {"base64": PREVIEW}, "open cluster"), ("DELETE", None, "no preview"):
+        line, path = f"{method} {previews}/{{key}}", previews.format(name=name) + "/12"
+        if site.is_secure:
+            tour.call(line, body, name=name)
+        else:
+            tour.probes.attempt(line, path, {}, body)
+            assert reason in tour.client.request(method, path, json=body).json()["detail"]
+            tour.left.remove(line)
+        tour.call(f"GET {previews}", name=name)
+
+
+def tour_git(tour: Tour, site: Site) -> None:
+    name, one, folder = site.name("pushed"), "/v2/git/{name}", site.processes.directory / "forge"
+    folder.mkdir()
+    with Forge(folder, "plain") as forge:
+        repository = forge.repository("acme/pushed", private=False)
+        repository.commit({"megam.yaml": "components: {web: {command: sleep 600, ready-after: 10ms}}"})
+        tour.call(f"PUT {one}", {"url": repository.url}, name=name)
+        wait_until(lambda: tour.call(f"GET {one}", name=name)["isDeployed"], "the commit's deployment")
+        wait_until(lambda: tour.call("GET /v2/deployments/{name}/{number}", name=name)["isComplete"], "the deployment's end")
+        tour.call("GET /v2/git")
+        tour.call(f"POST {one}/look", name=name)
+        hook, line = tour.call(f"POST {one}/hook", name=name), "POST /v2/hooks/{organisation}/{assembly}"
+        # Its body is no JSON, and its answer has none.
+        tour.probes.attempt(line, hook["url"], {}, None)
+        assert tour.client.post(hook["url"], headers={"X-Gitlab-Token": hook["secret"]}).status_code == 204
+        tour.left.remove(line)
+        tour_previews(tour, site, name)
+        tour.call(f"DELETE {one}", name=name)
+        wait_until(lambda: no_complaint(tour.client.items("/v2/git")), "the source to go")
+    site.megam("destroy", name, "--wait")
+
+
 def tour_workflows(tour: Tour, site: Site) -> None:
     name, released = site.name("flow"), site.processes.directory / "released"
     package = zipped({"flow.yaml": FLOW, "hold.sh": f'until [ -z "$KEEP" ] || [ -e {released} ]; do sleep 0.1; done'})
@@ -350,6 +390,7 @@ def tour(platform: Platform) -> Tour:
     tour_incidents(tour, platform.site)
     tour_volumes(tour, platform.site)
     tour_deployments(tour, platform.site)
+    tour_git(tour, platform.site)
     launch = change("POST /v2/assemblies", {"text": text})["launch"]
     wait_until(lambda: sum(len(each["givenUp"].get("default", [])) for each in call("GET /v2/queues")["items"]) >= 2, "two given up")
     wait_until(lambda: call("GET /v2/search/logs")["items"], "the analytics to have lines")
@@ -447,11 +488,15 @@ def aim(document: dict, cloud_settings: dict[str, str]) -> None:
     order = document["components"]["schemas"]["ClusterOrder"]
     order["properties"]["packages"] = {"const": "/nonexistent"}
     document["components"]["schemas"]["PoolChange"]["properties"]["minimum"] = {"const": 0}
+    preview = document["components"]["schemas"]["PreviewRequest"]
+    preview["properties"]["base64"] = {"const": PREVIEW}
+    del preview["examples"]
     for line, operation in operations(document).items():
         method, path = line.split()
         ends_sessions = line in ("DELETE /v2/session", "DELETE /v2/sessions")
-        # These would contact a random ACME service, web server, bucket, receiver or provider.
+        # These would contact a random ACME service, web server, bucket, receiver, provider or repository.
         calls_out = line in ("PUT /v2/acme", "POST /v2/upgrade", "PUT /v2/offsite", "POST /v2/channels", "PUT /v2/sign-on/provider")
+        calls_out |= line == "PUT /v2/git/{name}"
         if stream_of(operation) or ends_sessions or calls_out:
             del document["paths"][path][method.lower()]
         left_out = ("wait", "upload", "after") if path.startswith("/v2/deployments") else ("wait", "upload")

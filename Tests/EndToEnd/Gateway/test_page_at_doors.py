@@ -198,6 +198,11 @@ def test_allow_from_guards_the_page_and_no_route(front: Front) -> None:
     for sni in (IP, PAGE, "open.test"):
         for host in (IP, PAGE.upper() + ":1"):
             assert (front.call(sni, host, X_Forwarded_For="127.0.0.9"), front.call(sni, host, source="127.0.0.9")) == (403, 200)
+    # A forge's webhook reaches the gateway, which then refuses it for lack of a signature.
+    hook, body = "/v2/hooks/default/shop", {"ref": "main"}
+    assert front.call(IP, IP, hook, body) == 401
+    others = [(hook, None), (f"{hook}/more", body), (f"{hook}/../../../session", body), (f"/v2/session?{hook}", body)]
+    assert [front.call(IP, IP, path, sent) for path, sent in others] == [403] * len(others)
     front.set_entrance(allowFrom=["unreadable"])
     wait_until(lambda: front.call(IP, IP, source="127.0.0.9") == 403, "the page to close")
     for door in (front.door, front.worker):

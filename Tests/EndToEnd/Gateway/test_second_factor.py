@@ -153,7 +153,8 @@ def test_a_required_factor_closes_every_other_route_to_old_sessions_and_invitati
                 is_closed = answer.status_code == 403 and outcome(answer) == "second-factor-needed"
             if not is_closed and Client(admin.url).request(method, re.sub(r"\{\w+\}", "x", path)).status_code == 401:
                 open_routes.add(f"{method} {path}")
-    assert open_routes == {"GET /v2/session", f"POST {FACTOR}", f"POST {FACTOR}/confirm"}
+    # A webhook looks at no login. It refuses both callers, because they have no signature.
+    assert open_routes == {"GET /v2/session", f"POST {FACTOR}", f"POST {FACTOR}/confirm", "POST /v2/hooks/{organisation}/{assembly}"}
 
     admin.ok("PATCH", POLICY, json={"secondFactor": "everyone"})
     assert (outcome(person.post("/v2/keys", json={"name": "new"})), outcome(key.get("/v2/keys"))) == ("second-factor-needed", "ok")

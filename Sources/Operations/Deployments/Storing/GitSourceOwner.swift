@@ -11,9 +11,7 @@ extension LaunchStore {
         -> GitSourceID
     {
         if let complaint = Names.complaint(about: name) { throw OperationError.field("name", complaint) }
-        let absence = OperationError(
-            .notFound, "\(name) follows no repository; megam deploy URL --name \(name) gives it one",
-            cause: RefusalCause(.notFound, .repository, name))
+        let absence: OperationError = GitSourceID(organisation: named ?? "", assembly: name).sourceNotFound
         if let named {
             guard Names.complaint(about: named) == nil, isVisible(named) else { throw absence }
             return GitSourceID(organisation: named, assembly: name)

@@ -45,7 +45,7 @@ extension Launches {
         let parameters: [any AnyParameter] = [Self.hookOwner, Self.hookAssembly]
         let route = Route.raw(
             .post, "/v2/hooks/{organisation}/{assembly}", "Takes a forge's webhook, and looks for new commits.",
-            access: .anyone, parameters: parameters, accepts: ["application/json", "*/*"], produces: [],
+            access: .anyone, parameters: parameters, accepts: ["*/*"], produces: [],
             statuses: [204], handler: takeWebhook)
         let details =
             "It needs `X-Hub-Signature-256`, `X-Gitea-Signature`, `X-Forgejo-Signature` or `X-Gitlab-Token`. "

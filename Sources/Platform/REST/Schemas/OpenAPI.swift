@@ -79,7 +79,9 @@ private struct OpenAPI {
 
     private mutating func body(of route: Route) -> Object {
         var body = texts(["description": "At most \(route.maxBodyBytes) bytes."])
-        body["content"] = content(route.accepts, route.bodySchema, isClosed: true)
+        // Generators of clients know no wildcard.
+        let types: [String] = route.accepts.map { $0 == "*/*" ? "application/octet-stream" : $0 }
+        body["content"] = content(types, route.bodySchema, isClosed: true)
         body["required"] = .truth(route.bodySchema.map { !catalogue.mistakes(in: .object([:]), $0).isEmpty } ?? true)
         return body
     }

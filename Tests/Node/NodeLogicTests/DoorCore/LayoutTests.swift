@@ -61,6 +61,8 @@ extension Layout {
         #expect(layout.https == ["megam.x.test/": "page", "203.0.113.7/": "page", "a.x.test/": "h0"])
         #expect(problems.map { $0.causes?.first?.kind } == [.hostOfPage, .hostOfPage])
         #expect(layout.needsReload(after: plain) && layout.files(settings)["page.allow"] == "10.0.0.0/8\n")
+        let exemption = "page.allow } || { method POST } { path_reg ^/v2/hooks/[a-z0-9-]+/[a-z0-9-]+$ }\n"
+        #expect(layout.files(settings)[Layout.configurationName]?.contains(exemption) == true)
         func rules(_ layout: Layout) -> [Substring] {
             let lines = layout.files(settings)[Layout.configurationName, default: ""].split(separator: "\n")
             return lines.prefix { !$0.hasPrefix("backend") }.filter { !$0.hasPrefix("  bind") }

@@ -35,6 +35,18 @@ import Testing
         #expect(throws: Problem.self) { try passed.require(.operator, in: "red") }
     }
 
+    @Test func everyVerbButPreviewIncludesRead() throws {
+        for verb in KeyLimits.Verb.allCases where verb != .preview {
+            try admin(limitedTo: KeyLimits(assemblies: nil, verbs: [verb])).require(oneOf: [.read])
+            try admin(limitedTo: KeyLimits(assemblies: nil, verbs: [verb, .preview])).require(oneOf: [.read])
+            let other = admin(limitedTo: KeyLimits(assemblies: nil, verbs: [verb]))
+            #expect(throws: Problem.self) { try other.require(oneOf: [.preview]) }
+        }
+        let key = admin(limitedTo: KeyLimits(assemblies: nil, verbs: [.preview]))
+        try key.require(oneOf: [.read, .preview])
+        #expect(throws: Problem.self) { try key.require(oneOf: [.read]) }
+    }
+
     @Test func anOlderKeyCoversNothingUntilItIsMigratedAndThenWarnsForAMonth() throws {
         var limits = try JSONDecoder().decode(KeyLimits.self, from: Data(#"{"assemblies":["shop"]}"#.utf8))
         #expect(limits.bareNames == ["shop"])
