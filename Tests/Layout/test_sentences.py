@@ -19,6 +19,7 @@ READERS = {
     "Clouds/Provisioners/OpenStack/OpenStackError.swift",
     "Formats/TOSCA/Syntax/Composer.swift",
     "Node/AgentParts/Door/HAProxy.swift",
+    "Node/AgentParts/Git/GitFailure.swift",
     "Node/Containers/Docker/ContainerEngine+Storage.swift",
 }
 

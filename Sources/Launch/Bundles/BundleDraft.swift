@@ -2,14 +2,14 @@ import ByteCoding
 import Glibc
 
 /// Collects the entries of a tree in any order, within limits, and packs them.
-package struct BundleDraft {
+package struct BundleDraft: Sendable {
     /// Where a file's content waits.
-    package enum Source {
+    package enum Source: Sendable {
         case path(String)
         case part(of: OpenFile, offset: Int)
     }
 
-    package enum Item {
+    package enum Item: Sendable {
         case folder
         case file(Source, size: Int, isExecutable: Bool)
         case link(String)

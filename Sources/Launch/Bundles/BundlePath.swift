@@ -39,7 +39,7 @@ package struct BundlePath: Hashable, Comparable, Sendable, CustomStringConvertib
     ///
     /// A target may climb only at its start, where it passes real folders. A later `..` could follow another link, and so
     /// climb further than it seems to.
-    func checkLink(to target: String) throws(BundleError) {
+    package func checkLink(to target: String) throws(BundleError) {
         let steps = Self.names(in: Array(target.utf8))
         let climbs = steps.prefix { $0 == ".." }.count
         guard (1...Self.longest).contains(target.utf8.count), target.utf8.first != Self.slash,

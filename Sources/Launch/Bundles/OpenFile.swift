@@ -72,7 +72,7 @@ package final class OpenFile: Sendable {
     }
 
     /// Returns the SHA-256 of a range, and appends the range to `copy`.
-    func digest(of range: Range<Int>, copyingTo copy: OpenFile? = nil) throws(BundleError) -> [UInt8] {
+    package func digest(of range: Range<Int>, copyingTo copy: OpenFile? = nil) throws(BundleError) -> [UInt8] {
         let hash = SHA256()
         for start in stride(from: range.lowerBound, to: range.upperBound, by: Self.chunkBytes) {
             let chunk = try read(start..<min(range.upperBound, start + Self.chunkBytes))

@@ -121,7 +121,8 @@ public final class Agent: Sendable {
             context, walled: walled, commands: commands, volumes: volumes, runtimes: runtimes)
         let ways = Ways(context, beside: usual, tunnel: { network?.report }, disks: { await disks.usage() })
         let walls = TrialWalls(context, isolation: isolation, volumes: volumes, beside: usual)
-        let further: [(any AgentPart)?] = [collection, volumes, network, ways, walls]
+        let git = NodeGit(context, isolation: isolation)
+        let further: [(any AgentPart)?] = [collection, volumes, network, ways, walls, git]
         let parts = usual + further.compactMap(\.self)
         await isolation?.start()
         let runs = RunSupervisor(

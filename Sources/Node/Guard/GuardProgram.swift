@@ -8,7 +8,8 @@ public enum GuardProgram {
     ///
     /// With `--check RUN-DIRECTORY MILLISECONDS COMMAND…` it runs a health command instead (`CheckProcess`), and with
     /// `--command` a person's command (`CommandProcess`). With `--enclose DIRECTORY… -- COMMAND…` it hides the directories
-    /// and other users' processes, and becomes the command.
+    /// and other users' processes, and becomes the command. A word `--passwd=FILE` among the directories replaces
+    /// /etc/passwd.
     public static func main(_ arguments: [String]) -> Int32 {
         if arguments.count > 4, arguments[1] == "--check", let timeout = Int64(arguments[3]) {
             CheckProcess.main(
@@ -20,7 +21,7 @@ public enum GuardProgram {
             return 0
         }
         if arguments.count > 1, arguments[1] == "--enclose", let end = arguments.dropLast().firstIndex(of: "--") {
-            return enclose(Array(arguments[(end + 1)...]), hiding: Array(arguments[..<end].dropFirst(2)))
+            return enclose(Array(arguments[(end + 1)...]), as: Array(arguments[..<end].dropFirst(2)))
         }
         guard arguments.count == 2, arguments[1] != "--help" else {
             complain("usage: gulp-guard RUN-DIRECTORY (gulpd prepares the directory and starts this program)")
@@ -36,12 +37,15 @@ public enum GuardProgram {
     }
 
     /// Returns only if it fails. A working directory below a hidden one stays, and no link in it can be followed.
-    private static func enclose(_ words: [String], hiding hidden: [String]) -> Int32 {
+    private static func enclose(_ words: [String], as options: [String]) -> Int32 {
+        let flag = "--passwd="
+        let hidden: [String] = options.filter { !$0.hasPrefix(flag) }
+        let passwd: String? = options.first { $0.hasPrefix(flag) }.map { String($0.dropFirst(flag.count)) }
         guard let name = getcwd(nil, 0) else { return 1 }
         defer { free(name) }
         let directory = String(cString: name)
         // From the directory as it was opened, `..` would still lead to the hidden ones.
-        guard Enclosure(hidden: hidden, shown: [directory]).withCForm({ cguard_enclose($0) }) == 0,
+        guard Enclosure(hidden: hidden, shown: [directory], passwd: passwd).withCForm({ cguard_enclose($0) }) == 0,
             directory == "/" || cguard_stop_links(directory) == 0, chdir(directory) == 0
         else {
             complain("gulp-guard: the node's files cannot be hidden: \(systemMessage(errno))")

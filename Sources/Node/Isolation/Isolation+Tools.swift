@@ -1,6 +1,8 @@
+import Dispatch
 import Glibc
 import LaunchModel
 import NodeKit
+import Waiting
 
 /// The limits under which restic or tar works on a volume. The default is the agent's own user and view.
 package struct ToolLimits: Sendable {
@@ -53,5 +55,49 @@ extension Isolation {
         limits.user = owner
         limits.group = reach.allows(.metadata) ? Self.openToolGroup : closedGroup
         return limits
+    }
+
+    /// Returns the limits of git and its helpers. They run as the organisation's own user, whatever is granted to it.
+    ///
+    /// - Parameters:
+    ///   - folder: a real path that only the agent can write. The programs work in a folder below it.
+    ///   - usesSSH: ssh refuses to run as a user without a name.
+    package func confineGit(of organisation: String, in folder: String, usesSSH: Bool) async throws -> ToolLimits {
+        var user: ComponentUser?
+        if changesUsers, usesSSH, !encloses {
+            user = ComponentUser("nobody")
+            guard user != nil else { throw AgentError("ssh needs the user nobody; add it") }
+        } else if changesUsers {
+            let number: UInt32 = try await DispatchQueue.global().result { () throws -> UInt32 in
+                let own = try self.userID(of: "", organisation: organisation)
+                let entry = "gulp-git:x:\(own):\(own)::/nonexistent:/bin/sh\n"
+                try replaceFile("\(folder)/passwd", Array(entry.utf8), mode: 0o644)
+                return own
+            }
+            user = ComponentUser(uid: number, gid: number)
+        }
+        var limits = try await confineTool(for: user, of: organisation, granted: [], callsOut: true)
+        guard context.configuration.closedAddresses.isEmpty || filter.isInstalled else {
+            throw AgentError("it cannot close the metadata addresses; run gulpd as root, and install nftables")
+        }
+        if encloses {
+            let words: [String] = ["--passwd=\(folder)/passwd"] + Self.closedFolders(above: folder)
+            limits.enclosing.insert(contentsOf: words, at: limits.enclosing.count - 1)
+        } else if changesUsers {
+            context.data.letOthersPass()
+        }
+        return limits
+    }
+
+    /// git works with absolute paths, so its user must be able to pass. A folder that is hidden lets everybody pass.
+    private static func closedFolders(above path: String) -> [String] {
+        var folders: [String] = []
+        var place = ""
+        for name in path.split(separator: "/") {
+            place += "/\(name)"
+            var status = stat()
+            if stat(place, &status) == 0, status.st_mode & S_IXOTH == 0 { folders.append(place) }
+        }
+        return folders
     }
 }

@@ -24,6 +24,7 @@ import Synchronization
 ///     identity, credentials/, passwd, group   in a secure cluster (Isolation)
 /// users, metadata          the assemblies' users and the packet filter of a secure cluster (Isolation)
 /// engine-sockets/, build-runtime   for the services of podman that pull and build (WalledEngine)
+/// git/                     the work folders of git, each for one call (GitFolder)
 /// pins/                    mounts of components' files, while a container starts (MountPins)
 /// backups/ORGANISATION/INSTANCE/   the repositories that this node holds (RepositoryShelf)
 /// backup-caches/ORGANISATION/      restic's caches, while a backup or a restore runs (RepositoryCache)

@@ -11,7 +11,8 @@ import Operations
 //
 // megam names a path, and its file may use anything that the user can read. An upload comes from a stranger and is read
 // inside a server. It sees only its own `FileTree` in memory, its work is bounded by an `Allowance`, and it is read on
-// `ReadingThreads`. Scratch files have no name, so they vanish with their last reference.
+// `ReadingThreads`. Scratch files have no name, so they vanish with their last reference. A commit of a repository is
+// read as an upload is (`CommitTree`).
 //
 // Every reading yields a `KeptFile`, which is stored with the revision. An update can read that file again with other
 // inputs, or read an edited text in its place (`EarlierRevision`).

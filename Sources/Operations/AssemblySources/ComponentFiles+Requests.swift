@@ -9,7 +9,7 @@ extension ComponentFiles {
         for path in paths {
             let (source, place) = (location(of: path), FileRequest.place(of: path))
             if let tree {
-                guard let real = tree.resolve(source) else { throw Self.notInUpload(path) }
+                guard let real = tree.resolve(source) else { throw tree.absence(of: path) }
                 let content = tree.contents[real] ?? .folder
                 let inner = content == .folder ? try tree.bundleEntries(at: source, ignoring: rules(above: path)) : []
                 try allowance.spend(128 * tree.contents.count)
@@ -32,7 +32,7 @@ extension ComponentFiles {
             }
             return (try context.pack(source), context.lacksGit)
         }
-        guard !tree.contents.isEmpty, let real = tree.resolve(source) else { throw Self.notInUpload(path) }
+        guard !tree.contents.isEmpty, let real = tree.resolve(source) else { throw tree.absence(of: path) }
         // An ignored context is asked for whole, before the look-up of its Dockerfile can fail.
         tree.omissions?.notePacking(of: real) { _, _ in false }
         let context = try BuildContext(dockerfile: dockerfile, isUpload: true, budget: tree.omissions?.budget) {
@@ -41,9 +41,5 @@ extension ComponentFiles {
         try allowance.spend(8 << 20)
         try tree.omissions?.notePacking(of: real) { try context.needs($0, isFolder: $1) }
         return (try allowance.pack(context.select(from: tree.entries(below: real))), false)
-    }
-
-    private static func notInUpload(_ path: String) -> BundleError {
-        BundleError("\(path) is not in the upload; send a zip or tar archive that holds it beside this file")
     }
 }

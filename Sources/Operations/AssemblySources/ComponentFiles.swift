@@ -37,6 +37,7 @@ final class ComponentFiles {
             let unwanted = privateFiles.subtracting(paths).map(FileRequest.place)
             return try pack(key, without: unwanted, isContext: false) { try pack(selection: paths) }
         case .context(let path, _) where tree != nil && path.hasPrefix("bundle:"): return try pack(contents: path)
+        case .context(let path, _) where GitContext(path) != nil: return GitContext.placeholder
         case .context(let path, let dockerfile):
             let root = FileRequest.cleaned(path).map { $0 == "." ? "" : $0 + "/" } ?? path
             let unwanted = privateFiles.filter { $0.hasPrefix(root) }.map { String($0.dropFirst(root.count)) }

@@ -7,6 +7,8 @@ package struct FileTree: Sendable {
     package var contents: [String: BundleEntry.Content]
     /// The ignored paths that were not unpacked; nil for none. Each look-up records there the paths that it has missed.
     var omissions: Omissions?
+    /// Whether it holds a commit of a repository, which needs other advice than an upload.
+    var isCommit = false
 
     package init(_ entries: [BundleEntry] = []) {
         contents = Dictionary(entries.map { ($0.path, $0.content) }) { _, last in last }
@@ -55,9 +57,7 @@ package struct FileTree: Sendable {
 
     /// Returns the entries that `PackedBundle(path:)` would pack if the tree were on disk.
     func bundleEntries(at path: String, ignoring outer: IgnoreRules) throws -> [BundleEntry] {
-        guard !contents.isEmpty, let real = resolve(path) else {
-            throw BundleError("\(path) is not in the upload; send a zip or tar archive that holds it beside this file")
-        }
+        guard !contents.isEmpty, let real = resolve(path) else { throw absence(of: path) }
         if let content = contents[real], let bytes = content.bytes {
             return Archive.suffixes.contains(where: path.lowercased().hasSuffix)
                 ? try Archive.entries(ofUpload: bytes, unwraps: true)
@@ -88,6 +88,12 @@ package struct FileTree: Sendable {
             return try !own.ignores(String(path.split(separator: "/").last ?? ""), isFolder: isFolder)
         }
         return chosen
+    }
+
+    /// Returns the error for a path that leads to nothing.
+    func absence(of path: String) -> BundleError {
+        if isCommit { return BundleError("\(path) is not in the commit; correct the path, or commit the file") }
+        return BundleError("\(path) is not in the upload; send a zip or tar archive that holds it beside this file")
     }
 
     /// Returns the contents of a resolved folder, with paths from there, in no order.

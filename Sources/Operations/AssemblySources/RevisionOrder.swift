@@ -37,7 +37,8 @@ public struct RevisionOrder: Record {
         if current == nil { order = try await store.waitingSettings(of: name, organisation: organisation) }
         if let settings { order.changes = try settings.resolved() }
         guard let current else {
-            var loaded = try await upload.load(resetting: reset, after: nil, isEdit: false, settings: order)
+            var loaded = try await upload.load(
+                resetting: reset, after: nil, isEdit: false, settings: order, isDeployment: true)
             if ownMachines == true { loaded.specification.reserveMachines() }
             return loaded
         }
@@ -54,7 +55,8 @@ public struct RevisionOrder: Record {
         if changesOnlySettings, earlier.file == nil {
             loaded = try earlier.changingSettingsWithoutFile(order)
         } else {
-            loaded = try await upload.load(resetting: reset, after: earlier, isEdit: excerpt == nil, settings: order)
+            loaded = try await upload.load(
+                resetting: reset, after: earlier, isEdit: excerpt == nil, settings: order, isDeployment: true)
         }
         // A new password must not ship a tag that has moved.
         if changesOnlySettings { loaded.keepsBuilds = true }

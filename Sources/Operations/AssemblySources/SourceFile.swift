@@ -87,6 +87,9 @@ public struct SourceFile: Sendable {
         applySettings(to: &loaded)
         loaded.warnings += ImpliedCompose.warnings(about: bytes)
         let touched = excerpt(recordedBy: recorder)
+        if received == nil, touched.bundles.values.contains(GitContext.placeholder) {
+            throw SourceError.unfetchedContext(in: shownName)
+        }
         do { loaded.file = try KeptFile(touched, readAs: loaded) } catch { throw SourceError(error, file: shownName) }
         if !loaded.generated.names.isEmpty {
             loaded.reading = FirstReading(

@@ -101,7 +101,7 @@ public struct Upload: Codable, Sendable {
     /// - Throws: ``SourceError``.
     public func load(waiting: SettingOrder = SettingOrder()) async throws -> LoadedAssembly {
         try await read { source -> LoadedAssembly in
-            try load(source) { try $0.load(name: name, inputs: inputs ?? [:], waiting: waiting) }
+            try load(source, isDeployment: false) { try $0.load(name: name, inputs: inputs ?? [:], waiting: waiting) }
         }
     }
 
@@ -115,9 +115,11 @@ public struct Upload: Codable, Sendable {
     /// Reads the file as the next revision of its assembly. Without a file, it reads the kept one.
     ///
     /// The parameters are those of ``SourceFile/load(name:inputs:resetting:after:isEdit:)``.
+    ///
+    /// - Parameter isDeployment: a git URL as a build context may be unfetched, as it is in a deployment's plan.
     public func load(
         resetting reset: [String], after earlier: EarlierRevision?, isEdit: Bool,
-        settings: SettingOrder = SettingOrder()
+        settings: SettingOrder = SettingOrder(), isDeployment: Bool = false
     ) async throws -> LoadedAssembly {
         let stored = earlier.map { Array($0.specification.referencedBundles.values) } ?? []
         let name = name ?? earlier?.specification.name
@@ -125,7 +127,7 @@ public struct Upload: Codable, Sendable {
             var source = opened
             source.settingOrder = settings
             source.storedBundle = { digest in stored.first { $0.digest == digest } }
-            return try load(source) {
+            return try load(source, isDeployment: isDeployment) {
                 try $0.load(name: name, inputs: inputs ?? [:], resetting: reset, after: earlier, isEdit: isEdit)
             }
         }
@@ -158,13 +160,18 @@ public struct Upload: Codable, Sendable {
     private var fileCount: Int { [text != nil, base64 != nil, excerpt != nil].count(where: \.self) }
 
     /// Runs a reading, and takes the inputs that the file declares secret out of its errors.
-    private func load(_ source: SourceFile, _ read: (SourceFile) throws -> LoadedAssembly) throws -> LoadedAssembly {
+    private func load(_ source: SourceFile, isDeployment: Bool, _ read: (SourceFile) throws -> LoadedAssembly) throws
+        -> LoadedAssembly
+    {
         let loaded: LoadedAssembly
         do { loaded = try read(source) } catch let error as SourceError {
             throw SourceError(try declaredRedaction(try? source.outline()).hide(in: error.errors))
         }
         if let excess = Self.excess(ofSecrets: SecretInputs.values(of: [loaded.specification])) {
             throw SourceError(file: shownName, field: "inputs", excess)
+        }
+        if !isDeployment, loaded.sentAhead.contains(GitContext.placeholder) {
+            throw SourceError.unfetchedContext(in: source.shownName)
         }
         return loaded
     }

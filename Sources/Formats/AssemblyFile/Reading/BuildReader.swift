@@ -75,8 +75,11 @@ extension FileReader {
     private func pack(context folder: String, dockerfile: String, for field: Field) throws(AssemblyFileError)
         -> FileBundle
     {
-        guard !folder.contains("://"), !folder.hasPrefix("git@"), folder.utf8.allSatisfy({ $0 >= 0x20 }) else {
-            throw complaint(about: field, "the context must be a folder; clone the repository")
+        let isFolder = !GitURL.isMeant(folder) && folder.utf8.allSatisfy { $0 >= 0x20 }
+        guard isFolder || GitContext(folder) != nil else {
+            let example = "https://example.com/acme/shop.git#main:web"
+            throw complaint(
+                about: field, "the context must be a folder, or a git URL without a login such as \(example)")
         }
         return try pack(.context(folder, dockerfile: dockerfile), for: field)
     }

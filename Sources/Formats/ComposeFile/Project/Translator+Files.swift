@@ -1,4 +1,5 @@
 import AssemblyFile
+import LaunchModel
 
 /// Makes one document of a project's files: those that are merged over the first, those of `include`, and those of `extends`.
 extension Translator {
@@ -45,7 +46,7 @@ extension Translator {
     /// Returns a path of the place's file as it leads from the project's folder.
     func path(_ written: String, at place: Place) -> String {
         let folder = folder(of: place)
-        guard !folder.isEmpty, FileRequest.cleaned(written) != nil, !written.contains("://") else { return written }
+        guard !folder.isEmpty, FileRequest.cleaned(written) != nil, !GitURL.isMeant(written) else { return written }
         return FileRequest.cleaned(folder + written) ?? folder + written
     }
 

@@ -1,4 +1,5 @@
 import AssemblyFile
+import LaunchModel
 
 /// Translates the key `build`.
 extension Translator {
@@ -39,6 +40,7 @@ extension Translator {
 
     /// Returns a folder's path from the project, and notes that the folder is code.
     private func folder(_ written: String, at place: Place) -> String {
+        if GitURL.isMeant(written) { return written }
         let folder = path(written, at: place)
         if let cleaned = FileRequest.cleaned(folder) { contexts.insert(cleaned) }
         return folder

@@ -11,6 +11,8 @@ package struct Peer: Hashable, Sendable {
     var registration: Int64
     /// Whether it keeps copies for the cluster. The workers of a secure cluster do not.
     package var isHolder: Bool
+    /// Whether its gulpd is new enough to call repositories and forges.
+    package var runsGit = false
 
     /// Reads the peers that keep copies for the cluster.
     package static func holders(in client: EtcdClient) async throws -> [Peer] {
@@ -56,6 +58,7 @@ package struct Peer: Hashable, Sendable {
         address = node.agentAddress
         self.registration = registration
         isHolder = node.features?.contains(BundleTransfer.holdsNoCopies) != true
+        runsGit = node.has(Capability.git)
     }
 
     private static func records(in client: EtcdClient) async throws -> [NodeRecord] {

@@ -53,6 +53,7 @@ enum AgentAccess {
         // The service checks that a move or an assignment allows the call.
         VolumeLink.Method.share.rawValue: [.anyWorker],
         BuildOrder.method: [.program(.gateway), .program(.engine)],
+        GitCall.method: [.program(.gateway), .program(.engine)],
         CommandMethod.start: [.program(.gateway), .engineForCopy],
         CommandMethod.input: [.program(.gateway)],
     ]

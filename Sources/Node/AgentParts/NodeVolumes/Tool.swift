@@ -10,6 +10,8 @@ struct Tool: Sendable {
     struct Failure: Error, CustomStringConvertible {
         var ending: ChildProcess.Ending
         var description: String
+        /// The last bytes of standard error.
+        var errors: [UInt8] = []
     }
 
     var words: [String]
@@ -21,6 +23,8 @@ struct Tool: Sendable {
     var timeout = Duration.seconds(7 * 86_400)
     /// Gets the bytes of standard error as they arrive.
     var onErrors: (@Sendable ([UInt8]) -> Void)?
+    var input: [UInt8] = []
+    var maximumOutputBytes = 16 << 20
 
     /// Runs the program, and returns its output if it ends with 0.
     @discardableResult
@@ -32,6 +36,8 @@ struct Tool: Sendable {
         var process = ChildProcess(
             "env", ["-C", directory] + limits.prefix + ["nice"] + words, environment: environment)
         process.timeout = timeout
+        process.input = input
+        process.maximumOutputBytes = maximumOutputBytes
         process.streams = streams
         process.onErrors = onErrors
         let outcome = await process.run()
@@ -42,7 +48,7 @@ struct Tool: Sendable {
         }
         let lines = String(decoding: outcome.errors, as: UTF8.self).split(whereSeparator: \.isNewline)
         let said = lines.isEmpty ? "" : ": " + lines.suffix(3).joined(separator: " ")
-        throw Failure(ending: outcome.ending, description: "\(name) \(outcome.ending)\(said)")
+        throw Failure(ending: outcome.ending, description: "\(name) \(outcome.ending)\(said)", errors: outcome.errors)
     }
 }
 

@@ -134,7 +134,7 @@ final class ArchiveSelection {
     }
 
     /// Projects often ignore these files, and their reading needs them. Keeping them saves a pass through the archive.
-    private static func isOftenRead(_ path: String) -> Bool {
+    static func isOftenRead(_ path: String) -> Bool {
         let name = String(path.split(separator: "/").last ?? "")
         if name.hasSuffix(".yaml") || name.hasSuffix(".yml") { return true }
         return [".env", "Dockerfile", ".dockerignore", ".megamignore"].contains(name)

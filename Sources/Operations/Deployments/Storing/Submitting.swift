@@ -85,7 +85,7 @@ extension LaunchStore {
         _ given: DeploymentOrder, of name: String, in organisation: String, source: Deployment.Source, token: String?,
         prepare: () async throws -> Void
     ) async throws -> (deployment: Deployment, notes: [SettingNote]) {
-        let order = try given.checked(for: name, in: organisation)
+        var order = try given.checked(for: name, in: organisation)
         // With a token, a transaction whose answer is lost can be sent again.
         let token = token ?? String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16)
         guard (1...64).contains(token.utf8.count) else {
@@ -96,6 +96,10 @@ extension LaunchStore {
         if let known = own.first(where: { $0.token == token }) { return (known, known.notes ?? []) }
         try await requireDeployingPrograms()
         try DeploymentLimits.requireRoom(for: name, among: stored)
+        if let excerpt = order.revision.excerpt {
+            order.revision.excerpt = try await excerpt.fetchingRepositories(
+                for: organisation, origin: nil, login: nil, in: client)
+        }
         let current = try await launch(named: name, in: organisation)
         let earlier = own.first { !$0.hasEnded }
         let seen = try await preview(order, of: name, in: organisation, replacing: current, behind: earlier)

@@ -183,7 +183,7 @@ private let shopFiles = [
         ("depends_on: [web]", "depends_on", "wait for each other"),
         ("environment: {MEGAM_X: 1}", "environment.MEGAM_X", "set by the agent"),
         ("x-megam: {cuont: 2}", "x-megam.cuont", "did you mean count?"),
-        ("build: https://example.com/a.git", "build", "clone the repository"),
+        ("build: https://me:secret@example.com/a.git", "build", "a git URL without a login"),
     ])
     func aRefusalNamesItsKeyItsLineAndTheFix(line: String, key: String, fix: String) throws {
         let text =

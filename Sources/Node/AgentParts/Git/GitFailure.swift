@@ -1,0 +1,100 @@
+import ChildProcess
+import Foundation
+import LaunchModel
+
+/// A failed run of git or git-lfs. They end with the same status at any fault, so their words decide its kind.
+struct GitFailure: Error {
+    private static let signsOfDenial: [String] = [
+        "authentication failed", "could not read username", "permission denied (", "error: 401", "error: 403",
+        "not found", "could not be found", "does not appear to be a git repository", "access denied",
+    ]
+    private static let signsOfOutage: [String] = [
+        "unable to access", "ssh: connect to host", "could not resolve host", "connection closed", "connection reset",
+        "timed out", "kex_exchange_identification", "rpc failed", "early eof", "unexpected disconnect",
+    ]
+    /// git adds these lines to every failure of ssh.
+    private static let idleLines: [String] = [
+        "fatal: Could not read from remote", "Please make sure you have", "and the repository exists",
+        "Warning: Permanently added",
+    ]
+
+    let program: String
+    let ending: ChildProcess.Ending
+    /// The end of standard error.
+    let errors: String
+    let remote: GitRemote
+
+    /// Whether the host does not hand out a commit by its id, or lacks the commit.
+    var refusesID: Bool { says(["not our ref", "unadvertised object", "couldn't find remote ref"]) }
+
+    /// A look has no commit that could be at fault.
+    var faultOfLook: GitFault {
+        guard fault.isOfCommit else { return fault }
+        return GitFault(.other, "the repository lists too many branches or tags; delete some")
+    }
+
+    var fault: GitFault {
+        let host = remote.url.host
+        if ending == .exited(127) { return GitFault(missing: program, package: program) }
+        if ending == .timedOut { return GitFault(.unreachable, "\(host) has not answered in time") }
+        if ending == .tooMuchOutput { return GitFault.tooManyEntries }
+        if says(["ssh: not found", "ssh: command not found"]) {
+            return GitFault(missing: "ssh", package: "openssh-client")
+        }
+        if says(["no space left on device"]) { return GitFault(.busy, "the node's disk is full; free some space") }
+        if says(["out of memory"]) { return GitFault.tooManyBytes }
+        if says(["host key verification failed"]) {
+            let advice = "if that is expected, run megam git set --reset-host-key"
+            return GitFault(.hostKey, line: "\(host) shows another SSH key than at the first use; \(advice)")
+        }
+        if says(["error: 429"]) { return GitFault(.busy, "\(host) limits the calls; poll less often") }
+        if says(Self.signsOfDenial) { return denial }
+        if says(Self.signsOfOutage) { return GitFault(.unreachable, line: "\(host) cannot be reached: \(detail)") }
+        // Each forge has its own words for a key that does not open a repository.
+        if says(["could not read from remote repository"]) { return denial }
+        return GitFault(.other, line: "\(program) has failed: \(detail)")
+    }
+
+    /// The program's last words. A host can choose them, and so could repeat the token.
+    var detail: String {
+        var text = errors
+        if let token = remote.login?.token, !token.isEmpty { text = text.replacingOccurrences(of: token, with: "***") }
+        let lines = text.split(whereSeparator: \.isNewline).filter { line in
+            !Self.idleLines.contains { line.hasPrefix($0) }
+        }
+        return lines.isEmpty ? "it \(ending)" : lines.suffix(2).joined(separator: "; ")
+    }
+
+    private var denial: GitFault {
+        var advice = "check the URL, and give a token that can read it"
+        if remote.url.scheme == .ssh { advice = "check the URL, and add the deploy key to it" }
+        return GitFault(.denied, line: "\(remote.url.host) does not show the repository; \(advice) (\(detail))")
+    }
+
+    private func says(_ signs: [String]) -> Bool {
+        let text = errors.lowercased()
+        return signs.contains { text.contains($0) }
+    }
+}
+
+extension GitFault {
+    static let tooManyBytes = GitFault(
+        .tooLarge, "the commit has more than \(GitLimits.commitBytes >> 20) MiB of files; keep large ones elsewhere")
+    static let tooManyEntries = GitFault(
+        .tooLarge, "the commit has more than \(GitLimits.commitEntries) files and folders; use a smaller repository")
+
+    /// Makes one printable line of a text that quotes something from outside.
+    init(_ kind: Kind, line: String) { self.init(kind, line.printable(limit: 300)) }
+
+    init(missing program: String, package name: String) {
+        self.init(.busy, "\(program) is not installed on the node; apt install \(name)")
+    }
+
+    init(lacking choice: GitChoice) {
+        switch choice {
+        case .defaultBranch: self.init(.noRef, "the repository has no default branch; push one, or give --branch")
+        case .branch(let name): self.init(.noRef, line: "the repository has no branch \(name); correct --branch")
+        case .tags(let pattern): self.init(.noRef, line: "no tag matches \(pattern); push one, or correct --tags")
+        }
+    }
+}
