@@ -557,7 +557,7 @@ addWing(
             "NodeLogicTests",
             imports: """
                 AgentCalls AgentCore AgentParts Certificates DoorCore HostModel HostPort Isolation LaunchModel
-                NodeKit NodeNetwork Offsite RunModel SeededRandom Timetable Trust
+                NodeKit NodeNetwork Offsite RunModel SeededRandom Timetable Trust Bundles ChildProcess
                 """),
         .tests(
             "NodeTests",
