@@ -51,11 +51,15 @@ def test_a_lone_founder_grows_to_three_voters_and_is_replaced(network: Network, 
 
 
 @pytest.mark.long("machines")
-def test_an_upgrade_by_apt_keeps_the_packages(host: Host, later_packages: Packages) -> None:
+def test_an_upgrade_by_apt_keeps_the_packages(host: Host, packages: Packages, later_packages: Packages) -> None:
     host.run("apt-get", "install", "--yes", *(host.mounted(later_packages[name]) for name in ("gulpd", "megam")))
     architecture = host.run("dpkg", "--print-architecture").stdout.strip()
     for name in ("gulpd", "megam"):
         host.run("runuser", "-u", "gulp", "--", "cmp", f"{FOLDER}/{name}_{LATER}_{architecture}.deb", host.mounted(later_packages[name]))
+    # New machines would get the newest build in the folder.
+    host.run("apt-get", "install", "--yes", "--allow-downgrades", *(host.mounted(packages[name]) for name in ("gulpd", "megam")))
+    kept = host.run("ls", FOLDER).stdout
+    assert packages["gulpd"].name in kept and packages["megam"].name in kept and f"_{LATER}_" not in kept
     # The hook's setting stays after a removal.
     host.run("apt-get", "remove", "--yes", "megam")
     host.run("apt-get", "install", "--yes", host.mounted(later_packages["megam-gateway"]))
