@@ -488,8 +488,8 @@ addWing(
         .tests(
             "CloudsTests",
             imports: """
-                ChildProcess CloudModel EtcdClient HostPort LaunchModel Logging MachineBoot Provisioners Release
-                SeededRandom TestSupport Trust Yams
+                Certificates ChildProcess CloudModel EtcdClient HostPort LaunchModel Logging MachineBoot Provisioners
+                Release SeededRandom TestSupport Trust Yams
                 """),
     ])
 
@@ -746,8 +746,8 @@ package.targets += [
     .library(
         "FuzzTargets", at: "Tests/Fuzz/Targets",
         imports: """
-            Bundles COpenSSL Certificates EtcdAPI GRPC Logging Logins MemberRuntime NIOCore NIOEmbedded OpenID Raft Replica
-            SeededRandom Server Storage Store SwiftProtobuf TLS Transport Trust V2API WebSignatures
+            Bundles COpenSSL Certificates EtcdAPI GRPC Logging Logins MachineBoot MemberRuntime NIOCore NIOEmbedded OpenID
+            Raft Replica SeededRandom Server Storage Store SwiftProtobuf TLS Transport Trust V2API WebSignatures
             """),
     .program("fuzz", at: "Tests/Fuzz/Program", imports: "FuzzTargets"),
     .tests("FuzzTests", at: "Tests/Fuzz/Tests", imports: "FuzzTargets"),

@@ -98,7 +98,7 @@ package struct ClusterBuilder: Sendable {
         case .rekeying: try await founder(record).switchHostKey()
         case .installing:
             let founder = try founder(record)
-            try await founder.remote.upload(PackageSource(record.order.packages ?? standardPackages, shell: shell))
+            try await founder.remote.upload(PackageSource(of: record.order, otherwise: standardPackages, shell: shell))
             let handover = try require(Handover(record, credentials: credentials))
             if let doomed = record.restoration?.doomed, !doomed.isEmpty {
                 // Their disks are all that is left if the backup does not open.
@@ -165,7 +165,7 @@ package struct ClusterBuilder: Sendable {
         var plan = ClusterRecord.Plan(
             account: facts.account, template: template, capacity: capacity, zones: order.zones ?? facts.zones)
         plan.architecture = try await cloud.architecture(ofSize: size)
-        try await checkPackages(at: order.packages ?? standardPackages, for: plan)
+        try await checkPackages(of: order, for: plan)
         plan.hasDoors = order.doors != false
         let outlook = try await cloud.assess(
             ClusterNeeds(template: plan.voterTemplate, machines: order.machineCount, zones: plan.zones))
@@ -187,8 +187,9 @@ package struct ClusterBuilder: Sendable {
         return .planned(plan, ShellKeys(client: client, firstHost: try await shell.makePair()))
     }
 
-    private func checkPackages(at place: String, for plan: ClusterRecord.Plan) async throws {
-        let built = try await PackageSource(place, shell: shell).architectures
+    private func checkPackages(of order: ClusterOrder, for plan: ClusterRecord.Plan) async throws {
+        let place = order.packages ?? standardPackages
+        let built = try await PackageSource(of: order, otherwise: standardPackages, shell: shell).architectures
         guard let needed = plan.architecture, !built.contains(needed) else { return }
         let others = built.isEmpty ? "" : ", or choose a --size for \(built.joined(separator: " or "))"
         throw BuildProblem(

@@ -15,27 +15,38 @@ struct PackageSource {
     }
 
     private static let urlFile = "URL"
-    private static let digestsFile = PackageSite.digestsFile
+    private static let digestsFile = SignedSums.sumsFile
 
     let files: [File]
     /// The architectures for which all packages are there.
     let architectures: [String]
 
-    /// - Parameter place: a folder or a URL.
-    init(_ place: String, shell: SecureShell) async throws(BuildProblem) {
+    /// The machines install only files with the digests that are checked here, whatever the place has later.
+    ///
+    /// - Parameter standardPlace: the folder for an order that names no packages.
+    init(of order: ClusterOrder, otherwise standardPlace: String, shell: SecureShell) async throws(BuildProblem) {
+        let place = order.packages ?? standardPlace
         var folder = place
+        var signed: SignedSums?
         if folder.contains("://") {
-            let digests: String
-            do { digests = try await PackageSite.digests(at: folder, environment: shell.environment) } catch {
+            let site: PackageSite
+            do { site = try await PackageSite.read(at: folder, environment: shell.environment) } catch {
                 throw BuildProblem(.packages, detail: error.detail)
             }
-            try shell.write(digests, as: Self.digestsFile)
+            signed = site.signed
+            try shell.write(site.sums, as: Self.digestsFile)
             try shell.write(folder + "\n", as: Self.urlFile)
             folder = shell.folder
+        } else {
+            signed = PackageFolder(folder).signedSums()
         }
         let packages: [PackageFile]
         do { packages = try PackageFolder(folder).packages() } catch {
             throw BuildProblem(.packages, detail: error.detail.replacing(shell.folder, with: place))
+        }
+        let trust = PackageTrust(key: order.releaseKey, allowsUntrusted: order.allowUntrusted == true)
+        do { _ = try trust.signer(of: packages, signed: signed) } catch {
+            throw BuildProblem(.packages, detail: error.description)
         }
         let count = Set(packages.map(\.package)).count
         architectures = Dictionary(grouping: packages, by: \.architecture).filter { $0.value.count == count }.keys

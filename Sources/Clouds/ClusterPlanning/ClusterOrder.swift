@@ -14,6 +14,10 @@ package struct ClusterOrder: Record {
     package var zones: [String]?
     /// A folder or a URL with the Debian packages. Nil: those that the creator's own engine would serve.
     package var packages: String?
+    /// The fingerprint of the key that must have signed the packages. The cluster then knows this key.
+    package var releaseKey: String?
+    /// The person accepts the packages without a check of their signature.
+    package var allowUntrusted: Bool?
     /// The most workers that the engine adds for instances that do not fit.
     package var maximum: Int?
     /// The time that a machine has to boot and to join.
@@ -74,6 +78,18 @@ package struct ClusterOrder: Record {
             && text.utf8.allSatisfy { letters.contains($0) || digits.contains($0) || $0 == UInt8(ascii: "-") }
     }
 
+    /// Whether a text has the form of a release key's fingerprint.
+    package static func isFingerprint(_ text: String) -> Bool {
+        text.utf8.count == 32 && text.utf8.allSatisfy { "0123456789abcdef".utf8.contains($0) }
+    }
+
+    /// Returns the fix for a field `releaseKey`; nil if it is right.
+    package static func complaint(aboutReleaseKey key: String?, allowsUntrusted: Bool) -> String? {
+        guard let key else { return nil }
+        if allowsUntrusted { return "give this or allowUntrusted, not both" }
+        return isFingerprint(key) ? nil : "give a fingerprint of 32 lower-case hexadecimal digits"
+    }
+
     /// The first wrong field, with the fix.
     package var mistake: (field: String, fix: String)? {
         if !Self.isName(name) {
@@ -85,6 +101,9 @@ package struct ClusterOrder: Record {
         if let diskBytes, !(8 << 30...64 << 40).contains(diskBytes) { return ("diskBytes", "give from 8GiB to 64TiB") }
         if let domain, let complaint = DomainSettings.complaint(aboutDomain: domain) { return ("domain", complaint) }
         if domain != nil, doors == false { return ("domain", "only doors serve it; leave it out, or keep the doors") }
+        if let fix = Self.complaint(aboutReleaseKey: releaseKey, allowsUntrusted: allowUntrusted == true) {
+            return ("releaseKey", fix)
+        }
         if let zones, zones.count > 32 || Set(zones).count < zones.count {
             return ("zones", "name at most 32 zones, each of them once")
         }

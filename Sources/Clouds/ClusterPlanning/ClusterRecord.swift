@@ -175,7 +175,10 @@ package struct ClusterRecord: Record, CustomStringConvertible {
     package mutating func resume(with repeated: ClusterOrder, jump: String?) {
         self.jump = jump ?? self.jump
         order.joinSeconds = repeated.joinSeconds
-        if repeated.agree == true, stepThatEnds != .stopping { order = repeated }
+        guard repeated.agree == true, stepThatEnds != .stopping else { return }
+        let knownKey = order.releaseKey
+        order = repeated
+        order.releaseKey = repeated.releaseKey ?? knownKey
     }
 
     /// Notes a person's word to delete the cluster.

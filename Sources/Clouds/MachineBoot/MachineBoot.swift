@@ -7,7 +7,7 @@
 // ```
 //
 // All shell code is in `Files`, and setup.sh there is also the package's `gulp-setup`. `BootScript` and `UserData` are pure.
-// The user data names each package's digest, so packages may travel by plain HTTP.
+// The user data names each package's digest, so packages may travel by plain HTTP. `PackageTrust` decides whose packages a cluster takes.
 // The manual is docs/operate/booting.md and setup.md, and decisions 069 and 128 give the reasons.
 import Certificates
 import CloudModel

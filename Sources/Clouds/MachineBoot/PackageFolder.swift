@@ -25,6 +25,12 @@ package struct PackageFile: Hashable, Sendable {
         architecture = parts[2]
     }
 
+    /// Returns nil for any other file, as ``init(name:)`` does.
+    package init?(name: String, sha256: String) {
+        self.init(name: name)
+        self.sha256 = sha256
+    }
+
     /// The names of the packages that a machine with these services installs.
     static func packages(for services: [MachineTemplate.Service]) -> [String] {
         ["gulpd"] + services.map(\.debianPackage)
@@ -45,6 +51,12 @@ package struct PackageFile: Hashable, Sendable {
     package static func newestBuild(among files: [PackageFile]) -> [PackageFile] {
         let newest = files.map(\.version).max { $0.compare($1, options: .numeric) == .orderedAscending }
         return files.filter { $0.version == newest }
+    }
+
+    /// Compares the versions of two builds. As for dpkg, `VERSION~quick` comes before `VERSION`.
+    package static func isVersion(_ version: String, olderThan other: String) -> Bool {
+        if other.hasPrefix(version + "~") { return false }
+        return version.hasPrefix(other + "~") || version.compare(other, options: .numeric) == .orderedAscending
     }
 
     /// Whether its build has `gulp-setup`, which came with release 0.5.
@@ -108,6 +120,16 @@ package final class PackageFolder: Sendable {
         return files
     }
 
+    /// Returns nil if the folder has no signature. A file that cannot be read makes the signature wrong.
+    package func signedSums() -> SignedSums? {
+        let file = "\(path)/\(SignedSums.signatureFile)"
+        guard FileManager.default.fileExists(atPath: file) else { return nil }
+        let signature: Data? = try? FileHandle(forReadingAtPath: file)?.read(upToCount: 1_024)
+        let sums: String? = try? text(of: SignedSums.sumsFile)
+        let key: String? = try? text(of: SignedSums.keyFile)
+        return SignedSums(sums: sums ?? "", signature: [UInt8](signature ?? Data()), key: key ?? "")
+    }
+
     /// Returns the content of the file `URL`, with a slash at its end; nil if the folder has the packages itself.
     package func url() throws(CloudError) -> String? {
         guard FileManager.default.fileExists(atPath: path + "/URL") else { return nil }
@@ -121,7 +143,8 @@ package final class PackageFolder: Sendable {
     }
 
     private func presentFiles() -> [PackageFile] {
-        ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).sorted().compactMap(PackageFile.init)
+        ((try? FileManager.default.contentsOfDirectory(atPath: path)) ?? []).sorted()
+            .compactMap { PackageFile(name: $0) }
     }
 
     private func text(of name: String) throws(CloudError) -> String {

@@ -98,6 +98,8 @@ public struct Capability: Hashable, Sendable {
     public static let offsite = Capability(name: "offsite", program: .agent)
     /// The engine carries out rollouts, drains with data, and orders that wait for a node.
     public static let upkeep = Capability(name: "upkeep", program: .engine)
+    /// The engine checks the signature of a new cluster's packages. Release 0.4 lacks this too.
+    public static let releaseKeys = Capability(name: "release-keys", program: .engine)
 
     /// The engine opens incidents, and sends their messages.
     public static let incidents = Capability(name: "incidents", program: .engine)
@@ -131,7 +133,7 @@ public struct Capability: Hashable, Sendable {
         deployments, buildControl,
         archives, archivesInEngine, forwards, probes,
         primaries, primariesInEngine,
-        offsite, upkeep, incidents,
+        offsite, upkeep, releaseKeys, incidents,
         composeFields, composeFieldsInEngine,
         hooksAndPorts, hooksAndPortsInEngine,
         networkModes, networkModesInEngine,

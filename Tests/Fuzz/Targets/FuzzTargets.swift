@@ -15,6 +15,7 @@ public struct FuzzTarget: Sendable, CustomStringConvertible {
 
     private static let groups: [[FuzzTarget]] = [
         clientPort, peerPort, replicated, stored, tokens, identities, transportSecurity, v2, savedImages, signOn,
+        releases,
     ]
 
     public static let all: [FuzzTarget] = groups.flatMap { $0 }

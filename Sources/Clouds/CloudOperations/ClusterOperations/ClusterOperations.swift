@@ -2,6 +2,7 @@ import CloudModel
 import ClusterPlanning
 import EtcdClient
 import LaunchModel
+import MachineBoot
 import Operations
 import Provisioners
 import Refusals
@@ -36,12 +37,23 @@ package struct ClusterRegister: Sendable {
     }
 
     /// Orders a cluster. The same order again changes nothing, unless the first has failed.
-    package func create(_ order: ClusterOrder, caller: String) async throws -> ClusterRecord {
+    package func create(_ given: ClusterOrder, caller: String) async throws -> ClusterRecord {
         guard try await client.trustState()?.stage.sealsValues == true else {
             throw OperationError(
                 .refused,
                 "an open platform cannot keep the keys of a cluster; run megam clusters create without --platform, "
                     + "or convert the platform by gulpctl secure")
+        }
+        var order = given
+        // The engine's own packages have no signature beside them, but the platform runs them already.
+        if order.packages != nil, order.releaseKey == nil, order.allowUntrusted != true,
+            let stored = try await client.get(.key(ReleaseKey.key)).first
+        {
+            order.releaseKey = try ReleaseKey(json: stored.value).fingerprint
+        }
+        if order.releaseKey != nil {
+            try await LaunchStore(client: client, caller: caller).requireEngine(
+                with: .releaseKeys, for: "a check of the packages' signature")
         }
         if try order.acmeSettings() != nil || order.domain != nil || order.diskBytes != nil {
             try await requireNewEngine(for: "a cluster with a domain, ACME or a disk's size")

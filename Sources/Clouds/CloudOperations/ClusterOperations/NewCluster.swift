@@ -3,6 +3,7 @@ import ClusterPlanning
 import EtcdClient
 import HostModel
 import LaunchModel
+import MachineBoot
 import Operations
 import Provisioners
 import Trust
@@ -72,6 +73,10 @@ package struct NewCluster: Sendable {
         if var acme = try order?.acmeSettings() {
             acme.agreedBy = caller
             values.append((HostKeys.acme, acme.json))
+        }
+        // A restored cluster keeps the key that it knew.
+        if let key = order?.releaseKey, try await client.get(.key(ReleaseKey.key)).first == nil {
+            values.append((ReleaseKey.key, ReleaseKey(fingerprint: key).json))
         }
         return values.map { .put($0, $1) }
     }

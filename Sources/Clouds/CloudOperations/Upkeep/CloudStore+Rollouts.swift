@@ -1,4 +1,5 @@
 import CloudModel
+import ClusterPlanning
 import EtcdClient
 import GRPC
 import LaunchModel
@@ -9,11 +10,28 @@ import Trust
 
 extension CloudStore: UpkeepAccess {
     package func rollout() async throws -> RolloutNews {
-        RolloutNews(try await client.get(.key(Keys.rollout)).first.map { try decode($0) })
+        let last: Rollout? = try await client.get(.key(Keys.rollout)).first.map { try decode($0) }
+        var news = RolloutNews(last)
+        news.releaseKey = try await knownReleaseKey()
+        return news
+    }
+
+    private func knownReleaseKey() async throws -> String? {
+        guard let stored = try await client.get(.key(ReleaseKey.key)).first else { return nil }
+        let key: ReleaseKey = try decode(stored)
+        return key.fingerprint
     }
 
     package func upgrade(_ order: UpgradeOrder) async throws -> RolloutNews {
-        let packages = try await packages(of: order)
+        let allowsUntrusted = order.allowUntrusted == true
+        if let fix = ClusterOrder.complaint(aboutReleaseKey: order.releaseKey, allowsUntrusted: allowsUntrusted) {
+            throw OperationError.field("releaseKey", fix)
+        }
+        let offer = try await offered(by: order)
+        let packages = offer.packages
+        let known = try await knownReleaseKey()
+        let trust = PackageTrust(key: order.releaseKey ?? known, allowsUntrusted: allowsUntrusted)
+        let signer = try Self.signer(of: packages, signed: offer.signed, by: trust)
         try await requireUsableAccounts(with: packages)
         let nodes = try await store.nodes().nodes
         try Self.requirePackaged(nodes.filter(\.up))
@@ -32,7 +50,21 @@ extension CloudStore: UpkeepAccess {
         news.warnings += nodes.filter { !$0.up }.map {
             "\($0.record.name) is down; an older build there is upgraded when it returns"
         }
+        news.releaseKey = signer ?? known
+        if signer == nil { news.warnings.append(trust.notice) }
+        if let signer, signer != known {
+            try await client.put(ReleaseKey.key, ReleaseKey(fingerprint: signer).json)
+            news.warnings.append("from now on the cluster takes only packages of the release key \(signer)")
+        }
         return news
+    }
+
+    /// The nodes install only files with the digests of `packages`, so this one check holds for all of them.
+    private static func signer(of packages: PackageSet, signed: SignedSums?, by trust: PackageTrust) throws -> String? {
+        let files: [PackageFile] = packages.files.compactMap { PackageFile(name: $0.name, sha256: $0.sha256) }
+        do { return try trust.signer(of: files, signed: signed) } catch {
+            throw OperationError(.refused, "the packages are refused: \(error)", cause: .init(.conflict))
+        }
     }
 
     /// Older gateways would refuse their database, and nobody could log in to upgrade them again.
@@ -46,16 +78,20 @@ extension CloudStore: UpkeepAccess {
             cause: .init(.conflict))
     }
 
-    private func packages(of order: UpgradeOrder) async throws -> PackageSet {
+    private func offered(by order: UpgradeOrder) async throws -> (packages: PackageSet, signed: SignedSums?) {
         guard (order.url == nil) != (order.files == nil) else {
             throw OperationError.field("url", "give either this or files")
         }
         var files = order.files ?? []
+        var signed = order.signed
         if let url = order.url {
-            do {
-                let listed = PackageFile.listed(in: try await PackageSite.digests(at: url, environment: environment))
-                files = PackageFile.newestBuild(among: listed).map { .init(name: $0.name, sha256: $0.sha256) }
-            } catch { throw OperationError.field("url", error.detail) }
+            guard signed == nil else { throw OperationError.field("signed", "give this only with files") }
+            let site: PackageSite
+            do { site = try await PackageSite.read(at: url, environment: environment) } catch {
+                throw OperationError.field("url", error.detail)
+            }
+            files = site.newestBuild.map { PackageSet.File(name: $0.name, sha256: $0.sha256) }
+            signed = site.signed
         }
         let versions = Set(files.map { PackageFile(name: $0.name)?.version })
         guard versions.count == 1, case let version?? = versions.first,
@@ -65,7 +101,7 @@ extension CloudStore: UpkeepAccess {
         else {
             throw OperationError.field("packages", "give the files of one make deb, such as gulpd_VERSION_amd64.deb")
         }
-        return packages
+        return (packages, signed)
     }
 
     package func reboot(_ order: RebootOrder) async throws -> RolloutNews {

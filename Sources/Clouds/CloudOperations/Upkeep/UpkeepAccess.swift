@@ -1,5 +1,6 @@
 import CloudModel
 import LaunchModel
+import MachineBoot
 
 /// An admin's calls that keep a cluster going: upgrades, reboots, backups off site, and errands in the store.
 package protocol UpkeepAccess: Sendable {
@@ -32,9 +33,14 @@ package struct RolloutNews: Codable, Sendable {
     /// How it stands, for people.
     package var message: String
     package var warnings: [String] = []
+    /// The fingerprint of the key whose packages the cluster takes; nil while it knows none.
+    package var releaseKey: String?
+    /// Nil from release 0.4, which refuses the fields of an ``UpgradeOrder`` that are about signatures.
+    package var checksSignatures: Bool?
 
     init(_ rollout: Rollout?) {
         self.rollout = rollout
+        checksSignatures = true
         message = rollout?.sentence ?? "the cluster has had no upgrade and no round of reboots"
     }
 }
@@ -46,6 +52,12 @@ package struct UpgradeOrder: Codable, Sendable {
     package var files: [PackageSet.File]?
     /// The admin accepts that no way leads back but a restore.
     package var raiseFormats: Bool?
+    /// The signature of `files`. That of a URL is fetched from there.
+    package var signed: SignedSums?
+    /// The fingerprint of the key that must have signed. It replaces the key that the cluster knows.
+    package var releaseKey: String?
+    /// The admin accepts these packages without a check of their signature. The cluster keeps its key.
+    package var allowUntrusted: Bool?
 
     package init() {}
 }

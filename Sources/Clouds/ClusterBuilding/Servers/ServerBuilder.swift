@@ -42,7 +42,7 @@ package struct ServerBuilder: Sendable {
 
     private mutating func packages() async throws(BuildProblem) -> PackageSource {
         if let source { return source }
-        let found = try await PackageSource(record.order.packages ?? MachineBoot.standardFolder, shell: shell)
+        let found = try await PackageSource(of: record.order, otherwise: MachineBoot.standardFolder, shell: shell)
         source = found
         return found
     }

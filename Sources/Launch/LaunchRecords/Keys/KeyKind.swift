@@ -21,7 +21,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
     case cloudOwner, address, creatorKey, cloud, credentials, pool, poolStatus, machine, machineOrder, userData
     case createdCluster, sshKeys
     // Upkeep
-    case rollout, recovery, offsite, offsiteTurn, builder, oldestRelease
+    case rollout, recovery, offsite, offsiteTurn, builder, oldestRelease, releaseKey
     // Incidents
     case incident, channel, channelStatus, delivery, gatewayFailures
 
@@ -153,6 +153,7 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .offsiteTurn: Row("/megam/upkeep/turns/LEASE", nil, by: .voter)
         case .builder: Row("/megam/upkeep/builders/ARCHITECTURE", "BuilderImage", by: .voter)
         case .oldestRelease: Row("/megam/upkeep/oldest-release", "OldestRelease", by: .user)
+        case .releaseKey: Row("/megam/upkeep/release-key", "ReleaseKey", by: .user)
         case .incident: Row("/megam/incidents/records/N", "Incident", by: .engine, .user)
         case .channel: Row("/megam/incidents/channels/OWNER/CHANNEL", "Channel", by: .user)
         case .channelStatus: Row("/megam/incidents/statuses/OWNER/CHANNEL", "ChannelStatus", by: .engine)

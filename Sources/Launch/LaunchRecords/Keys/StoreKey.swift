@@ -103,7 +103,8 @@ package enum StoreKey: Hashable, Sendable {
             .userData, .createdCluster, .sshKeys:
             self = .cloud(kind, last)
         case .doorCertificate, .doorChallenge, .source, .plan, .formerSecrets, .secret, .names, .ticket, .analytics,
-            .analyticsAlive, .maintenance, .rollout, .recovery, .offsite, .offsiteTurn, .incident, .channel,
+            .analyticsAlive, .maintenance, .rollout, .releaseKey, .recovery, .offsite, .offsiteTurn, .incident,
+            .channel,
             .channelStatus, .delivery, .gatewayFailures, .network, .subnet, .builder, .deployment, .deploymentOrder,
             .deploymentLog, .waitingSettings, .trial, .trialRevision, .drill, .oldestRelease:
             self = .other(kind)

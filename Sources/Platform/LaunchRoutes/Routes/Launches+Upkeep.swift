@@ -77,7 +77,13 @@ extension Launches {
 
     private func upgrade(_ call: Call, _ order: UpgradeOrder) async throws -> RolloutNews {
         let news = try await withClouds(call) { try await $0.upgrade(order) }
-        call.audit(detail: "to \(news.rollout?.packages?.version ?? "")")
+        var detail = "to \(news.rollout?.packages?.version ?? "")"
+        if order.allowUntrusted == true {
+            detail += ", untrusted"
+        } else if let key = news.releaseKey {
+            detail += ", signed by \(key)"
+        }
+        call.audit(detail: detail)
         return news
     }
 

@@ -54,6 +54,8 @@ struct ClusterRestorer {
             var repeated = given
             repeated.agree = nil
             former.resume(with: repeated, jump: desk.jump)
+            let needsPackages = former.servers == nil ? !former.hasStore : former.step != .ready
+            if needsPackages { former.order = try await desk.trusting(former.order, as: given.wishedTrust) }
             return former
         }
         let key = try desk.askForRecoveryKey()
@@ -71,6 +73,7 @@ struct ClusterRestorer {
         let cloud = isOnServers ? Cloud.ofServers : try laptop.findCloud(given.cloud).cloud
         var order = given
         order.packages = LaptopCreator.packages(given.packages, after: nil)
+        order = try await desk.trusting(order, as: given.wishedTrust)
         order.machines = given.machines ?? label.voters.map { min(9, max(1, $0.maximum)) }
         order.diskBytes = given.diskBytes ?? label.voters?.template.diskBytes
         if label.cloud?.kind == cloud.kind { order.size = given.size ?? label.voters?.template.size }

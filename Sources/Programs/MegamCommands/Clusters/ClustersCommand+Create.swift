@@ -4,6 +4,7 @@ import CloudModel
 import CloudOperations
 import ClusterPlanning
 import HostModel
+import MachineBoot
 
 extension ClustersCommand {
     struct Create: ClustersSubcommand {
@@ -39,6 +40,7 @@ extension ClustersCommand {
                 "The folder or URL of the Debian packages (default: .build/packages, that of install.sh, /var/lib/megam/packages)."
         )
         var packages: String?
+        @OptionGroup var trustFlags: TrustFlags
         @Option(help: "The most workers to add for launches that do not fit (default: 10).") var maximum: Int?
         @Option(help: "How long a machine may take to boot and join (default: 15m).", transform: duration)
         var joinTimeout: Duration?
@@ -77,6 +79,9 @@ extension ClustersCommand {
             order.image = image
             order.zones = zones?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
             order.packages = packages
+            let trust: PackageTrust = try trustFlags.trust()
+            order.releaseKey = trust.key
+            order.allowUntrusted = trust.allowsUntrusted ? true : nil
             order.maximum = maximum
             order.joinSeconds = joinTimeout.map { Int($0.components.seconds) }
             order.diskBytes = try disk.map { text in

@@ -56,6 +56,8 @@ struct LaptopCreator: ClusterCreator {
                 order, in: findCloud(order.cloud).cloud, caller: Session.caller, at: .now,
                 random: (.random(in: 0 ... .max), .random(in: 0 ... .max)))
         start.resume(with: order, jump: desk.jump)
+        // Once the first machine runs, it has the packages for the others.
+        if !start.hasStore { start.order = try await desk.trusting(start.order, as: given.wishedTrust) }
         if former != nil { try save(start) }
         let (record, builder) = try await carryOut(start)
         if let failure = record.failure { throw CommandFailure(failure: failure) }
@@ -64,19 +66,10 @@ struct LaptopCreator: ClusterCreator {
 
     /// Returns the place of the packages: the given one, that of an interrupted command, those of `make deb`, or that of install.sh.
     static func packages(_ given: String?, after former: ClusterRecord?) -> String? {
-        if let given { return absolute(given) }
+        if let given { return PackageOffer.absolute(given) }
         if let former { return former.order.packages }
-        return access(builtPackages, F_OK) == 0 ? absolute(builtPackages) : placeOfInstallation
-    }
-
-    /// install.sh notes beside this program from where it has installed it. The packages of the same build are there.
-    private static var placeOfInstallation: String? {
-        guard let program = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe") else {
-            return nil
-        }
-        let prefix = URL(fileURLWithPath: program).deletingLastPathComponent().deletingLastPathComponent().path
-        let note = try? String(contentsOfFile: prefix + "/share/megam/packages-place", encoding: .utf8)
-        return note?.split(whereSeparator: \.isNewline).first.map(String.init)
+        return access(builtPackages, F_OK) == 0
+            ? PackageOffer.absolute(builtPackages) : PackageOffer.placeOfInstallation
     }
 
     func welcome(to name: String, after builder: ClusterBuilder, recoveryKey: String?) async throws {
@@ -128,10 +121,6 @@ struct LaptopCreator: ClusterCreator {
                 "the machines of \(name) are deleted, but its store was restored from the cluster \(other.id), which still has \(some(left)); "
                     + "megam clusters destroy \(other.id) --cloud \(record.cloud.name) deletes those")
         }
-    }
-
-    private static func absolute(_ place: String) -> String {
-        place.contains("://") ? place : URL(fileURLWithPath: place).standardized.path
     }
 
     private func read(_ name: String) throws -> ClusterRecord {

@@ -3,6 +3,7 @@ import CloudOperations
 import ClusterBuilding
 import ClusterPlanning
 import HostPort
+import MachineBoot
 import Operations
 
 /// Creates, grows and destroys the clusters on a person's own servers. It keeps their records beside those of clouds.
@@ -77,6 +78,7 @@ struct ServerCreator {
             }
             record.resume(with: order, jump: desk.jump)
             record.order.packages = order.packages
+            if record.step != .ready { record.order = try await desk.trusting(record.order, as: given.wishedTrust) }
             _ = try await build(record, on: choice)
         }
     }
@@ -110,7 +112,10 @@ struct ServerCreator {
     }
 
     /// Returns the servers when they are nodes, and a line for each that says whether it is ready.
-    func add(_ choice: Choice, to name: String, asVoters: Bool, replacing replaced: String?, packages: String?)
+    func add(
+        _ choice: Choice, to name: String, asVoters: Bool, replacing replaced: String?, packages: String?,
+        trust: PackageTrust
+    )
         async throws -> (servers: [Server], lines: [String])
     {
         var added: [Server] = []
@@ -124,6 +129,7 @@ struct ServerCreator {
             }
             record.jump = desk.jump ?? record.jump
             record.order.packages = LaptopCreator.packages(packages, after: record)
+            record.order = try await desk.trusting(record.order, as: trust)
             var builder = try builder(for: record)
             progress.tell("checking and installing \(some(choice.destinations))")
             added = try await explaining(outcome: "Repeat the command to go on.") {

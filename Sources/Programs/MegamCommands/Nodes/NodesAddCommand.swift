@@ -17,6 +17,7 @@ struct NodesAddCommand: ClustersSubcommand {
     var replace: String?
     @Option(help: "The cluster (default: this computer's only cluster of servers).") var cluster: String?
     @Option(help: "The folder or URL of the Debian packages (default: that of the creation).") var packages: String?
+    @OptionGroup var trustFlags: TrustFlags
     @OptionGroup var options: ClustersCommand.Options
 
     func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
@@ -34,7 +35,7 @@ struct NodesAddCommand: ClustersSubcommand {
         }
         guard names.count == 1 else { throw CommandFailure(.usage, "--cluster: choose among \(some(names))") }
         let added = try await ServerCreator(laptop).add(
-            choice, to: name, asVoters: voter, replacing: replace, packages: packages)
+            choice, to: name, asVoters: voter, replacing: replace, packages: packages, trust: trustFlags.trust())
         try desk.print(added.servers) { added.lines.map { printable($0) + "\n" }.joined() }
     }
 }

@@ -19,6 +19,8 @@ struct UpgradeCommand: StoreCommand {
             """)
 
     @Option(help: "The folder of the Debian packages, or the URL of one with a file SHA256SUMS.") var packages: String?
+    @Flag(help: "Take the packages from the place from which install.sh has installed this megam.") var latest = false
+    @OptionGroup var trustFlags: TrustFlags
     @Flag(help: "Accept packages that raise a stored format. Only a restore then leads back.") var raiseFormats = false
     @Flag(help: "End the upgrade or the round of reboots after the machine that is at work.") var cancel = false
     @OptionGroup var following: RolloutFollowing
@@ -26,38 +28,102 @@ struct UpgradeCommand: StoreCommand {
 
     func validate() throws {
         guard packages == nil || !cancel else { throw ValidationError("give --packages or --cancel, not both") }
-        guard packages != nil || !raiseFormats else { throw ValidationError("--raise-formats needs --packages") }
+        guard !latest || (packages == nil && !cancel) else {
+            throw ValidationError("--latest goes neither with --packages nor with --cancel")
+        }
+        guard packages == nil, !latest else { return }
+        guard !raiseFormats else { throw ValidationError("--raise-formats needs --packages or --latest") }
+        guard !trustFlags.isGiven else {
+            throw ValidationError("--release-key and --allow-untrusted need --packages or --latest")
+        }
     }
 
     func run(in session: Session) async throws {
-        guard let packages else {
-            let news = try await cancel ? session.upkeep.cancelRollout() : session.upkeep.rollout()
-            let isEnding = news.rollout?.isCancelled == true && news.rollout?.state == .running
-            return session.report(news, news.message + (isEnding ? "; it ends after this machine" : ""))
+        if let packages { return try await upgrade(from: packages, session) }
+        if latest {
+            guard let place = PackageOffer.placeOfInstallation else {
+                throw CommandFailure(.usage, "--latest: install.sh has not installed this megam; give --packages")
+            }
+            return try await upgrade(from: place, session)
         }
-        // A caller without the right must not send a hundred megabytes first.
-        _ = try await session.upkeep.rollout()
-        var order = UpgradeOrder()
-        order.raiseFormats = raiseFormats ? true : nil
-        if packages.contains("://") {
-            order.url = packages
-        } else {
-            order.files = try await send(folder: packages, session)
-        }
-        try await following.follow(session.upkeep.upgrade(order), session)
+        let news = try await cancel ? session.upkeep.cancelRollout() : session.upkeep.rollout()
+        var text = news.message
+        if news.rollout?.isCancelled == true, news.rollout?.state == .running { text += "; it ends after this machine" }
+        if let key = news.releaseKey { text += "; the cluster's release key is \(printable(key))" }
+        session.report(news, text)
     }
 
-    private func send(folder: String, _ session: Session) async throws -> [PackageSet.File] {
-        let found: [PackageFile]
-        do { found = try PackageFolder(folder).newestBuild() } catch {
-            throw CommandFailure(.usage, "--packages: \(error.detail)")
+    private func upgrade(from place: String, _ session: Session) async throws {
+        let wish = try trustFlags.trust()
+        // A caller without the right must not send a hundred megabytes first.
+        let cluster = try await session.upkeep.rollout()
+        let isURL = place.contains("://")
+        let offer: PackageOffer?
+        if isURL, !latest {
+            // The cluster may reach a server that this computer does not.
+            offer = try? await PackageOffer.read(at: place, environment: session.environment)
+        } else {
+            offer = try await PackageOffer.read(at: place, environment: session.environment)
         }
-        guard !found.isEmpty else {
+        let files: [PackageFile] = offer?.files ?? []
+        guard isURL || !files.isEmpty else {
             throw CommandFailure(
                 .usage,
-                "--packages: \(folder) has no file such as gulpd_VERSION_amd64.deb; name the folder that make deb fills"
+                "--packages: \(place) has no file such as gulpd_VERSION_amd64.deb; name the folder that make deb fills")
+        }
+        if latest, let version = files.first?.version { try await refuseGoingBack(to: version, at: place, session) }
+        let pinned = PinnedKey(session.environment, session.console)
+        let key = try pinned.check(offer, at: place, wish: wish, clusterKey: cluster.releaseKey)
+        let checksItself = cluster.checksSignatures == true
+        guard checksItself || key == nil || offer != nil else {
+            throw CommandFailure(
+                .failed,
+                "this computer cannot read \(place), and a gateway of 0.4 checks no signature; download the release, and name its folder"
             )
         }
+
+        var order = UpgradeOrder()
+        order.raiseFormats = raiseFormats ? true : nil
+        if isURL { order.url = place } else { order.files = try await send(files, in: place, session) }
+        if checksItself {
+            order.signed = isURL ? nil : offer?.signed
+            order.releaseKey = key == cluster.releaseKey ? wish.key : key
+            order.allowUntrusted = wish.allowsUntrusted ? true : nil
+        }
+        var news = try await session.upkeep.upgrade(order)
+        if !checksItself, key != nil {
+            try await cancelUnlessSigned(news, files: files, session)
+            news.warnings.append("a cluster of 0.4 keeps no release key; repeat this command afterwards to pin it")
+        } else if !checksItself, offer != nil {
+            news.warnings.append(wish.notice)
+        }
+        try await following.follow(news, session)
+    }
+
+    /// The place may be a stale copy, and an old release has a right signature too.
+    private func refuseGoingBack(to version: String, at place: String, _ session: Session) async throws {
+        for node in try await session.cluster.nodes().nodes {
+            guard let build = node.record.system?.build, PackageFile.isVersion(version, olderThan: build) else {
+                continue
+            }
+            let finding = "--latest: \(place) has \(version), but \(node.record.name) runs \(build)"
+            throw CommandFailure(.failed, printable("\(finding); to go back, name the place by --packages"))
+        }
+    }
+
+    /// A gateway of 0.4 fetches the sums itself, and may have got others. An upgrade's first step installs nothing.
+    private func cancelUnlessSigned(_ news: RolloutNews, files: [PackageFile], _ session: Session) async throws {
+        let ordered: [PackageSet.File] = news.rollout?.packages?.files ?? []
+        for file in ordered where !files.contains(where: { $0.name == file.name && $0.sha256 == file.sha256 }) {
+            _ = try await session.upkeep.cancelRollout()
+            throw CommandFailure(
+                .failed,
+                printable("the cluster was given another \(file.name) than the signed one, so the upgrade is cancelled")
+            )
+        }
+    }
+
+    private func send(_ found: [PackageFile], in folder: String, _ session: Session) async throws -> [PackageSet.File] {
         var files: [PackageSet.File] = []
         for file in found {
             if session.format == .table { session.progress("sending \(file.name)") }

@@ -14,12 +14,16 @@ function askUpgrade() {
     title: "Upgrade all machines",
     body: () => [
       h("p", {}, "The cluster is backed up, and then upgraded one machine at a time. At the first failure that machine is put back."),
-      field("URL of the packages", "url", { type: "url", required: true }, "A folder with the files of make deb and their SHA256SUMS."),
+      field("URL of the packages", "url", { type: "url", required: true }, "The folder of a release, or one with the files of make deb and their SHA256SUMS."),
+      field("Release key", "releaseKey", {}, "A fingerprint that replaces the key that the cluster knows. Usually it stays empty."),
+      checkbox("Accept these packages without checking a signature", "allowUntrusted"),
       checkbox("Accept a newer stored format, from which only a restore leads back", "raiseFormats"),
     ],
     verb: "Upgrade",
-    async submit({ url, raiseFormats }) {
-      tell("The upgrade has begun.", await change("POST", "upgrade", { url, raiseFormats: Boolean(raiseFormats) }));
+    async submit({ url, releaseKey, allowUntrusted, raiseFormats }) {
+      // A gateway of 0.4 may answer, which refuses fields that it does not know.
+      const trust = { releaseKey: releaseKey || undefined, allowUntrusted: allowUntrusted ? true : undefined };
+      tell("The upgrade has begun.", await change("POST", "upgrade", { url, raiseFormats: Boolean(raiseFormats), ...trust }));
     },
   });
 }
