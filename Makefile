@@ -12,7 +12,7 @@ OPTIMISED = cluster/build/swiftpm optimised build
 MEASURED = .build-optimised/release
 
 .NOTPARALLEL:
-.PHONY: run check test test-system test-long test-due release optimised deb dist chaos chaos-planted soak fuzz bench bench-all bench-raft bench-nodes format lint clean
+.PHONY: run check test test-system test-long test-due release optimised deb dist ship chaos chaos-planted soak fuzz bench bench-all bench-raft bench-nodes format lint clean
 
 # Builds and runs three members with agents, and two engines, on loopback until Ctrl-C. SECURE=1 makes the cluster secure.
 # ROOT=1 runs it through sudo, so that it has containers. A ROOT in the environment does not count.
@@ -70,9 +70,15 @@ deb: optimised deps-deb
 	@PROGRAMS=$(MEASURED) bash cluster/debian/build.sh
 endif
 
-# The packages, an archive of megam alone, an install script and their sums, in .build/dist: see docs/start/install.md.
+# The packages as an apt repository, an archive of megam alone and an install script, in .build/dist. KEY=FILE signs them.
+# A KEY in the environment does not count.
+dist ship: export RELEASE_KEY = $(if $(filter command line,$(origin KEY)),$(KEY))
 dist: deb
 	@bash cluster/debian/dist.sh
+
+# The same as a release: signed, of a commit whose shards have passed, and with the listed versions. See docs/internals/releasing.md.
+ship: deps-deb
+	@python3 -B cluster/release/ship.py "$$RELEASE_KEY"
 
 # Real processes under faults, judged by what their clients saw: see docs/internals/chaos.md. Needs root.
 ifeq ($(WORKLOAD),postgres)

@@ -73,7 +73,9 @@ needs long python3-django python3-celery python3-sqlalchemy gunicorn lintian red
 # libvirtd without its service, an emulator, and the tools that make a disk image.
 needs long libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-system-x86 qemu-utils
 needs long syslinux syslinux-common mtools fdisk e2fsprogs
-needs deb dpkg-dev
+# These make and sign a release, also in the tests of its scripts.
+needs deb dpkg-dev gpg gpg-agent gpgv
+needs test dpkg-dev gpg gpg-agent gpgv
 needs packages debootstrap systemd systemd-container
 # The libraries of cloud-init, which itself is only unpacked.
 needs packages python3-configobj python3-jinja2 python3-jsonpatch python3-requests python3-serial python3-yaml

@@ -1,23 +1,44 @@
-"""The folder of `make dist`, on machines without Swift."""
+"""The folder of `make dist`, on machines without Swift. Tests/Release has the rules of its scripts."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+import yaml
 from conftest import DEBIAN, ROOT, Packages
+from container_harness import LOGIN
+from debian_mirror import USUAL_IMAGE
 from hosts import Network, spawn
-from local_cloud import own_network
+from internet import ADDRESS, Internet
+from laptop import PATIENCE, Laptop
+from local_cloud import LocalMachine, own_network
+from package_site import write_sums
+from servers import Rack
+from test_journey import internet, mirror  # noqa: F401
+from visitors import Visitor
 from waiting import wait_until
 
-pytestmark = pytest.mark.long("servers")
+pytestmark = pytest.mark.long("dist")
+
+KEY = ROOT / "cluster/release/key"
+DOCKERFILE = """FROM python:3-slim
+COPY index.html /site/
+CMD ["python3", "-m", "http.server", "--directory", "/site", "8000"]
+"""
 
 
 @pytest.fixture(scope="module")
-def dist(folder: Path, packages: Packages) -> Path:
-    variables = {"PACKAGES": str(packages["gulpd"].parent), "DIST": str(folder / "dist")}
+def fingerprint(folder: Path) -> str:
+    return subprocess.check_output([KEY, "new", folder / "release.key", "The tests <tests@example.test>"], text=True).strip()
+
+
+@pytest.fixture(scope="module")
+def dist(folder: Path, packages: Packages, fingerprint: str) -> Path:
+    variables = {"PACKAGES": str(packages["gulpd"].parent), "DIST": str(folder / "dist"), "RELEASE_KEY": str(folder / "release.key"), "BUILD": ".build"}
     subprocess.run(["bash", ROOT / "cluster/debian/dist.sh"], env=os.environ | variables, check=True, stdout=subprocess.DEVNULL)
     subprocess.run(["sha256sum", "--check", "--quiet", "SHA256SUMS"], cwd=folder / "dist", check=True)
     return folder / "dist"
@@ -26,16 +47,17 @@ def dist(folder: Path, packages: Packages) -> Path:
 def test_the_script_installs_megam_alone_or_the_packages(dist: Path, network: Network) -> None:
     [host] = network.boot(1, [DEBIAN])
     script = host.mounted(dist / "install.sh")
-    assert "--packages /mnt/dist" in host.run("sh", script).stdout
+    assert "needs openssl" in host.run("sh", script, check=False).stderr
+    assert "--packages /mnt/dist" in host.run("sh", script, "--allow-untrusted").stdout
     # The packages are read before any server is asked, and the default place has none.
     said = host.run("env", "HOME=/root", "/usr/local/bin/megam", "clusters", "create", "shop", "--ssh", "127.0.0.1:9", check=False).stderr
     assert "packages cannot be used" not in said and "127.0.0.1:9: " in said, said
     assert host.succeeds("/usr/local/bin/megam", "--version") and not host.path("/usr/bin/gulpd").exists()
-    host.run("sh", script, "--packages")
+    host.run("sh", script, "--packages", "--allow-untrusted")
     assert host.succeeds("gulpd", "--version") and host.succeeds("megam-gateway", "--version")
 
     host.run("sh", "-c", "rm /usr/lib/*/libarchive.so.13")
-    failure = host.run("sh", script, "--prefix", "/opt/other", check=False)
+    failure = host.run("sh", script, "--prefix", "/opt/other", "--allow-untrusted", check=False)
     assert failure.returncode == 1 and "apt install libarchive13" in failure.stderr
     assert list(host.path("/opt/other/bin").iterdir()) == []
 
@@ -60,3 +82,78 @@ def test_a_changed_file_at_a_url_installs_nothing(dist: Path, tmp_path: Path) ->
             server.kill()
             server.wait()
     subprocess.run([tmp_path / "prefix/bin/megam", "--version"], check=True)
+
+
+def change_a_package(dist: Path, target: Path) -> Path:
+    """Returns a folder like `dist`, in which one byte of the package megam differs."""
+    shutil.copytree(dist, target, copy_function=os.symlink)
+    [package] = target.glob("megam_*.deb")
+    content = bytearray(package.read_bytes())
+    content[len(content) // 2] ^= 1
+    for file in (package, target / "SHA256SUMS"):
+        file.unlink()
+    package.write_bytes(content)
+    shutil.copy(dist / "SHA256SUMS", target)
+    return target
+
+
+def install_by_apt(machine: LocalMachine, dist: Path, name: str) -> subprocess.CompletedProcess[str]:
+    machine.write("/etc/apt/keyrings/gulp.asc", (dist / "apt-key.asc").read_text())
+    machine.write("/etc/apt/sources.list.d/gulp.list", f"deb [signed-by=/etc/apt/keyrings/gulp.asc] http://{ADDRESS}/{name} ./\n")
+    machine.run("apt-get", "update")
+    return machine.run("apt-get", "install", "--yes", "--no-install-recommends", "megam", check=False)
+
+
+def deploy_the_readmes_application(laptop: Laptop) -> str:
+    """Returns the host of its route."""
+    text = re.findall(r"(?s)```yaml\n(.*?)```", (ROOT / "README.md").read_text())[0].replace("example.com", "example.test")
+    folder = laptop.folder / "blog"
+    folder.mkdir()
+    for name, content in {"compose.yaml": text, "Dockerfile": DOCKERFILE, "index.html": "My blog\n"}.items():
+        (folder / name).write_text(content)
+    user, _, password = LOGIN.partition(":")
+    laptop.megam("registries", "add", "docker.io", "--user", user, stdin=password)
+    assert laptop.type("megam deploy", folder).returncode == 0
+    return yaml.safe_load(text)["services"]["web"]["x-megam"]["routes"][0]
+
+
+def test_the_folder_gives_a_bare_debian_13_a_cluster_and_a_changed_package_is_refused(
+    dist: Path, fingerprint: str, internet: Internet, laptop: Laptop  # noqa: F811
+) -> None:
+    site = internet.folder / "site"
+    (site / "gulp").symlink_to(dist)
+    changed = change_a_package(dist, site / "changed")
+    rack = Rack(laptop)
+    laptop.cloud.settings["files"] = str(internet.machine_files)
+    for name in ("one", "desk"):
+        rack.order(name, USUAL_IMAGE)
+    server, desk = rack.receive("one"), rack.receive("desk")
+    rack.accept_host_key(server)
+
+    refused = install_by_apt(desk, dist, "changed")
+    assert refused.returncode and "Hash Sum mismatch" in refused.stdout + refused.stderr and not desk.path("/usr/bin/megam").exists()
+    assert install_by_apt(desk, dist, "gulp").returncode == 0 and desk.succeeds("megam", "--version")
+    desk.run("apt-get", "install", "--yes", "--no-install-recommends", "curl")
+    script = f"curl -fsSL http://{ADDRESS}/gulp/install.sh | sh -s -- http://{ADDRESS}/gulp"
+    desk.run("sh", "-c", f"{script} --release-key {fingerprint}")
+    assert desk.succeeds("/usr/local/bin/megam", "--version")
+
+    assert f"{fingerprint} is pinned" in laptop.type(f"{script} --prefix {laptop.folder}/prefix", laptop.folder).stdout
+    laptop.program = laptop.folder / "prefix/bin/megam"
+    acme = ["--agree", "--acme", internet.acme.url, "--acme-trust", str(internet.acme.own.ca)]
+    create = ["clusters", "create", "shop", "--ssh", "root@one", "--domain", "example.test", *acme]
+    assert "is not the file that was signed" in laptop.megam(*create, "--packages", str(changed), code=1).stderr
+    assert not server.path("/var/lib/megam-server").exists()
+    # megam would prefer the packages of `make deb` in the repository's folder.
+    assert laptop.type(f"megam {' '.join(create)}", laptop.folder).returncode == 0
+    address = laptop.cloud.public_address(server)
+    internet.acme.lead_names_to(address)
+    Visitor(address, internet.acme.root).expect(deploy_the_readmes_application(laptop), "200 My blog\n", PATIENCE)
+
+    # The cluster must refuse by its own key.
+    (laptop.folder / ".config/megam/release-key").unlink()
+    assert fingerprint in laptop.megam("upgrade").stdout
+    write_sums(changed)
+    assert "does not fit" in laptop.megam("upgrade", "--packages", f"http://{ADDRESS}/changed", code=1).stderr
+    assert "are not signed, but" in laptop.megam("upgrade", "--packages", str(laptop.packages), code=1).stderr
+    assert "is done" in laptop.megam("upgrade", "--latest").stdout

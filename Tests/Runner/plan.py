@@ -81,7 +81,7 @@ BUILD_DEBUG = Part("build-debug", f"""
 # That build has only the tests.
 QUICK_PROGRAMS = 'GULPD="$PWD/.build/release/gulpd" SIMULATE="$PWD/.build/release/simulate"'
 LINT = Part("lint", "make --no-print-directory lint")
-LAYOUT = Part("layout", f"{PYTEST} Tests/Layout Tests/Catalogue Tests/Runner Tests/Planted; python3 Tests/Planted/planted.py --check")
+LAYOUT = Part("layout", f"{PYTEST} Tests/Layout Tests/Catalogue Tests/Release Tests/Runner Tests/Planted; python3 Tests/Planted/planted.py --check")
 UNIT_COMPUTING, UNIT_WAITING = unit_tests()
 LONG_COMPUTING, LONG_WAITING = unit_tests(variables="GULP_LONG=1")
 # The engine's simulations take as long as all other long Swift tests together.
@@ -140,7 +140,7 @@ SHARDS = {
     "address": Shard(READY_FOR_LONG, [packages("address")], minutes=15),
     "rollouts": Shard(READY_FOR_LONG, [packages("rollouts")], minutes=16),
     "losses": Shard(READY_FOR_LONG, [packages("losses")], minutes=16),
-    "previous": Shard([*READY_FOR_LONG, BUILD_PREVIOUS], [packages("previous"), end_to_end("previous", workers=1)], minutes=34),
+    "previous": Shard([*READY_FOR_LONG, BUILD_PREVIOUS], [packages("previous"), end_to_end("previous", workers=1)], minutes=60),
     "upgrade": Shard([tools("system"), BUILD, BUILD_RELEASED], [end_to_end("upgrade", workers=2)], minutes=10),
     "unit": Shard([*READY, BUILD_UNIT], [LONG_WAITING], [LONG_OTHERS], minutes=22),
     "planner": Shard([*READY, BUILD_UNIT], [LONG_PLANNER], minutes=20),
@@ -164,4 +164,5 @@ SHARDS = {
     "status": Shard([tools("system"), BUILD], [end_to_end("status", workers=1)], minutes=30),
     "kernel": Shard(READY_FOR_LONG, [packages("kernel")], minutes=70, is_manual=True),
     "rehearsals": Shard(READY_FOR_LONG, [end_to_end("rehearsals", workers=1), packages("rehearsals")], minutes=45),
+    "dist": Shard(READY_FOR_LONG, [packages("dist")], minutes=20),
 }

@@ -53,6 +53,7 @@ SUBJECTS = {
               " Operations/Notifier",
     "kernel": "Node/AgentParts/Firewall Node/Containers Clouds/MachineBoot/Files/setup.sh /cluster/*.service /Tests/Packages/vm-image.sh",
     "rehearsals": "Operations/Deployments Operations/Caretaker Launch/LaunchModel/Trials Scheduling/Planning /cluster/catalogue/postgres",
+    "dist": f"{CREATION} {PACKAGING} Clouds/CloudOperations/Upkeep Programs/MegamCommands/Upkeep /cluster/release",
 }
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
 

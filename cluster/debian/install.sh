@@ -1,18 +1,25 @@
 #!/bin/sh
 # Installs one build of megam, or of gulp's packages. `make dist` has written their digests into this script, so it trusts neither the
-# place nor the way from there.
+# place nor the way from there. It also checks the build's signature, and pins its key for megam: see docs/internals/releasing.md.
 set -eu
+
+# The public key of the build, in base64; empty if the build is not signed.
+key='@KEY@'
 
 usage() {
     cat <<'END'
-Usage: install.sh [--prefix FOLDER | --packages] [PLACE]
+Usage: install.sh [--prefix FOLDER | --packages]
+                  [--release-key KEY | --allow-untrusted] [PLACE]
 
 Installs the command megam from PLACE, the folder or URL of make dist's files.
 The default is the place of this script.
 
-  --prefix FOLDER   default: /usr/local for root, and else ~/.local
-  --packages        on a server with Debian or Ubuntu, as root: install gulpd,
-                    megam, megam-gateway and megam-analytics by apt
+  --prefix FOLDER     default: /usr/local for root, and else ~/.local
+  --packages          on a server with Debian or Ubuntu, as root: install gulpd,
+                      megam, megam-gateway and megam-analytics by apt
+  --release-key KEY   the key that must have signed the build: its fingerprint,
+                      or its file. Default: the one that was pinned at first use
+  --allow-untrusted   check no signature this once
 END
 }
 
@@ -27,8 +34,8 @@ sums() {
 END
 }
 
-# fetch NAME puts a file into $work, and ends the script unless it has its digest.
-fetch() {
+# download NAME puts a file into $work.
+download() {
     case $place in
     http://* | https://*)
         from=$place/$(echo "$1" | sed 's/+/%2B/g')
@@ -40,8 +47,68 @@ fetch() {
         ;;
     *) cp -- "$place/$1" "$work/" ;;
     esac || die "cannot fetch $1 from $place; name the folder or URL of make dist's files, and for a URL install curl or wget"
+}
+
+# fetch NAME also ends the script unless the file has its digest.
+fetch() {
+    download "$1"
     [ "$(cd "$work" && sha256sum "$1")" = "$(sums | awk -v name="$1" '$2 == name')" ] ||
         die "$1 from $place has the wrong digest, so nothing is installed; fetch this script and the files from one build"
+}
+
+# Reads a key in base64. The fingerprint is the start of the SHA-256 of its DER.
+fingerprint() { base64 -d | sha256sum | cut -c -32; }
+
+# Sets `named` to a fingerprint.
+read_named_key() {
+    if echo "$named" | grep -Eqx '[0-9a-fA-F]{32}'; then
+        named=$(echo "$named" | tr A-F a-f)
+    elif [ "$(head -n 1 -- "$named" 2>/dev/null | tr -d '\r')" = '-----BEGIN PUBLIC KEY-----' ]; then
+        named=$(sed -n 2p -- "$named" | tr -d '\r' | fingerprint)
+    else
+        die "--release-key: give a fingerprint of 32 hexadecimal digits, or the file release-key.pem" 2
+    fi
+}
+
+# Sets `signer` if the build has a right signature, and ends the script if it must have one. The rules are those of PinnedKey.swift.
+check_signature() {
+    if $allows_untrusted; then echo "note: no signature is checked, because of --allow-untrusted" >&2 && return; fi
+    expected=$named
+    if [ -z "$expected" ] && { [ -n "$key" ] || grep -Fqsx -- "$place" "$pin"; }; then expected=$pinned; fi
+    if [ -z "$key" ]; then
+        [ -z "$expected" ] || die "this build is not signed, but the release key $expected is expected; --allow-untrusted accepts it"
+        echo "note: this build is not signed, so nothing shows who has made it" >&2
+        return
+    fi
+    own=$(echo "$key" | fingerprint)
+    [ "${expected:-$own}" = "$own" ] ||
+        die "the key $own has signed this build, but the release key $expected is expected; if the maintainer has announced a new key, name it by --release-key"
+    command -v openssl >/dev/null || die "the check of the signature needs openssl; install it, or give --allow-untrusted"
+    download SHA256SUMS
+    download SHA256SUMS.sig
+    printf '%s\n' '-----BEGIN PUBLIC KEY-----' "$key" '-----END PUBLIC KEY-----' >"$work/key"
+    { printf 'gulp release\0' && cat "$work/SHA256SUMS"; } >"$work/message"
+    openssl pkeyutl -verify -rawin -pubin -inkey "$work/key" -in "$work/message" -sigfile "$work/SHA256SUMS.sig" >/dev/null 2>&1 ||
+        die "SHA256SUMS from $place has no right signature, so nothing is installed; fetch the release again, and use OpenSSL 3"
+    ! sums | grep -Fqvx -f "$work/SHA256SUMS" ||
+        die "$place has another build than this script, so nothing is installed; fetch this script and the files from one build"
+    signer=$own
+}
+
+# The file has the fingerprint, and then the places whose packages must be signed. A URL may hold a password.
+pin_key() {
+    [ -n "$signer" ] || return 0
+    if [ "$signer" = "$pinned" ] && grep -Fqx -- "$place" "$pin"; then return; fi
+    if [ -z "$pin" ] || ! (
+        umask 077
+        mkdir -p "${pin%/*}" && { echo "$signer" && { tail -n +2 "$pin" 2>/dev/null || true; } && printf '%s\n' "$place"; } >"$pin.new" && mv "$pin.new" "$pin"
+    ); then
+        echo "note: the release key $signer has signed this build, but cannot be pinned; set HOME to a folder of yours" >&2
+    elif [ -n "$named" ]; then
+        echo "The release key $signer is pinned."
+    elif [ "$signer" != "$pinned" ]; then
+        echo "The release key $signer is pinned. Compare it with the one that the maintainer has published."
+    fi
 }
 
 install_packages() {
@@ -69,17 +136,16 @@ install_megam() {
     fi
     cp -R "$work/tree/share/." "$prefix/share/"
     mv "$prefix/bin/.megam.new" "$prefix/bin/megam"
-    # megam clusters create finds the packages by this note. A URL may hold a password.
-    case $place in http://* | https://*) ;; *) place=$(cd "$place" && pwd) ;; esac
+    # megam finds the packages by this note. A URL may hold a password.
     mkdir -p "$prefix/share/megam"
     rm -f "$prefix/share/megam/packages-place"
     (case $place in *://*@*) umask 077 ;; esac && echo "$place" >"$prefix/share/megam/packages-place")
     case :$PATH: in *":$prefix/bin:"*) ;; *) echo "Add $prefix/bin to your PATH." ;; esac
-    echo "$prefix/bin/megam is installed. megam clusters create uses --packages $place unless you name others."
+    echo "$prefix/bin/megam is installed. megam clusters create uses --packages $place unless you name others, and so does megam upgrade --latest."
 }
 
 main() {
-    place='@URL@' prefix='' wants_packages=false
+    place='@URL@' prefix='' wants_packages=false named='' allows_untrusted=false signer=''
     while [ $# -gt 0 ]; do
         case $1 in
         --prefix)
@@ -87,6 +153,13 @@ main() {
             prefix=$2
             shift
             ;;
+        --release-key)
+            [ -n "${2:-}" ] || die "--release-key needs a fingerprint or a file" 2
+            named=$2
+            read_named_key
+            shift
+            ;;
+        --allow-untrusted) allows_untrusted=true ;;
         --packages) wants_packages=true ;;
         --help | -h) usage && exit ;;
         -*) die "unknown option $1; --help lists the options" 2 ;;
@@ -95,9 +168,11 @@ main() {
         shift
     done
     if $wants_packages && [ -n "$prefix" ]; then die "--prefix is not for --packages; leave it out" 2; fi
+    if $allows_untrusted && [ -n "$named" ]; then die "give --release-key or --allow-untrusted, not both" 2; fi
     [ -n "$place" ] || [ ! -f "$0" ] || place=$(cd "$(dirname "$0")" && pwd)
     [ -n "$place" ] || die "name the folder or URL of make dist's files" 2
     place=${place%/}
+    [ ! -d "$place" ] || place=$(cd "$place" && pwd)
     if [ "$(id -u)" = 0 ]; then prefix=${prefix:-/usr/local}; else prefix=${prefix:-$HOME/.local}; fi
     own=$(uname -s)-$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
     [ "$own" = Linux-@ARCHITECTURE@ ] || die "this build is for Linux on @ARCHITECTURE@, and not for $own"
@@ -105,7 +180,15 @@ main() {
     umask 022
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
+    case ${XDG_CONFIG_HOME:-} in
+    /*) pin=$XDG_CONFIG_HOME/megam/release-key ;;
+    *) pin=${HOME:+$HOME/.config/megam/release-key} ;;
+    esac
+    pinned=''
+    [ ! -e "$pin" ] || pinned=$(head -n 1 "$pin")
+    check_signature
     if $wants_packages; then install_packages; else install_megam; fi
+    pin_key
 }
 
 # A script that was cut short on its way through a pipe does nothing.

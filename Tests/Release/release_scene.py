@@ -1,0 +1,114 @@
+"""A small repository with the real scripts of a release. Its `make deb` packs a shell script in place of the programs."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "cluster/release"))
+
+import ship
+import versions
+from passes import Passes
+
+OWNER = "The tests <tests@example.test>"
+PIN = {"identity": "library", "location": "https://forge.example.test/library", "state": {"version": "1.2.0", "revision": "a" * 40}}
+# The file .build/during holds commands for the time of the build.
+BUILD = r"""set -e
+mkdir -p .build && echo "$DEBFULLNAME <$DEBEMAIL>$QUICK" >>.build/builds
+[ ! -e .build/during ] || . .build/during
+rm -rf .build/packages .build/root && mkdir -p .build/packages .build/root/DEBIAN && cd .build/root
+for file in bin/megam share/megam/local/a share/doc/megam/copyright share/man/man1/megam.1.gz \
+    share/bash-completion/completions/megam share/zsh/vendor-completions/_megam share/fish/vendor_completions.d/megam.fish; do
+    printf '#!/bin/sh\necho megam 1.0\n' | install -D /dev/stdin usr/$file
+done
+chmod 755 DEBIAN
+architecture=$(dpkg --print-architecture)
+for name in gulpd megam megam-gateway megam-analytics; do
+    printf 'Package: %s\nVersion: 1.0+git1\nArchitecture: %s\nMaintainer: %s\nDescription: none\n' $name $architecture "$DEBEMAIL" >DEBIAN/control
+    dpkg-deb -Znone --build . ../packages/${name}_1.0+git1_$architecture.deb >/dev/null
+done
+"""
+
+
+def key_command(*words: str | Path) -> str:
+    return subprocess.check_output([ROOT / "cluster/release/key", *words], text=True).strip()
+
+
+@pytest.fixture(scope="module")
+def keys(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
+    """The maintainer's key and a stranger's."""
+    files = [tmp_path_factory.mktemp("keys") / name for name in ("own", "other")]
+    for file in files:
+        key_command("new", file, OWNER)
+    return files
+
+
+class Repository:
+    """It is committed, and its only shard has passed."""
+
+    def __init__(self, root: Path, key: Path) -> None:
+        self.root, self.key, self.dist = root, key, root / ".build/dist"
+        for folder in ("cluster/release", "cluster/debian"):
+            shutil.copytree(ROOT / folder, root / folder, ignore=shutil.ignore_patterns("__pycache__"))
+        for file in ("LICENSE", ".gitignore"):
+            shutil.copy(ROOT / file, root)
+        for name, text in {"Makefile": "deb:\n\t@sh build.sh\n", "build.sh": BUILD, "Sources/a": "", "Tests/Runner/passed.txt": ""}.items():
+            self.write(name, text)
+        self.write(".build-optimised/checkouts/library/LICENSE.txt", "The library's licence\n")
+        self.write(".build-optimised/share/swift/LICENSE.txt", "Swift's licence\n")
+        for folder in ("lib", "optimised-toolchain"):
+            (root / ".build-optimised" / folder).mkdir()
+        (root / ".build-optimised/optimised-toolchain/lib").symlink_to("../lib")
+        self.write("Package.resolved", json.dumps({"pins": [PIN]}))
+        checkout = {"packageRef": PIN, "state": {"checkoutState": PIN["state"]}}
+        self.write(".build-optimised/workspace-state.json", json.dumps({"object": {"dependencies": [checkout]}}))
+        versions.note(root)
+        self.commit()
+        self.passes = Passes(root, {"store": ["Sources"]})
+        self.passes.note("store", self.passes.tested_commit() or "")
+        self.commit()
+
+    def write(self, name: str, text: str) -> None:
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def commit(self) -> None:
+        script = "git init -q && git add -A && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm change"
+        subprocess.run(script, shell=True, cwd=self.root, check=True)
+
+    def ship(self) -> str:
+        return ship.Shipment(self.root, self.key, self.passes).run()
+
+    def refusal(self) -> str:
+        with pytest.raises(ship.Refusal) as refused:
+            self.ship()
+        assert not self.dist.exists()
+        return "\n".join(refused.value.args)
+
+    def builds(self) -> list[str]:
+        file = self.root / ".build/builds"
+        return file.read_text().splitlines() if file.exists() else []
+
+    def fill(self, folder: Path, key: Path | None) -> Path:
+        """Does the work of `make dist` with the packages that are there."""
+        variables = {"DIST": str(folder), "RELEASE_KEY": str(key or "")}
+        subprocess.run(["bash", "cluster/debian/dist.sh"], cwd=self.root, env=os.environ | variables, check=True, capture_output=True)
+        return folder
+
+
+def set_swift(monkeypatch: pytest.MonkeyPatch, folder: Path, version: str) -> None:
+    (folder / "swift").write_text(f"#!/bin/sh\necho Swift version {version}\n")
+    (folder / "swift").chmod(0o755)
+    monkeypatch.setenv("SWIFT", str(folder / "swift"))
+
+
+@pytest.fixture
+def repository(keys: list[Path], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Repository:
+    set_swift(monkeypatch, tmp_path, "6.3.1")
+    return Repository(tmp_path / "repository", keys[0])

@@ -1,0 +1,108 @@
+"""`make ship`: its refusals, its folder, and how it goes on after a failure."""
+
+import json
+import os
+import re
+import subprocess
+from pathlib import Path
+
+import pytest
+from release_scene import OWNER, PIN, ROOT, Repository, key_command, keys, repository, set_swift, versions  # noqa: F401
+
+
+def test_a_release_is_signed_and_says_what_it_is_made_of(repository: Repository, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
+    monkeypatch.setenv("MAKEFLAGS", "-- QUICK=1")
+    (repository.root / "Package.resolved").unlink()
+    assert key_command("fingerprint", repository.key) in repository.ship()
+    assert repository.builds() == [OWNER]
+    assert versions.resolved(repository.root) == {"library": ["1.2.0", "a" * 40, PIN["location"]]}
+    files = {file.name: file.read_bytes() for file in repository.dist.iterdir()}
+    assert {line[66:] for line in files["SHA256SUMS"].decode().splitlines()} == set(files) - {"SHA256SUMS", "SHA256SUMS.sig"}
+    assert all(text in files["LICENSES.txt"] for text in (b"The library's licence", b"Swift's licence", b"Facebook"))
+    assert re.match(rb"commit [0-9a-f]{40}\nswift 6.3.1\n", files["VERSIONS.txt"])
+    assert not any(b"PRIVATE KEY" in content for content in files.values())
+
+
+def test_all_reasons_are_named_before_anything_is_built(repository: Repository, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:  # noqa: F811
+    repository.write("Sources/a", "changed")
+    repository.commit()
+    repository.write("notes", "")
+    set_swift(monkeypatch, tmp_path, "6.4")
+    repository.write("Package.resolved", json.dumps({"pins": [PIN | {"state": {"version": "1.2.0", "revision": "b"}}, PIN | {"identity": "new"}]}))
+    said = repository.refusal()
+    for reason in ("such as notes", "swift is 6.4, and not 6.3.1", "library is 1.2.0 b,", "and not absent", "SHARD='store'"):
+        assert reason in said
+    assert repository.builds() == []
+
+
+@pytest.mark.parametrize(
+    ("command", "reason"),
+    [
+        ("echo edited >Sources/a", "such as Sources/a"),
+        ("git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm more --allow-empty", "commit has changed"),
+        ("sed -i s/checkoutState/path/ .build-optimised/workspace-state.json", "library is none"),
+    ],
+)
+def test_a_change_during_the_build_is_not_signed(repository: Repository, command: str, reason: str) -> None:  # noqa: F811
+    repository.write(".build/during", command)
+    assert reason in repository.refusal()
+    assert not (repository.root / ".build/packages/shipped").exists()
+
+
+def test_a_repeated_command_builds_only_what_is_missing(repository: Repository) -> None:  # noqa: F811
+    repository.write(".build/during", "rm .build/during; exit 1")
+    assert "building the packages has failed" in repository.refusal()
+    licence = repository.root / ".build-optimised/checkouts/library/LICENSE.txt"
+    licence.unlink()
+    assert "signing has failed" in repository.refusal()
+    licence.touch()
+    repository.ship()
+    assert len(repository.builds()) == 2
+
+    next((repository.root / ".build/packages").glob("gulpd_*")).write_text("another build")
+    repository.ship()
+    repository.write("README", "")
+    repository.commit()
+    repository.ship()
+    assert len(repository.builds()) == 4
+
+
+def test_apt_takes_the_repository_and_refuses_a_changed_package(repository: Repository, tmp_path: Path) -> None:  # noqa: F811
+    repository.ship()
+    (tmp_path / "lists/partial").mkdir(parents=True)
+    (tmp_path / "sources.list").write_text(f"deb [signed-by={repository.dist}/apt-key.asc] copy:{repository.dist} ./\n")
+    # apt gets a root of its own, so it reads none of this machine's settings.
+    (tmp_path / "apt.conf").write_text(f'Dir "{tmp_path}"; Dir::Etc "."; Dir::State "."; Dir::Cache "."; APT::Sandbox::User "root";\n')
+
+    def apt(*words: str) -> subprocess.CompletedProcess[str]:
+        variables = os.environ | {"APT_CONFIG": str(tmp_path / "apt.conf"), "LC_ALL": "C"}
+        return subprocess.run(["apt-get", *words], cwd=tmp_path, env=variables, capture_output=True, text=True)
+
+    assert apt("update", "--error-on=any").returncode == 0 and apt("download", "megam").returncode == 0
+    package = next(repository.dist.glob("gulpd_*"))
+    package.write_bytes(package.read_bytes().replace(b"echo", b"exit"))
+    refused = apt("download", "gulpd")
+    assert refused.returncode and "Hash Sum mismatch" in refused.stdout + refused.stderr
+
+
+def test_a_key_is_private_and_never_replaced(repository: Repository) -> None:  # noqa: F811
+    before = repository.key.read_text()
+    assert repository.key.stat().st_mode & 0o077 == 0
+    for file, owner in [(repository.key, OWNER), (repository.root / "new", "A|B <a@example.test>")]:
+        assert subprocess.run([ROOT / "cluster/release/key", "new", file, owner], capture_output=True).returncode == 1
+    assert repository.key.read_text() == before and not (repository.root / "new").exists()
+    repository.key = repository.root / "LICENSE"
+    assert "is no release key" in repository.refusal()
+
+
+def test_the_list_has_every_package_of_the_manifest() -> None:
+    listed = versions.listed(ROOT)
+    wanted = re.findall(r'\.package\(url: "[^"]*/([^/"]+)", from: "([\d.]+)"', (ROOT / "Package.swift").read_text())
+    assert wanted and set(versions.SYSTEM) <= set(listed)
+    for name, lowest in wanted:
+        assert [*map(int, listed[name.lower()][0].split("."))] >= [*map(int, lowest.split("."))], "run cluster/release/versions.py note"
+
+
+def test_the_workflows_use_the_listed_toolchain() -> None:
+    images = {image for file in (ROOT / ".github/workflows").iterdir() for image in re.findall(r"swift:(\S+)-bookworm", file.read_text())}
+    assert images == set(versions.listed(ROOT)["swift"])

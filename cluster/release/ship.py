@@ -1,0 +1,144 @@
+#!/usr/bin/env python3
+"""Makes a release in .build/dist, for `make ship KEY=FILE`: see docs/internals/releasing.md. Repeat it after an interruption."""
+
+import argparse
+import hashlib
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(ROOT / "Tests/Runner"))
+
+import versions
+from passes import Passes
+from shard_paths import paths_by_shard
+
+# These would make other packages than those that the shard `shipped` has tested. make passes its arguments on in MAKEFLAGS.
+ALTERING_VARIABLES = {
+    "MAKEFLAGS", "MFLAGS", "KEY", "RELEASE_KEY", "QUICK", "PROGRAMS", "PACKAGES", "PACKAGE_VERSION", "PACKAGE_SUFFIX", "PACKAGE_PACKING",
+    "DIST", "BUILD",
+}  # fmt: skip
+
+
+class Refusal(Exception):
+    """The reasons why there is no release, each with its fix."""
+
+
+class Shipment:
+    """The release of the present commit of the repository at `root`."""
+
+    def __init__(self, root: Path, key: Path, passes: Passes) -> None:
+        self.root, self.key, self.passes = root, key.resolve(), passes
+        self.build, self.packages, self.dist = root / ".build-optimised", root / ".build/packages", root / ".build/dist"
+        self.environment = {name: value for name, value in os.environ.items() if name not in ALTERING_VARIABLES}
+
+    def run(self) -> str:
+        """Makes the release, and returns the words for the maintainer."""
+        fingerprint, owner = self._ask_key("fingerprint"), self._ask_key("owner")
+        commit = self._output("git", "rev-parse", "HEAD")
+        if not (self.root / "Package.resolved").exists():
+            versions.pin(self.root)
+        self._refuse(self._tree_problems() + self._version_problems(versions.resolved(self.root)) + self._shard_problems())
+
+        self._make_packages(commit, owner)
+        # The build takes an hour, in which a person may edit files, and SwiftPM may resolve anew.
+        moved = [] if self._output("git", "rev-parse", "HEAD") == commit else ["the commit has changed during the build; repeat the command"]
+        self._refuse(moved + self._tree_problems() + self._version_problems(versions.built(self.build)))
+        self._stamp.write_text(self._describe_packages(commit, owner))
+
+        with tempfile.TemporaryDirectory() as work:
+            self._fill_dist(commit, Path(work))
+            self._try_dist(fingerprint, Path(work))
+        return f"{self.dist} is the release of commit {commit[:12]}. Publish it, and elsewhere its key's fingerprint: {fingerprint}"
+
+    def _tree_problems(self) -> list[str]:
+        changed = self._output("git", "status", "--porcelain", "--untracked-files=normal").splitlines()
+        names = " ".join(line.split(maxsplit=1)[1] for line in changed[:5])
+        return [f"files are not committed, such as {names}; commit them, or move them away"] if changed else []
+
+    def _version_problems(self, packages: versions.Versions) -> list[str]:
+        found = versions.differences(versions.listed(self.root), versions.of_system() | packages)
+        advice = f"take the versions of {versions.LIST} (for Swift packages: cluster/release/versions.py pin), or list yours (… note)"
+        return [f"{'; '.join(found)}: {advice}"] if found else []
+
+    def _shard_problems(self) -> list[str]:
+        due = self.passes.due()
+        advice = f"run make test-long SHARD='{' '.join(due)}', and commit Tests/Runner/passed.txt"
+        return [f"shards have not passed since the last change of their paths; {advice}"] if due else []
+
+    @property
+    def _stamp(self) -> Path:
+        # `make deb` replaces the folder, and so deletes the stamp.
+        return self.packages / "shipped"
+
+    def _describe_packages(self, commit: str, owner: str) -> str:
+        digests = [f"{hashlib.sha256(file.read_bytes()).hexdigest()} {file.name}" for file in sorted(self.packages.glob("*.deb"))]
+        return "\n".join([commit, owner, *digests])
+
+    def _make_packages(self, commit: str, owner: str) -> None:
+        if self._stamp.exists() and self._stamp.read_text() == self._describe_packages(commit, owner):
+            print("== the packages of this commit are there", flush=True)
+            return
+        name, _, email = owner.removesuffix(">").partition(" <")
+        self._step("building the packages", "make", "--no-print-directory", "deb", DEBFULLNAME=name, DEBEMAIL=email)
+
+    def _fill_dist(self, commit: str, work: Path) -> None:
+        record = work / "VERSIONS.txt"
+        record.write_text(f"commit {commit}\n" + "".join(f"{name} {' '.join(row)}\n" for name, row in versions.listed(self.root).items()))
+        # All of the folder is published, so nothing of an earlier run may stay.
+        shutil.rmtree(self.dist, ignore_errors=True)
+        self._step("signing", "bash", "cluster/debian/dist.sh", RELEASE_KEY=str(self.key), RECORD=str(record), BUILD=str(self.build))
+
+    def _try_dist(self, fingerprint: str, work: Path) -> None:
+        """Checks the folder as its users will."""
+        script = """
+            (cd "$1" && sha256sum --check --quiet SHA256SUMS)
+            sed '1,/^$/d; /^[=-]/d' "$1/apt-key.asc" | base64 --decode >"$HOME/apt-key"
+            gpgv --quiet --keyring "$HOME/apt-key" "$1/InRelease"
+            sh "$1/install.sh" --prefix "$HOME/prefix" --release-key "$2" "$1" >/dev/null
+        """
+        self._step("trying the release", "sh", "-ec", script, "sh", str(self.dist), fingerprint, HOME=str(work), XDG_CONFIG_HOME=str(work))
+
+    def _ask_key(self, question: str) -> str:
+        return self._output("cluster/release/key", question, str(self.key))
+
+    def _output(self, *command: str) -> str:
+        done = subprocess.run(command, cwd=self.root, capture_output=True, text=True)
+        self._refuse([done.stderr.strip()] if done.returncode else [])
+        return done.stdout.rstrip()
+
+    def _step(self, title: str, *command: str, **variables: str) -> None:
+        print(f"== {title}", flush=True)
+        if subprocess.run(command, cwd=self.root, env=self.environment | variables).returncode:
+            raise Refusal(f"{title} has failed; correct the cause, and repeat the command")
+
+    @staticmethod
+    def _refuse(problems: list[str]) -> None:
+        if problems:
+            raise Refusal(*problems)
+
+
+def main() -> int:
+    """Returns 1 if there is no release."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("key", help="the file of cluster/release/key new")
+    key = parser.parse_args().key
+    if not key:
+        parser.error("name your key: make ship KEY=FILE; cluster/release/key new makes one")
+    try:
+        print(Shipment(ROOT, Path(key).expanduser(), Passes(ROOT, paths_by_shard())).run())
+    except Refusal as refusal:
+        print(*(f"ship: {problem}" for problem in refusal.args), sep="\n", file=sys.stderr)
+        return 1
+    except KeyboardInterrupt:
+        print("ship: interrupted; repeat the command to go on", file=sys.stderr)
+        return 130
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

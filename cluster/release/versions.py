@@ -1,0 +1,97 @@
+#!/usr/bin/env python3
+"""Keeps versions.txt, the list of all that a release is built from."""
+
+import argparse
+import json
+import os
+import re
+import subprocess
+from pathlib import Path
+
+LIST = "cluster/release/versions.txt"
+HEADING = "# A release is built from exactly these. `cluster/release/versions.py note` writes this file.\n"
+# The programs contain these. Debian's other libraries are shared, and get the system's fixes.
+STATIC_LIBRARIES = ("libqrcodegen-dev", "librocksdb-dev")
+SYSTEM = ("swift", "debian", *STATIC_LIBRARIES)
+
+# By name: a version, and for a Swift package also its commit and its URL.
+Versions = dict[str, list[str]]
+
+
+def output(*command: str) -> str:
+    """The output of a program; empty if it is missing."""
+    try:
+        return subprocess.run(command, capture_output=True, text=True).stdout
+    except FileNotFoundError:
+        return ""
+
+
+def listed(root: Path) -> Versions:
+    """The committed list."""
+    rows = [line.split() for line in (root / LIST).read_text().splitlines() if not line.startswith("#")]
+    return {row[0]: row[1:] for row in rows if row}
+
+
+def of_system() -> Versions:
+    """The toolchain, the release of Debian, and the static libraries of this machine."""
+    swift = re.search(r"Swift version (\S+)", output(os.environ.get("SWIFT", "swift"), "--version"))
+    found = {name: output("dpkg-query", "--show", "--showformat=${Version}", name) for name in ("base-files", *STATIC_LIBRARIES)}
+    found = {"swift": swift[1] if swift else "", "debian": re.split(r"[.+]", found.pop("base-files"))[0]} | found
+    return {name: [version or "none"] for name, version in found.items()}
+
+
+def row(state: dict[str, str], location: str) -> list[str]:
+    return [state.get("version", "none"), state.get("revision", "none"), location]
+
+
+def resolved(root: Path) -> Versions:
+    """The Swift packages that the next build will take."""
+    pins = json.loads((root / "Package.resolved").read_text())["pins"]
+    return {pin["identity"]: row(pin["state"], pin["location"]) for pin in pins}
+
+
+def built(build: Path) -> Versions:
+    """The Swift packages that a build has taken. An edited one has no version."""
+    packages = json.loads((build / "workspace-state.json").read_text())["object"]["dependencies"]
+    return {each["packageRef"]["identity"]: row(each["state"].get("checkoutState", {}), each["packageRef"]["location"]) for each in packages}
+
+
+def differences(wanted: Versions, found: Versions) -> list[str]:
+    """A line for each name whose version or commit differs. A mirror may have another URL."""
+
+    def words(versions: Versions, name: str) -> str:
+        return " ".join(versions.get(name, ["absent"])[:2])
+
+    names = sorted(wanted.keys() | found.keys())
+    return [f"{name} is {words(found, name)}, and not {words(wanted, name)}" for name in names if words(found, name) != words(wanted, name)]
+
+
+def pin(root: Path) -> None:
+    """Makes SwiftPM take the listed packages, whatever has been published since."""
+    packages = {name: words for name, words in listed(root).items() if name not in SYSTEM}
+    pins = [
+        {"identity": name, "kind": "remoteSourceControl", "location": location, "state": {"revision": revision, "version": version}}
+        for name, (version, revision, location) in packages.items()
+    ]
+    (root / "Package.resolved").write_text(json.dumps({"pins": pins, "version": 2}, indent=2) + "\n")
+
+
+def note(root: Path) -> None:
+    """Lists the versions that this machine and Package.resolved have."""
+    (root / LIST).write_text(HEADING + "".join(f"{name} {' '.join(words)}\n" for name, words in (of_system() | resolved(root)).items()))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("action", choices=["pin", "note"], help="pin: write Package.resolved from the list; note: write the list")
+    root = Path(__file__).resolve().parents[2]
+    if parser.parse_args().action == "pin":
+        pin(root)
+    elif (root / "Package.resolved").exists():
+        note(root)
+    else:
+        parser.error("there is no Package.resolved; build first")
+
+
+if __name__ == "__main__":
+    main()
