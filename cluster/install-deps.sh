@@ -77,7 +77,9 @@ needs long libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-bas
 # The tests fetch commits by SSH, from a server of their own.
 needs long openssh-server
 needs long syslinux syslinux-common mtools fdisk e2fsprogs
-needs deb dpkg-dev
+# These make and sign a release, also in the tests of its scripts.
+needs deb dpkg-dev gpg gpg-agent gpgv
+needs test dpkg-dev gpg gpg-agent gpgv
 needs packages debootstrap systemd systemd-container
 # The libraries of cloud-init, which itself is only unpacked.
 needs packages python3-configobj python3-jinja2 python3-jsonpatch python3-requests python3-serial python3-yaml
