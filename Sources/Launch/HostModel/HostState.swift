@@ -40,9 +40,13 @@ package struct HostState: Sendable {
     /// The hosts that no route may have. The page's name is kept free also for a gateway that comes later.
     package var pageHosts: [String] { (domain.pageHost.map { [$0] } ?? []) + pageAddresses }
 
-    /// Returns the number of addresses that an organisation's assemblies claim.
+    /// Returns the number of addresses that count against an organisation's quota. Those of its previews do not.
     package func routeCount(of organisation: String) -> Int {
-        claims.values.reduce(0) { $0 + ($1.organisation == organisation ? $1.addresses.count : 0) }
+        var count = 0
+        for (name, claim) in claims where claim.organisation == organisation && TrialID(ofAssembly: name) == nil {
+            count += claim.addresses.count
+        }
+        return count
     }
 
     /// Returns the revision that last wrote a key; 0 if it is absent.

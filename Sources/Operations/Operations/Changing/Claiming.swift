@@ -45,7 +45,8 @@ extension LaunchStore {
         var claim = Claim(compares: [.modRevision(.key(key), .equal, read.hosts.revision(of: key))])
         if all != stored { claim.operations = [.put(key, all.json)] }
         let wanted = RouteClaim(organisation: organisation, addresses: all.addresses.filter { !held.contains($0) })
-        if let quota = read.rules[organisation]?.value.quota {
+        // Previews have limits of their own, so that a branch cannot take the routes that production needs.
+        if previewing == nil, let quota = read.rules[organisation]?.value.quota {
             let others = read.hosts.routeCount(of: organisation) - (stored?.addresses.count ?? 0)
             let counts = [current?.specification, next].map { Set(($0?.routes ?? []).map(\.address)).count }
             let cause = quota.refusal(
