@@ -42,6 +42,7 @@ extension OrganisationsCommand {
             case .containerEngine: "container-engine lets containers run as root, and builds as root on the voters"
             case .metadata: "metadata lets components and builds read their machine's cloud credentials and user data"
             case .privileged: "privileged lets containers take over their node, with its key and all that runs there"
+            case .previewBuilds: "preview-builds lets everybody who can push a branch build as root on the voters"
             default: nil
             }
         }
