@@ -209,7 +209,7 @@ package final class TrialWalls: AgentPart {
                 watching = nil
                 return .atChange
             }
-            if watching == nil { watching = Task { await self.watch() } }
+            if watching == nil { watching = Task { await self.lookAfterMembers() } }
             let listing = try await NetworkTool.nft("list", "set", "inet", table, TrialRules.refusedSet)
             let refused = TrialRules.sources(inListing: String(decoding: listing, as: UTF8.self))
             if !refused.isEmpty { _ = try await blocking { try self.keep(refused: refused) } }
@@ -244,7 +244,7 @@ package final class TrialWalls: AgentPart {
     }
 
     /// Runs while there are members. A slow store or DNS must not delay the look at the packet filter.
-    private func watch() async {
+    private func lookAfterMembers() async {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.watchFilter() }
             group.addTask { await self.followNodes() }
