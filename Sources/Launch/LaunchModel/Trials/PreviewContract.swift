@@ -30,6 +30,13 @@ public enum PreviewContract {
         return label.hasPrefix("preview-") && label.contains("--")
     }
 
+    /// Says how a preview gets into a database that begins with production's data.
+    package static func adviceOnPassword(of database: String, assembly: String) -> String {
+        "\(database) keeps production's password, so a generated one does not open it; give previews that password by "
+            + "megam preview env set VARIABLE --secret --name \(assembly), which shows it to everybody who can push a "
+            + "branch, or change it in the copy as docs/reference/previews.md shows"
+    }
+
     /// Says why a text cannot be the key of a preview; nil if it can.
     public static func complaint(aboutKey key: String) -> String? {
         if key.utf8.count <= PreviewLimits.keyBytes, Names.complaint(about: key) == nil, !key.contains("--") {

@@ -39,7 +39,7 @@ extension LaunchStore {
             for trial in ended { try await cancelDeployments(ofPreview: trial) }
             try await nudgeGitSource(source)
             var overview = try await previews(of: name)
-            overview.warnings = new.warnings(after: old, ending: ended.count, leaving: found.openPreviews)
+            overview.warnings = new.warnings(about: name, after: old, ending: ended.count, leaving: found.openPreviews)
             return overview
         }
     }
@@ -169,13 +169,13 @@ extension PreviewSettings {
     }
 
     /// - Parameter open: the previews that were open before the change.
-    fileprivate func warnings(after old: PreviewSettings, ending ended: Int, leaving open: [PreviewReading.Entry])
-        -> [String]
-    {
+    fileprivate func warnings(
+        about name: String, after old: PreviewSettings, ending ended: Int, leaving open: [PreviewReading.Entry]
+    ) -> [String] {
         var found: [String] = []
         if rules.hasData, !old.rules.hasData {
             found.append("everybody who can push a branch or deploy a preview can now read production's data")
-            found.append("a restored database keeps production's password, which a preview does not get")
+            found.append(PreviewContract.adviceOnPassword(of: "a restored database", assembly: name))
         }
         if ended > 0 {
             found.append(

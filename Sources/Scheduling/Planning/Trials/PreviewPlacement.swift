@@ -7,7 +7,7 @@ package struct PreviewPlacement: Sendable {
     package private(set) var trial: Trial
     /// The copy's ownership with its mark; nil for an update.
     package private(set) var ownership: Ownership?
-    /// Sentences on the data that was asked for, and that the copy lacks.
+    /// Sentences on the data that was asked for: the parts that the copy lacks, or cannot open.
     package private(set) var notes: [String] = []
 
     /// - Parameters:
@@ -34,6 +34,11 @@ package struct PreviewPlacement: Sendable {
             let usable = Self.restorable(original, into: copy)
             data = RestorePlan(of: usable, production, into: copy, offsite: view.offsite?.value)
             notes = data.gaps + Self.notesOnEmptyVolumes(of: copy, seeds: data.seeds)
+            for component in copy.components where component.isPlainDatabase {
+                let first = InstanceID(assembly: copy.name, component: component.name, index: 0)
+                guard data.seeds[first.description] != nil else { continue }
+                notes.append(PreviewContract.adviceOnPassword(of: component.name, assembly: preview.assembly))
+            }
         }
         record.usage = Usage()
         for instance in copy.instances {
