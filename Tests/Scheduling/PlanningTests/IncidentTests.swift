@@ -53,6 +53,27 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         LossForecaster(cluster.store.readAll(), around, engines: ["e"], at: at(time))
     }
 
+    @Test mutating func aGitSourceIsAnIncidentOnceItHasWorkedAndUntilItIsRemoved() {
+        let id = GitSourceID(organisation: "default", assembly: "shop")
+        var source = GitSource(id, url: "git@forge.test:acme/shop.git", order: "o", time: at(0), by: nil)
+        var status = GitStatus()
+        status.fault = GitFault(.denied, "the deploy key is refused")
+        cluster.store.put(id.key, source)
+        cluster.store.put(id.statusKey, status)
+        #expect(symptoms() == [])
+        let commit = GitCommit(id: "c", ref: "refs/heads/main")
+        status.head = GitStatus.Attempt(commit, content: nil, assembly: "shop", deployment: 1)
+        status.fault = GitFault(.unreachable, "no answer")
+        cluster.store.put(id.statusKey, status)
+        #expect(symptoms() == ["git-failed shop slow"])
+        status.forgeFault = GitFault(.denied, "the token is revoked")
+        cluster.store.put(id.statusKey, status)
+        #expect(symptoms() == ["git-failed shop brief"])
+        source.removedAt = at(1)
+        cluster.store.put(id.key, source)
+        #expect(symptoms() == [])
+    }
+
     @Test mutating func aFailedDrillIsAnIncidentUntilAnotherVerdict() throws {
         _ = try launchDatabase { _ in }
         func summary(_ outcome: TrialSummary.Outcome) -> TrialSummary {
