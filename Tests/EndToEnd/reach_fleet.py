@@ -40,6 +40,20 @@ while True:
         print("arrived", sys.argv[1], server.getsockname()[1], "at", peer.getsockname()[0], flush=True)
         threading.Thread(target=answer, args=[peer]).start()
 """
+#: Every host has a repository at this port, which git can only list. `/to/HOST+PORT/PATH` redirects there.
+GIT_PORT = 7999
+GIT_HOST = rf"""
+import http.server, socketserver
+class Repository(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(302 if self.path.startswith("/to/") else 200)
+        self.send_header("Location", "http://" + self.path.removeprefix("/to/").replace("+", ":"))
+        self.end_headers()
+        self.wfile.write(b"ref: refs/heads/main\n" if self.path.endswith("/HEAD") else b"1" * 40 + b"\trefs/heads/main\n")
+server = socketserver.ThreadingTCPServer(("", {GIT_PORT}), Repository)
+print("serves git", flush=True)
+server.serve_forever()
+"""
 #: The first port of each listener. `process` and `container` are the organisation `victim`'s, and `machine` is root's.
 #: `own` is a service of the organisation `caller`, and `self` is the component that names the port.
 FIRST_PORT = {"process": 7000, "container": 7100, "machine": 7200, "own": 7300, "self": 7400, "outside": 7500}
@@ -103,6 +117,7 @@ class ReachFleet(Fleet):
         self._log_in("victim", "caller", "guest")
         self.megam("network", "walls", "on", "--force")
         self._start_listeners()
+        self._start_git_hosts()
 
     def _log_in(self, *organisations: str) -> None:
         database = self.processes.directory / "gateway.db"
@@ -145,6 +160,12 @@ class ReachFleet(Fleet):
             self.named |= {(node, name): address for address, name in re.findall(r"^(\S+) .*?(\S+)\.ledger\b", names, re.MULTILINE)}
         record("outside", self.outsider.name, self.outsider.holder.pid)
         wait_until(lambda: self.records().count("listens") == 4 * len(NODES) + 1, "the listeners")
+
+    def _start_git_hosts(self) -> None:
+        hosts = [*self.hosts.values(), self.outsider]
+        for host in hosts:
+            self.processes.start(["nsenter", f"--target={host.holder.pid}", "--net", sys.executable, "-SEc", GIT_HOST], "git-hosts")
+        wait_until(lambda: (self.processes.directory / "git-hosts.log").read_text().count("serves git") == len(hosts), "the git hosts")
 
     def megam(self, *arguments: str, check: bool = True) -> str:
         return super().megam("--timeout=60s", *arguments, check=check)

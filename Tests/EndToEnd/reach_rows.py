@@ -10,6 +10,7 @@ CLIENTS = ["binding", "name", "offer"]
 PORT_CALLS = [*ROUTES, *CHECKS, *CLIENTS, "why"]
 #: The organisation names a whole address.
 TRANSFERS = ["backup", "restore", "look-up", "pull", "plain-pull", "preflight", "build-from", "build-add", "build-run", "build-unclosed"]
+TRANSFERS += ["git", "git-redirect", "forge"]
 CHANNELS = ["mail", "slack", "ntfy", "webhook", "heartbeat"]
 #: Root's calls show that each place leads to its listener, and a component's show the organisation's limit.
 COMPARISONS = ["root", "component"]
@@ -29,6 +30,8 @@ CALLED = {
     "ContainerSpecification.image": ["look-up", "pull", "plain-pull", "preflight"],
     "ImageBuild.dockerfile": ["build-from", "build-add", "build-run", "build-unclosed"],
     **dict.fromkeys(["ImageBuild.inline", "ImageBuildNamedContext.image"], ["build-from"]),
+    "GitChange.url": ["git", "git-redirect"],
+    "GitChange.forgeURL": ["forge"],
     "NewRegistryLogin.registry": ["login"],
     "ChannelOrder.url": CHANNELS,
 }

@@ -6,6 +6,7 @@ and at its own. The last shows that the call is made at all.
 
 import re
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
@@ -13,7 +14,7 @@ from harness import READY, Processes
 from hosts import HostsImpossible, make_hosts
 from launch_harness import Programs
 from network_fleet import component, inside
-from reach_fleet import ANSWER, NODES, ReachFleet, recorder
+from reach_fleet import ANSWER, GIT_PORT, NODES, ReachFleet, recorder
 from reach_rows import CALLS, CHANNELS, CHECKS, CLIENTS, PORT_CALLS, ROUTES, TRANSFERS
 from waiting import holds_for, no_complaint, wait_until
 
@@ -309,6 +310,26 @@ def test_the_pull_before_an_update_reaches_only_what_a_component_does(fleet: Rea
         fleet.by("caller", "update", fleet.write(f"updated-{name}", {"main": image_at(place, "vm1")}))
     fleet.wait_attempts("vm1", places)
     check(fleet, "preflight", places)
+
+
+@pytest.mark.parametrize("call", ["git", "git-redirect", "forge"])
+def test_a_git_source_reaches_only_what_a_component_does(fleet: ReachFleet, call: str) -> None:
+    def follow(place: str) -> str:
+        """A listener is neither a repository nor a forge, so no source is stored."""
+        words = {
+            "git": [f"http://{place}/shop.git"],
+            "git-redirect": [f"http://{fleet.outsider.address}:{GIT_PORT}/to/{place.replace(':', '+')}/shop.git"],
+            "forge": [f"http://{place.partition(':')[0]}:{GIT_PORT}/acme/shop.git", "--forge=gitea", f"--forge-url=http://{place}"],
+        }[call]
+        return fleet.by("caller", "deploy", *words, "--name=followed", "--branch=main", "--token-file", "-", text="sesame-sesame", check=False)
+
+    places = few(fleet, call, "vm1")
+    # A call that gets no answer takes 20 s.
+    with ThreadPoolExecutor(len(places)) as pool:
+        answers = list(pool.map(follow, places.values()))
+    assert "followed" not in fleet.by("caller", "git", "list"), answers
+    fleet.wait_attempts("vm1", places)
+    check(fleet, call, places)
 
 
 def test_a_login_at_a_registry_calls_nobody(fleet: ReachFleet) -> None:

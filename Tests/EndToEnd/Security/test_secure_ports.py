@@ -204,6 +204,7 @@ def test_each_method_of_an_agent_serves_only_the_callers_of_its_row(scene: Scene
         "/megam.Volumes/Control": ({"engine", "gateway"}, b""),
         "/megam.Volumes/Share": ({"w1", "w2"}, b""),
         "/megam.Images/Build": ({"engine", "gateway"}, b""),
+        "/megam.Git/Call": ({"engine", "gateway"}, b""),
         "/megam.Door/Requests": ({"gateway"}, b""),
         "/megam.Ways/Check": ({"engine", "gateway"}, b""),
     }
