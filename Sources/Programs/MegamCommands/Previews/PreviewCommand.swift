@@ -62,7 +62,7 @@ struct PreviewCommand: ParsableCommand {
 
         func run(in session: Session) async throws {
             let assembly = try name ?? ProjectFolder.assemblyName(in: folder, environment: session.environment)
-            let archive = try packFolder()
+            let archive = try packFolder(in: session)
             let stored = try await session.cluster.deployPreview(key, of: assembly, archive: archive, entry: file)
             session.warn(stored.warnings ?? [])
             if detach {
@@ -76,9 +76,16 @@ struct PreviewCommand: ParsableCommand {
             for address in ended.addresses ?? [] { session.progress(printable(address)) }
         }
 
-        private func packFolder() throws -> [UInt8] {
+        private func packFolder(in session: Session) throws -> [UInt8] {
             let limits = BundleLimits(bytes: SourceFile.maximumBytes, entries: BundleLimits.standard.entries)
-            let archive = try PackedBundle(path: folder, limits: limits).tar()
+            let bundle = try PackedBundle(path: folder, limits: limits)
+            for entry in try bundle.entries() {
+                guard case .file(let packed) = entry, packed.path == ".env" else { continue }
+                session.warn([
+                    "the preview gets the folder's .env; if that has production's values, list it in .megamignore"
+                ])
+            }
+            let archive = try bundle.tar()
             let size = Int(try archive.status().st_size)
             guard size <= SourceFile.maximumBytes else {
                 throw CommandFailure(
