@@ -82,10 +82,14 @@ def test_a_preview_gets_the_internet_only_when_allowed_and_never_production(scen
     assert scene.shell(preview(scene, "shop", folder), f"echo asked; {calls(places)}").split() == ["asked"]
 
 
-def test_a_file_cannot_give_its_preview_the_internet(scene: PreviewScene, places: dict[str, str]) -> None:
+def test_a_file_cannot_give_its_preview_the_internet(scene: PreviewScene) -> None:
     deploy(scene, "bold", scene.write_folder(scene.compose("bold")))
-    web = preview(scene, "bold", scene.write_folder(scene.compose("bold", environment={"MEGAM_PREVIEW_INTERNET": "1"})))
-    assert scene.shell(web, f"echo asked; {calls(places)}").split() == ["asked"]
+    folder = scene.write_folder(scene.compose("bold", environment={"MEGAM_PREVIEW_INTERNET": "1"}))
+    answer = scene.ask_megam("preview", "deploy", "1", folder, "--name", "bold", expect=None)
+    assert answer.code != 0 and "MEGAM_PREVIEW_INTERNET is set by the agent" in answer.text, answer.text
+    assert scene.copies() == []
+    # A deployment that has failed leaves its preview open.
+    scene.ask_megam("preview", "remove", "1", "--name", "bold")
 
 
 def test_the_nodes_reach_a_previews_port_and_a_stranger_does_not(scene: PreviewScene) -> None:

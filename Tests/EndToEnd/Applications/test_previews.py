@@ -147,7 +147,8 @@ def test_data_and_a_public_address_need_a_word_and_end_when_it_is_withdrawn(scen
     empty = preview(scene, "books", "1")["copy"]
     assert scene.shell(f"{empty}.web", "ls /data").split() == []
 
-    assert "production's data" in scene.ask_megam("preview", "set", "books", "--data", "--public").text
+    warnings = scene.ask_megam("preview", "set", "books", "--data", "--public").text
+    assert "production's data" in warnings and "megam preview env set VARIABLE --secret --name books" in warnings
     # The old copy may still hold the host.
     filled = preview(scene, "books", "1")
     assert scene.copies() == [filled["copy"]] != [empty]
