@@ -89,8 +89,8 @@ extension GitRounds {
     private mutating func send(_ status: CommitStatus, to forge: ForgeAPI) async throws -> Bool {
         let answer = try await call(forge.post(status))
         if answer.status == 422 { return false }
-        // GitLab refuses a state that the commit has already.
-        if answer.status == 400, forge.isGitLab { return true }
+        // GitLab refuses "running" while the commit has that state. It takes a final state any number of times.
+        if answer.status == 400, forge.isGitLab, status.state == .pending { return true }
         // After a force push, GitLab and Gitea may not find the commit. GitHub says 404 for a missing right.
         if answer.status == 404, forge.forge.kind != .github {
             try forge.requireRepository(in: try await call(forge.readRepository()))
