@@ -20,7 +20,8 @@ extension Excerpt {
     /// placeholder. Without such a context it calls nobody.
     ///
     /// - Parameter login: it is used only for URLs on the host of `origin`.
-    /// - Throws: ``SourceError``, also for a `GitFault`.
+    /// - Throws: ``SourceError``, also for a `GitFault`. With an `origin`, the fault `busy` is thrown as it is, because a
+    ///   commit with a ``SourceError`` is not tried again.
     package func fetchingRepositories(
         for organisation: String, origin: GitURL?, login: GitLogin?, in client: EtcdClient
     )
@@ -40,6 +41,8 @@ extension Excerpt {
                 let packed: [PackedBundle] = try await ReadingThreads.run { try Self.pack(group, from: commit.files) }
                 _ = try await BundleUpload(client).send(packed)
                 for (wanted, files) in zip(group, packed) { excerpt.bundles[wanted.key] = files.bundle }
+            } catch let fault as GitFault where fault.kind == .busy && origin != nil {
+                throw fault
             } catch let error where error is GitFault || error is BundleError {
                 throw SourceError(file: fileName, field: "build", "the build context \(context.url): \(error)")
             }
