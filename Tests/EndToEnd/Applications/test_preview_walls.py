@@ -97,10 +97,10 @@ def test_the_nodes_reach_a_previews_port_and_a_stranger_does_not(scene: PreviewS
     deploy(scene, "served", folder)
     copy = preview(scene, "served", folder).removesuffix(".web")
     (instance,) = scene.ask_megam("show", copy, "--json").json["instances"]
-    (node,) = (host for host in scene.nodes if host.name == instance["node"])
-    url = f"http://{node.address}:{min(instance['report']['ports'].values())}/"
+    hosts = {host.name: host for host in (scene.first, *scene.nodes)}
+    url = f"http://{hosts[instance['node']].address}:{min(instance['report']['ports'].values())}/"
     call = ("curl", "--noproxy", "*", "-sm", "10", url)
-    for host in scene.nodes:
+    for host in hosts.values():
         wait_until(lambda: "served" in inside(host, *call, check=False), f"the preview's page on {host.name}")  # noqa: B023
     assert inside(scene.outsider, *call, check=False) == ""
 
