@@ -115,8 +115,8 @@ def test_a_preview_has_its_own_values_and_none_of_production(scene: PreviewScene
     copy = preview(scene, "vault", "1")["copy"]
     own = variables(scene, copy)
     assert own["API_KEY"] == "unset" and len(own["PASSWORD"]) == len(own["TOKEN"]) == 32
-    stored = "".join(scene.control("get", "--prefix", f"{start}/{copy}/") for start in ("/megam/assemblies", "/megam/secrets", "/app"))
-    assert copy in stored
+    stored = "".join(scene.control("get", "--prefix", "--unseal", f"{start}/{copy}/") for start in ("/megam/assemblies", "/megam/secrets", "/app"))
+    assert own["TOKEN"] in stored
     for secret in (STORED, SETTING, live["PASSWORD"]):
         assert secret not in json.dumps(own) + stored + scene.log(copy, 1)
 
