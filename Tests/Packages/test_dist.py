@@ -143,6 +143,14 @@ def test_the_folder_gives_a_bare_debian_13_a_cluster_and_a_changed_package_is_re
     acme = ["--agree", "--acme", internet.acme.url, "--acme-trust", str(internet.acme.own.ca)]
     create = ["clusters", "create", "shop", "--ssh", "root@one", "--domain", "example.test", *acme]
     assert "is not the file that was signed" in laptop.megam(*create, "--packages", str(changed), code=1).stderr
+    # After an installation by sudo, the user has no pin.
+    (laptop.folder / ".config/megam/release-key").unlink()
+    foreign = shutil.copytree(dist, site / "foreign", copy_function=os.symlink, ignore=shutil.ignore_patterns("SHA256SUMS.sig", "release-key.pem"))
+    other = laptop.folder / "other.key"
+    subprocess.run([KEY, "new", other, "A stranger <stranger@example.test>"], check=True)
+    (foreign / "release-key.pem").write_bytes(subprocess.check_output([KEY, "public", other]))
+    subprocess.run([KEY, "sign-sums", other, foreign], check=True)
+    assert f"{fingerprint} is expected" in laptop.megam(*create, "--packages", str(foreign), code=1).stderr
     assert not server.path("/var/lib/megam-server").exists()
     # megam would prefer the packages of `make deb` in the repository's folder.
     assert laptop.type(f"megam {' '.join(create)}", laptop.folder).returncode == 0

@@ -37,10 +37,12 @@ def test_the_first_key_is_pinned_and_only_a_person_replaces_it(
     assert f"{own} is pinned" in computer.install(repository.dist)
     assert "is pinned" not in computer.install(repository.dist)
     assert computer.pin.read_text() == f"{own}\n{repository.dist}\n"
+    note = computer.home / "prefix/share/megam/release-key"
+    assert note.read_text() == f"{own}\n"
 
     assert f"the key {other} has signed" in computer.install(foreign, code=1)
     assert "no signature is checked" in computer.install(foreign, "--allow-untrusted")
-    assert computer.pin.read_text().startswith(own)
+    assert computer.pin.read_text().startswith(own) and not note.exists()
     computer.install(foreign, "--release-key", foreign / "release-key.pem")
     computer.install(repository.dist, code=1)
 

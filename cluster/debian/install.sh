@@ -138,8 +138,10 @@ install_megam() {
     mv "$prefix/bin/.megam.new" "$prefix/bin/megam"
     # megam finds the packages by this note. A URL may hold a password.
     mkdir -p "$prefix/share/megam"
-    rm -f "$prefix/share/megam/packages-place"
+    rm -f "$prefix/share/megam/packages-place" "$prefix/share/megam/release-key"
     (case $place in *://*@*) umask 077 ;; esac && echo "$place" >"$prefix/share/megam/packages-place")
+    # The pin is in one user's home. This note holds the other users of this megam to the key too.
+    [ -z "$signer" ] || echo "$signer" >"$prefix/share/megam/release-key"
     case :$PATH: in *":$prefix/bin:"*) ;; *) echo "Add $prefix/bin to your PATH." ;; esac
     echo "$prefix/bin/megam is installed. megam clusters create uses --packages $place unless you name others, and so does megam upgrade --latest."
 }

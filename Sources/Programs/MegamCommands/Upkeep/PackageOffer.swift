@@ -9,12 +9,17 @@ struct PackageOffer {
     var signed: SignedSums?
 
     /// install.sh notes beside this program from where it has installed it.
-    static var placeOfInstallation: String? {
+    static var placeOfInstallation: String? { noteOfInstallation("packages-place") }
+
+    /// The fingerprint of the key that had signed at that place; nil if install.sh has checked none.
+    static var keyOfInstallation: String? { noteOfInstallation("release-key") }
+
+    private static func noteOfInstallation(_ name: String) -> String? {
         guard let program = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe") else {
             return nil
         }
         let prefix = URL(fileURLWithPath: program).deletingLastPathComponent().deletingLastPathComponent().path
-        let note = try? String(contentsOfFile: prefix + "/share/megam/packages-place", encoding: .utf8)
+        let note = try? String(contentsOfFile: prefix + "/share/megam/" + name, encoding: .utf8)
         return note?.split(whereSeparator: \.isNewline).first.map(String.init)
     }
 

@@ -27,13 +27,16 @@ struct PinnedKey {
     func check(_ offer: PackageOffer?, at given: String, wish: PackageTrust, clusterKey: String?) throws -> String? {
         if wish.allowsUntrusted { return nil }
         let lines = try read()
-        let pinned = lines.first
+        // Under sudo, install.sh has pinned the key for root alone.
+        let installedKey: String? = PackageOffer.keyOfInstallation
+        let pinned: String? = lines.first ?? installedKey
         var trust = PackageTrust(key: wish.key ?? clusterKey, allowsUntrusted: false)
         guard let offer else { return trust.key ?? pinned }
 
         let place = PackageOffer.absolute(given.hasSuffix("/") ? String(given.dropLast()) : given)
         let places = Array(lines.dropFirst())
-        if trust.key == nil, offer.signed != nil || places.contains(place) { trust.key = pinned }
+        let wasSigned = places.contains(place) || (installedKey != nil && place == PackageOffer.placeOfInstallation)
+        if trust.key == nil, offer.signed != nil || wasSigned { trust.key = pinned }
         let found: String?
         do { found = try trust.signer(of: offer.files, signed: offer.signed) } catch {
             throw CommandFailure(.failed, printable("the packages of \(place) are refused: \(error)"))
