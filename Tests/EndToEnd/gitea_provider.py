@@ -41,12 +41,12 @@ ENABLED = false
 class GiteaProvider:
     """For a `with`, as root. Gitea refuses to run as root, so it gets a folder that the user nobody can reach."""
 
-    def __init__(self, address: str, identity: Identity) -> None:
+    def __init__(self, address: str, identity: Identity, more_settings: str = "") -> None:
         assert PROGRAM.exists(), "no Gitea; run: bash cluster/install-deps.sh long"
         self.processes = Processes(tempfile.mkdtemp(prefix="gulp-gitea-"))
         folder, (port,) = self.processes.directory, free_ports(1)
         self.url = f"https://{address}:{port}"
-        (folder / "app.ini").write_text(SETTINGS.format(folder=folder, address=address, port=port, url=self.url))
+        (folder / "app.ini").write_text(SETTINGS.format(folder=folder, address=address, port=port, url=self.url) + more_settings)
         shutil.copy(identity.cert, folder / "server.crt")
         shutil.copy(identity.key, folder / "server.key")
         for name in ("", "app.ini", "server.crt", "server.key"):

@@ -37,8 +37,11 @@ class Fleet:
         """Gives each node a container engine without images. Call it before `start`."""
         require_containers()
         for host in self.nodes:
-            own = SimpleNamespace(directory=host.directory, start=self.processes.start)
-            self.engines[host.name] = ContainerEngine(own, host_pid=host.holder.pid).start()
+            self.start_container_engine(host)
+
+    def start_container_engine(self, host: Host) -> None:
+        own = SimpleNamespace(directory=host.directory, start=self.processes.start)
+        self.engines[host.name] = ContainerEngine(own, host_pid=host.holder.pid).start()
 
     def start(self, is_secure: bool = False) -> None:
         """In a secure cluster the first host is the only voter, and the others are workers."""
@@ -49,7 +52,7 @@ class Fleet:
         self.start_client("megamd", *self.client(self.programs.megamd))
         for host in self.nodes:
             self.start_agent(host)
-        wait_until(lambda: self.megam("nodes", check=False).count(" up ") == len(self.nodes) + 1, "the nodes")
+        wait_until(lambda: self.megam_output("nodes", check=False).count(" up ") == len(self.nodes) + 1, "the nodes")
 
     def end(self) -> None:
         for agent in self.agents.values():
@@ -108,12 +111,16 @@ class Fleet:
         assert done.returncode == 0 or not check, done.stdout + done.stderr
         return done.stdout + done.stderr
 
+    def megam_output(self, *arguments: str, check: bool = True) -> str:
+        """The fleet's own steps call this, so that a scene may give `megam` another form."""
+        return self.megam(*arguments, check=check)
+
     def write(self, name: str, components: dict[str, Any], **fields: Any) -> str:
         (self.first.directory / f"{name}.yaml").write_text(json.dumps({"name": name, "names": True, "components": components, **fields}))
         return f"{name}.yaml"
 
     def launch(self, name: str, components: dict[str, Any], *flags: str, **fields: Any) -> None:
-        self.megam("launch", self.write(name, components, **fields), "--wait", *flags)
+        self.megam_output("launch", self.write(name, components, **fields), "--wait", *flags)
 
     def enter(self, instance: str) -> list[str]:
         """The start of a command that sees the files and the network of a process."""

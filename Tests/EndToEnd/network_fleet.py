@@ -82,12 +82,12 @@ class NetworkFleet(Fleet):
         self.places = {name: f"{self.server.address}:{port}" for name, port in self.ports.items()}
 
     def network(self) -> dict[str, Any]:
-        return json.loads(self.megam("network", "--json"))
+        return json.loads(self.megam_output("network", "--json"))
 
     def reached(self, caller: str, places: dict[str, str], verb: str = "exec") -> set[str]:
         """Returns the names of the places whose page a component gets. Those that it cannot reach have five seconds."""
         calls = [f"busybox timeout 5 busybox wget -Y off -qO- {place} 2>&1 | sed 's/^/{name} /' &" for name, place in places.items()]
-        said = self.megam(verb, "-n", caller, "--", "sh", "-c", " ".join(calls) + " wait")
+        said = self.megam_output(verb, "-n", caller, "--", "sh", "-c", " ".join(calls) + " wait")
         return {name for name in places if f"\n{name} {MARKER}" in f"\n{said}"}
 
     def reached_by_each(self, assembly: str, places: dict[str, str]) -> dict[str, set[str]]:
