@@ -38,8 +38,16 @@ extension GitPlanner {
         return closed.compactMap { preview(of: $0) }.filter { $0.isLive }.map { $0.key }
     }
 
-    /// Begins each comment, so that a new leader finds one whose id was not stored.
-    var commentMarker: String { "<!-- megam preview \(source.organisation)/\(source.assembly) -->" }
+    /// Begins a request's comment, so that a new leader finds one whose id was not stored.
+    ///
+    /// Nobody can guess it. Otherwise a stranger could post it first, and later edit the addresses in that comment.
+    func commentMarker(of number: Int) -> String {
+        let secret: [UInt8] = Array((facts.login.hookSecret ?? "").utf8)
+        // An HMAC by the secret itself would be the signature of a webhook's body.
+        let proof: String = Digest.hmacSHA256(of: Array("\(number)".utf8), key: Array("comment ".utf8) + secret)
+            .hexadecimal
+        return "<!-- megam preview \(source.organisation)/\(source.assembly) \(proof.prefix(16)) -->"
+    }
 
     mutating func note(_ listing: PullListing) {
         let forks = listing.open.filter { $0.isFork }.count
@@ -153,7 +161,8 @@ extension GitPlanner {
         } else {
             return nil
         }
-        let text: String = (["\(commentMarker)\n**\(source.assembly)**"] + lines).joined(separator: "\n\n")
+        let heading = "\(commentMarker(of: pull.number))\n**\(source.assembly)**"
+        let text: String = ([heading] + lines).joined(separator: "\n\n")
         return PullComment(pull: pull, text: text, isLast: pull.isClosed == true && isGone)
     }
 

@@ -49,7 +49,7 @@ extension GitRounds {
         guard let forge = plan.forge, faults[.comments] == nil else { return }
         do {
             for comment in comments {
-                let id = try await send(comment, marker: plan.commentMarker, to: forge)
+                let id = try await send(comment, marker: plan.commentMarker(of: comment.pull.number), to: forge)
                 plan.noteSent(comment, id: id)
             }
         } catch let fault as GitFault {
@@ -127,6 +127,7 @@ extension GitRounds {
             ids += comments.filter { $0.body?.hasPrefix(marker) == true }.map { $0.id }
             if !forge.pagesComments || comments.count < ForgeAPI.commentsPerPage { break }
         }
-        return ids.max()
+        // A later one may be somebody's copy of ours.
+        return ids.min()
     }
 }

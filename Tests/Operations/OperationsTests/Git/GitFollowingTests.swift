@@ -186,7 +186,7 @@ private func previewing() async throws -> FollowedSource {
     @Test func theCommentHasTheAddressAndNoPasswordAndIsPostedAgainAfterItsDeletion() async throws {
         var source = try await previewing()
         let text = try #require(source.world.forge.texts(on: 1).first)
-        #expect(text.hasPrefix("<!-- megam preview red/shop -->"))
+        #expect(text.hasPrefix("<!-- megam preview red/shop "))
         #expect(text.contains("https://preview-1--shop.test"))
         #expect(!text.contains("the-password"))
         source.world.forge.comments[1] = []
@@ -195,6 +195,18 @@ private func previewing() async throws -> FollowedSource {
         try await source.run()
         let mentions: [Bool] = source.world.forge.texts(on: 1).map { $0.contains(next) }
         #expect(mentions == [true])
+    }
+
+    @Test func aStrangersCopyOfAnotherRequestsCommentIsNotTakenOver() async throws {
+        var source = try await previewing()
+        let copied = try #require(source.world.forge.texts(on: 1).first)
+        source.world.forge.comments[2] = [SimulatedForge.Remark(id: 1_000, body: copied)]
+        let head = source.world.commit("second")
+        source.world.forge.pulls[2] = SimulatedForge.Pull(head: head)
+        try await source.run()
+        let texts: [String] = source.world.forge.texts(on: 2)
+        #expect(texts.count == 2)
+        #expect(texts.first == copied)
     }
 
     @Test(arguments: [401, 404, 429, 500]) func aFailingForgeEndsNoPreview(status: Int) async throws {
