@@ -154,7 +154,7 @@ bench-docker: deps-oracle optimised
 	$(PYTHON) bench/beside_docker.py
 
 # `make bench-NAME` runs bench/NAME.py, whose first lines say what it measures.
-SCRIPTED = $(addprefix bench-,analytics catch-up door fleet gateway h2load launches pains policies proxies)
+SCRIPTED = $(addprefix bench-,analytics catch-up door fleet gateway h2load launches pains policies proxies pushes)
 .PHONY: $(SCRIPTED)
 bench-door: deps-long
 $(SCRIPTED): bench-%: deps-bench optimised
@@ -172,7 +172,7 @@ lint: deps-test
 	.venv/bin/ruff check --quiet
 	.venv/bin/mypy
 	.venv/bin/mypy cluster/catalogue Tests/Catalogue
-	MYPYPATH=Tests/Packages .venv/bin/mypy $(addprefix Tests/Packages/,entry_scene.py test_entry.py test_restores.py emulated_server.py test_real_kernel.py test_firewalled_server.py)
+	MYPYPATH=Tests/Packages .venv/bin/mypy $(addprefix Tests/Packages/,entry_scene.py test_entry.py test_restores.py emulated_server.py test_real_kernel.py test_firewalled_server.py test_git_journey.py)
 	MYPYPATH=Tests/Oracle:Tests/EndToEnd:Tests/Packages .venv/bin/mypy Tests/Oracle
 	grep -rIlE --exclude='*.py' '^#!.*[/ ](ba)?sh( -[a-z]+)?$$|^# shellcheck shell=' .ci bench chaos cluster Sources Tests | xargs shellcheck --external-sources --severity=warning
 	tsc --project $(PAGE)/Lint

@@ -53,7 +53,7 @@ class PreviewScene(GitUser, DrillScene):  # type: ignore[misc]
     def __init__(self, hosts: list[Host], programs: Programs, processes: Processes) -> None:
         super().__init__(hosts, programs, processes)
         self.cleanup, self.forge_host = contextlib.ExitStack(), self.outsider
-        self.builder, self.gateway = builder_archive(), VotersGateway(self)
+        self.builder = builder_archive()
 
     def labels(self, host: Host) -> str:
         return super().labels(host) + (",door=true" if host is self.first else "")
@@ -75,6 +75,7 @@ class PreviewScene(GitUser, DrillScene):  # type: ignore[misc]
         for permission in ("container-engine", "preview-builds"):
             self.ask_megam("organisations", "grant", "default", permission)
         self.ask_megam("domain", "set", DOMAIN)
+        self.gateway = VotersGateway(self)
         self.cleanup.enter_context(forwarding(self.gateway.port, self.first))
         self.gateway.start().wait_parts(store="ok")
         self.admin = self.gateway.client()

@@ -8,6 +8,7 @@ from parts import ROOT
 CREATION = "Clouds/ClusterBuilding Clouds/ClusterPlanning Clouds/MachineBoot Programs/MegamCommands/Clusters"
 PACKAGING = "/cluster/debian /cluster/*.service /cluster/gulp-join /cluster/gulpd-prepare /cluster/gulpd-upgrade Clouds/MachineBoot/Files/setup.sh"
 DATABASE = "/cluster/catalogue /docs/guides/postgres.md Scheduling/Planning Node/AgentParts"
+GIT = "Launch/LaunchModel/Git Node/AgentParts/Git Operations/Operations/Git Operations/AssemblySources/Commits Operations/Caretaker/Following"
 # A path is below Sources, unless it begins with a slash. A star is git's: it also matches slashes.
 SUBJECTS = {
     "shipped": "/Sources /Package.swift /cluster /Tests/Packages /Tests/Counts",
@@ -53,6 +54,10 @@ SUBJECTS = {
               " Operations/Notifier",
     "kernel": "Node/AgentParts/Firewall Node/Containers Clouds/MachineBoot/Files/setup.sh /cluster/*.service /Tests/Packages/vm-image.sh",
     "rehearsals": "Operations/Deployments Operations/Caretaker Launch/LaunchModel/Trials Scheduling/Planning /cluster/catalogue/postgres",
+    "pushes": f"{GIT} Operations/Deployments Operations/Caretaker/Deploying Programs/MegamCommands/Git Platform/Page/Files/git"
+              " Platform/LaunchRoutes /docs/guides/git.md",
+    "previews": f"{GIT} Operations/Deployments Operations/Caretaker/Deploying Operations/Caretaker/Trying Launch/LaunchModel/Trials"
+                " Scheduling/Planning/Trials Node/AgentParts/TrialWalls Node/AgentParts/BuildKit Node/AgentParts/ImageBuilds",
     "dist": f"{CREATION} {PACKAGING} Clouds/CloudOperations/Upkeep Programs/MegamCommands/Upkeep /cluster/release",
 }
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
