@@ -130,7 +130,7 @@ def running_git_site(server: Server, programs: Programs, processes: Processes) -
 
     give_to_user(processes.directory)
     with contextlib.ExitStack() as cleanup:
-        # The first test may be root's, and an agent of root would change this machine's packet filter.
+        # The first test may be root's, and the later ones could not stop or read its programs.
         with ordinary_user() if can_reach(programs.gulpd) else contextlib.nullcontext():
             site = cleanup.enter_context(running_site(server, programs, processes, prepare, agents=1, lease=30, engine_lease=LEASE_SECONDS))
             scene = GitSite(cleanup.enter_context(Platform(site)), cleanup)
