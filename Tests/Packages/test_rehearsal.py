@@ -40,7 +40,9 @@ def customers(request):
         rows = sql.fetchone()[0]
         sql.execute("SELECT name FROM django_migrations ORDER BY id")
         applied = [name for name, in sql.fetchall()]
-        columns = [column.name for column in connection.introspection.get_table_description(sql, "shop_customer")]
+        # Django's get_table_description asks twice, and fails if a migration adds a column in between.
+        sql.execute("SELECT * FROM shop_customer LIMIT 0")
+        columns = [column.name for column in sql.description]
     return JsonResponse({"release": os.path.basename(os.environ["PYTHONPATH"]), "rows": rows, "columns": columns, "migrations": applied})
 
 urlpatterns = [path("", customers)]
