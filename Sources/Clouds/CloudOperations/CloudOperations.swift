@@ -36,7 +36,7 @@ package protocol CloudList: Sendable {
     func removeCloud(_ name: String, skipsCloud: Bool) async throws -> CloudSummary
 }
 
-/// The limits of clouds and pools. docs/operate/pools.md states them.
+/// The limits of clouds and pools. docs/reference/commands.md states them.
 package enum CloudLimits {
     package static let clouds = 32
     package static let pools = 64
