@@ -164,8 +164,8 @@ SHARDS = {
     "status": Shard([tools("system"), BUILD], [end_to_end("status", workers=1)], minutes=30),
     "kernel": Shard(READY_FOR_LONG, [packages("kernel")], minutes=70, is_manual=True),
     "rehearsals": Shard(READY_FOR_LONG, [end_to_end("rehearsals", workers=1), packages("rehearsals")], minutes=45),
+    "dist": Shard(READY_FOR_LONG, [packages("dist")], minutes=20),
     "pushes": Shard(READY_FOR_LONG, [end_to_end("pushes", workers=2), packages("pushes")], minutes=30),
     # The builder's image needs debootstrap.
     "previews": Shard([tools("packages"), *READY_FOR_LONG], [end_to_end("previews", workers=2)], minutes=30),
-    "dist": Shard(READY_FOR_LONG, [packages("dist")], minutes=20),
 }

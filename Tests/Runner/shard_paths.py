@@ -54,11 +54,11 @@ SUBJECTS = {
               " Operations/Notifier",
     "kernel": "Node/AgentParts/Firewall Node/Containers Clouds/MachineBoot/Files/setup.sh /cluster/*.service /Tests/Packages/vm-image.sh",
     "rehearsals": "Operations/Deployments Operations/Caretaker Launch/LaunchModel/Trials Scheduling/Planning /cluster/catalogue/postgres",
+    "dist": f"{CREATION} {PACKAGING} Clouds/CloudOperations/Upkeep Programs/MegamCommands/Upkeep /cluster/release",
     "pushes": f"{GIT} Operations/Deployments Operations/Caretaker/Deploying Programs/MegamCommands/Git Platform/Page/Files/git"
               " Platform/LaunchRoutes /docs/guides/git.md",
     "previews": f"{GIT} Operations/Deployments Operations/Caretaker/Deploying Operations/Caretaker/Trying Launch/LaunchModel/Trials"
                 " Scheduling/Planning/Trials Node/AgentParts/TrialWalls Node/AgentParts/BuildKit Node/AgentParts/ImageBuilds",
-    "dist": f"{CREATION} {PACKAGING} Clouds/CloudOperations/Upkeep Programs/MegamCommands/Upkeep /cluster/release",
 }
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
 

@@ -1,6 +1,5 @@
 """An agent fetches a commit with all that belongs to it, within limits, and without giving its login away."""
 
-import contextlib
 import json
 import socket
 from collections.abc import Iterator
@@ -11,6 +10,7 @@ from git_forge import Forge, Repository, SSHServer
 from git_scene import GitSite, app, project, running_git_site
 from harness import Processes, Server
 from launch_harness import Programs
+from live_folder import contents_in
 from waiting import LIMIT_SECONDS, wait_until
 
 pytestmark = [pytest.mark.long("pushes"), pytest.mark.gulpd_only("etcd has no agent")]
@@ -174,11 +174,7 @@ def test_a_redirect_carries_no_token(scene: GitSite, forge: Forge) -> None:
 
 
 def command_lines() -> list[bytes]:
-    found = []
-    for path in Path("/proc").glob("[0-9]*/cmdline"):
-        with contextlib.suppress(OSError):
-            found.append(path.read_bytes())
-    return found
+    return list(contents_in(Path("/proc"), "[0-9]*/cmdline").values())
 
 
 def test_the_token_is_in_no_command_line(scene: GitSite, forge: Forge, shop: Repository) -> None:
