@@ -15,15 +15,18 @@ extension BuildQueue {
         await ask(order, awaiting: "the build's end") { $0.imageId != nil || $0.failure != nil }
     }
 
-    /// Returns the first answer that meets a condition. After a minute it fails the test, and returns the last one.
+    /// Returns the first answer that meets a condition. After 12,000 others it fails the test, and returns the last one.
+    ///
+    /// It counts answers and not time, because the tests that compute beside it can hold all threads for minutes.
     fileprivate func ask(_ order: BuildOrder, awaiting goal: String, until isMet: @Sendable (BuildOrder.Answer) -> Bool)
         async -> BuildOrder.Answer
     {
-        let deadline = ContinuousClock.now + Duration.seconds(60)
+        var answersLeft = 12_000
         while true {
             let latest = await answer(order)
             if isMet(latest) { return latest }
-            guard ContinuousClock.now < deadline else {
+            answersLeft -= 1
+            guard answersLeft > 0 else {
                 Issue.record("waited in vain for \(goal); the last answer was \(latest)")
                 return latest
             }
