@@ -102,6 +102,10 @@ class ForgeAPI:
             return 200, {"id": project.id, "default_branch": "main"}
         if found := re.fullmatch("POST /statuses/([0-9a-f]{40})", call):
             return 201, self._add_status(request, project, found[1])
+        if self.kind == "gitea" and (found := re.fullmatch("GET /git/commits/([0-9a-f]{40})", call)):
+            if not project.repository.find(found[1]):
+                raise Refusal(404, "Not Found", is_fair=True)
+            return 200, {"sha": found[1]}
         if call == f"GET {pulls}":
             return 200, self._list_pulls(request, project)
         if found := re.fullmatch(rf"GET {pulls}/(\d+)", call):

@@ -92,7 +92,7 @@ extension LaunchStore {
                 draft.login.privateKey = key.privateKey
                 draft.login.publicKey = key.publicKey
             } catch let fault as GitFault {
-                throw gitRefusal(fault, of: draft)
+                throw draft.refusal(for: fault)
             }
         }
         let choice = draft.source.choice
@@ -101,7 +101,7 @@ extension LaunchStore {
         if choice == .defaultBranch { draft.source.branch = sighting.head?.shortRef }
         guard let fault = sighting.fault else { return nil }
         guard fault.kind == .denied, draft.url.scheme == .ssh, draft.login.knownHosts != nil else {
-            throw gitRefusal(fault, of: draft)
+            throw draft.refusal(for: fault)
         }
         return fault
     }
@@ -134,17 +134,6 @@ extension LaunchStore {
             "no API of GitHub, GitLab or Gitea shows \(draft.url.repository) to this token, so commit statuses and "
                 + "previews of pull requests are off; --forge and --forge-url name the API"
         ]
-    }
-
-    private static func gitRefusal(_ fault: GitFault, of draft: GitDraft) -> OperationError {
-        switch fault.kind {
-        case .denied: return OperationError.field("token", fault.text)
-        case .noRef: return OperationError.field(draft.source.tags == nil ? "branch" : "tags", fault.text)
-        case .busy:
-            let cause = RefusalCause(.unavailable, .repository, draft.source.assembly)
-            return OperationError(.refused, fault.text, cause: cause)
-        case .hostKey, .unreachable, .tooLarge, .incomplete, .other: return OperationError.field("url", fault.text)
-        }
     }
 
     /// Returns the condition under which the count still holds.

@@ -42,15 +42,15 @@ extension ForgeAPI {
     }
 
     /// Throws unless the forge has done what it was asked.
-    ///
-    /// - Parameter work: completes "cannot".
-    func requireSuccess(_ answer: ForgeAnswer, to work: String) throws {
+    func requireSuccess(_ answer: ForgeAnswer, to work: ForgeWork) throws {
         if (200..<300).contains(answer.status) { return }
-        let start = "cannot \(work) at \(forge.api): status \(answer.status)"
+        let start = "cannot \(work.rawValue) at \(forge.api): status \(answer.status)"
         if Self.isThrottled(answer) { throw GitFault(.busy, "\(start); the forge limits its calls") }
         switch answer.status {
         case 401: throw GitFault(.denied, "\(start); the token is wrong, revoked or expired")
-        case 403, 404: throw GitFault(.denied, "\(start); the token lacks the right to that in \(forge.repository)")
+        case 403, 404:
+            let rights: String = work.rights(at: forge.kind)
+            throw GitFault(.denied, "\(start); the token needs access to \(forge.repository), with \(rights)")
         case 300..<400: throw GitFault(.other, "\(start); if the repository has moved, follow its new URL")
         default: throw GitFault(.other, start)
         }
@@ -63,27 +63,27 @@ extension ForgeAPI {
 
     /// A web server may answer any path with a page, so the status alone proves nothing.
     func requireRepository(in answer: ForgeAnswer) throws {
-        _ = try decode(Identified.self, from: answer, to: "read the repository")
+        _ = try decode(Identified.self, from: answer, to: .readRepository)
     }
 
     func pulls(in answer: ForgeAnswer) throws -> [PullRequest] {
-        let work = "list the pull requests"
+        let work = ForgeWork.listPulls
         if isGitLab { return try decode([LabPull].self, from: answer, to: work).map { pull(fromLab: $0) } }
         return try decode([HubPull].self, from: answer, to: work).map { pull(fromHub: $0) }
     }
 
     func pull(in answer: ForgeAnswer) throws -> PullRequest {
-        let work = "read a pull request"
+        let work = ForgeWork.readPull
         if isGitLab { return pull(fromLab: try decode(LabPull.self, from: answer, to: work)) }
         return pull(fromHub: try decode(HubPull.self, from: answer, to: work))
     }
 
     func comments(in answer: ForgeAnswer) throws -> [Comment] {
-        try decode([Comment].self, from: answer, to: "read comments")
+        try decode([Comment].self, from: answer, to: .readComments)
     }
 
     func commentID(in answer: ForgeAnswer) throws -> Int64 {
-        try decode(Identified.self, from: answer, to: "write a comment").id
+        try decode(Identified.self, from: answer, to: .writeComment).id
     }
 
     private static func isThrottled(_ answer: ForgeAnswer) -> Bool {
@@ -91,11 +91,13 @@ extension ForgeAPI {
         return answer.headers["x-ratelimit-remaining"] == "0" || answer.headers["retry-after"] != nil
     }
 
-    private func decode<Value: Decodable>(_ type: Value.Type, from answer: ForgeAnswer, to work: String) throws -> Value
+    private func decode<Value: Decodable>(_ type: Value.Type, from answer: ForgeAnswer, to work: ForgeWork) throws
+        -> Value
     {
         try requireSuccess(answer, to: work)
         guard let value = try? JSONDecoder().decode(type, from: Data(answer.body.utf8)) else {
-            throw GitFault(.other, "cannot \(work) at \(forge.api): the answer is not that of \(forge.kind.rawValue)")
+            let start = "cannot \(work.rawValue) at \(forge.api)"
+            throw GitFault(.other, "\(start): the answer is not that of \(forge.kind.rawValue)")
         }
         return value
     }

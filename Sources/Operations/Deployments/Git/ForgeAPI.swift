@@ -45,6 +45,11 @@ package struct ForgeAPI: Sendable {
 
     func readRepository() -> ForgeRequest { request("GET", "") }
 
+    /// Only Gitea has this path.
+    func readCommit(_ id: String) -> ForgeRequest {
+        request("GET", "/git/commits/\(id)?stat=false&files=false&verification=false")
+    }
+
     func post(_ status: CommitStatus) -> ForgeRequest {
         var fields: [String: String] = ["state": name(of: status.state), "description": status.text]
         fields[isGitLab ? "name" : "context"] = status.context

@@ -73,6 +73,14 @@ extension GitPlanner {
         status.pulls = served
     }
 
+    /// Marks the failed previews as outdated, so that their heads are deployed once more.
+    mutating func retryFailedPreviews() {
+        for index in status.pulls.indices {
+            let found: PreviewSummary? = preview(of: status.pulls[index])
+            if found?.state == .failed { status.pulls[index].generation = nil }
+        }
+    }
+
     /// Returns the lowest request whose head must be read now.
     ///
     /// - Parameter isFull: the organisation has just been refused a further preview.
@@ -178,7 +186,8 @@ extension GitPlanner {
         if !addresses.isEmpty { lines.append(addresses.map { "- \($0)" }.joined(separator: "\n")) }
         let log: String = link(toDeployment: attempt.deployment, of: attempt.assembly).map { " ([log](\($0)))" } ?? ""
         lines.append("Commit: \(attempt.commit.id)\(log)")
-        if facts.settings?.rules.isPublic != true {
+        let servesNothing: Bool = preview.state == .failed && preview.addresses.isEmpty
+        if !servesNothing, facts.settings?.rules.isPublic != true {
             lines.append("It asks for a password: `megam preview password \(source.assembly)`")
         }
         return lines

@@ -39,16 +39,24 @@ struct GitPlanner: Sendable {
             || facts.previews.contains { $0.pullRequest != nil && $0.state == .deploying }
     }
 
-    /// Takes over the result of the last look. Only a new kind of fault is news, so a lasting one costs no writes.
+    /// Takes over the result of the last look. A lasting fault costs no writes.
     mutating func note(_ sighting: GitSighting) {
-        let isNews = facts.status.lookedOrder != source.order || facts.status.fault?.kind != sighting.fault?.kind
+        let isNews = facts.status.lookedOrder != source.order || !Self.isSame(facts.status.fault, as: sighting.fault)
         status.fault = isNews ? sighting.fault : facts.status.fault
         status.lookedOrder = source.order
         if let head = sighting.head, head.id == status.head?.commit.id { status.head?.commit.ref = head.ref }
     }
 
     mutating func note(forgeFault fault: GitFault?) {
-        if status.forgeFault?.kind != fault?.kind { status.forgeFault = fault }
+        if !Self.isSame(status.forgeFault, as: fault) { status.forgeFault = fault }
+    }
+
+    /// Numbers do not count, because curl and ssh name durations and ports that differ with each attempt.
+    private static func isSame(_ stored: GitFault?, as found: GitFault?) -> Bool {
+        guard let stored, let found else { return stored == nil && found == nil }
+        let before: String = stored.text.filter { !$0.isNumber }
+        let after: String = found.text.filter { !$0.isNumber }
+        return stored.kind == found.kind && before == after
     }
 
     func needsReading(_ head: GitCommit) -> Bool {
@@ -82,6 +90,7 @@ struct GitPlanner: Sendable {
         setAttempt(made, of: number)
         addReport(of: made, isInherited: false)
         guard number == nil else { return }
+        if status.deployedOrder != source.order { retryFailedPreviews() }
         status.attempts += 1
         status.deployedOrder = source.order
     }

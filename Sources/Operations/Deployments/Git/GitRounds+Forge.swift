@@ -92,11 +92,17 @@ extension GitRounds {
         // GitLab refuses "running" while the commit has that state. It takes a final state any number of times.
         if answer.status == 400, forge.isGitLab, status.state == .pending { return true }
         // After a force push, GitLab and Gitea may not find the commit. GitHub says 404 for a missing right.
-        if answer.status == 404, forge.forge.kind != .github {
+        var isMissing: Bool = answer.status == 404 && forge.forge.kind != .github
+        // Gitea says 500 for a commit that it lacks, as for any trouble of its own.
+        if answer.status == 500, forge.forge.kind == .gitea {
+            let commit = try await call(forge.readCommit(status.commit))
+            isMissing = commit.status == 404
+        }
+        if isMissing {
             try forge.requireRepository(in: try await call(forge.readRepository()))
             return false
         }
-        try forge.requireSuccess(answer, to: "set a commit status")
+        try forge.requireSuccess(answer, to: .setStatus)
         return true
     }
 
@@ -108,7 +114,7 @@ extension GitRounds {
         if let known {
             let answer = try await call(forge.editComment(known, on: number, to: comment.text))
             if !ForgeAPI.isOutOfReach(answer) {
-                try forge.requireSuccess(answer, to: "edit a comment")
+                try forge.requireSuccess(answer, to: .editComment)
                 return known
             }
         }

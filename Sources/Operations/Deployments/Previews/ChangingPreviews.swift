@@ -57,7 +57,11 @@ extension LaunchStore {
     }
 
     /// Orders the end of a preview and the removal of its copy, and does not wait for either.
-    public func removePreview(_ key: String, of name: String) async throws -> PreviewSummary {
+    ///
+    /// - Parameter sparingPullRequests: refuses the preview of a pull request, for a key that may only remove uploads.
+    public func removePreview(_ key: String, of name: String, sparingPullRequests: Bool = false) async throws
+        -> PreviewSummary
+    {
         if let complaint = PreviewContract.complaint(aboutKey: key) { throw OperationError.field("key", complaint) }
         while true {
             let found = try await readPreviews(of: name)
@@ -65,6 +69,12 @@ extension LaunchStore {
                 throw OperationError(
                     .notFound, "\(name) has no preview \(key); megam preview list \(name) lists them",
                     cause: RefusalCause(.notFound, .preview, key))
+            }
+            if sparingPullRequests, entry.trial.preview?.pullRequest != nil {
+                throw OperationError(
+                    .refused,
+                    "the preview \(key) of \(name) follows a pull request, and this key cannot remove it; "
+                        + "close the request, or log in", cause: RefusalCause(.conflict, .preview, key))
             }
             if try await client.change(cancellation.and(conditions)).succeeded {
                 var trial = entry.trial
@@ -104,8 +114,9 @@ extension LaunchStore {
         }
         throw OperationError.field(
             "pullRequests",
-            "\(id.assembly) must follow a repository at GitHub, GitLab or Gitea with a token; use megam deploy URL "
-                + "--token-file PATH, or megam preview KEY from your CI")
+            "\(id.assembly) must follow a repository at GitHub, GitLab or Gitea with a token; use megam git set "
+                + "\(id.assembly) --token-file PATH if it follows one, else megam deploy URL --token-file PATH, "
+                + "or megam preview KEY from your CI")
     }
 
     private func cancelDeployments(ofPreview trial: Trial) async throws {

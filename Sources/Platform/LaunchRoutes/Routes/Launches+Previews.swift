@@ -103,7 +103,10 @@ extension Launches {
         let grant = try await grantChange(of: call[Parameters.name], call)
         let key = try Self.checkedPreviewKey(call)
         call.audit(detail: "preview \(key)")
-        return try await explaining { try await grant.store.removePreview(key, of: grant.name) }
+        let mayDestroy: Bool = call.caller.limits?.verbs?.contains(.destroy) ?? true
+        return try await explaining {
+            try await grant.store.removePreview(key, of: grant.name, sparingPullRequests: !mayDestroy)
+        }
     }
 
     private static func checkedPreviewKey(_ call: Call) throws -> String {

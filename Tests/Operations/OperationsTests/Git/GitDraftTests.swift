@@ -52,6 +52,29 @@ private func refused(after earlier: GitDraft? = nil, _ edit: (inout GitChange) -
         #expect(otherURL == "shop")
     }
 
+    @Test func aPageForBrowsersIsRefusedWithItsCloneURL() throws {
+        let pages: [(String, String)] = [
+            ("acme/shop/tree/main", "acme/shop.git --branch main"),
+            ("acme/shop/blob/main/web/compose.yaml", "acme/shop.git --branch main --folder web"),
+            ("acme/team/shop/-/tree/next/a/b", "acme/team/shop.git --branch next --folder a/b"),
+            ("acme/shop/src/branch/main/web", "acme/shop.git --branch main --folder web"),
+        ]
+        for (path, words) in pages {
+            let made = try draft { $0.url = "https://forge.test/\(path)" }
+            let refusal = made.refusal(for: GitFault(.denied, "hidden"))
+            #expect(refusal.cause.name == "url")
+            #expect(refusal.description.hasSuffix("https://forge.test/\(words)"))
+        }
+    }
+
+    @Test func aDenialNamesTheFlagOrBothSuspects() throws {
+        let fault = GitFault(.denied, "hidden")
+        let without = try draft()
+        let given = try draft { $0.token = "T" }
+        #expect(without.refusal(for: fault).description.contains("--token-file"))
+        #expect(given.refusal(for: fault).description.contains("either the URL or the token"))
+    }
+
     @Test func aBranchAndTagsReplaceEachOther() throws {
         let branch = try draft { $0.branch = "main" }
         let tags = try draft(after: branch) { $0.tags = "v*" }

@@ -126,10 +126,10 @@ private func previewing() async throws -> FollowedSource {
         source.world.forge.outage = 401
         let commit = source.world.push("two")
         try await source.run()
-        source.world.lookFault = GitFault(.denied, "first words")
+        source.world.lookFault = GitFault(.denied, "refused after 3 ms")
         try await source.run()
         let writes = source.world.writes
-        source.world.lookFault = GitFault(.denied, "other words")
+        source.world.lookFault = GitFault(.denied, "refused after 14 ms")
         try await source.run()
         #expect(source.world.writes == writes)
         #expect(source.world.status.forgeFault?.kind == GitFault.Kind.denied)
@@ -139,6 +139,56 @@ private func previewing() async throws -> FollowedSource {
         #expect(source.world.status.fault == nil)
         #expect(source.world.status.forgeFault == nil)
         #expect(source.status(of: commit) == "success: deployed as revision 2")
+    }
+
+    @Test func aFaultInOtherWordsReplacesTheStoredOne() async throws {
+        var source = try await launched()
+        source.world.forge.outage = 401
+        source.world.push("two")
+        try await source.run()
+        source.world.forge.outage = nil
+        source.world.forge.isReadOnly = true
+        source.world.lookFault = GitFault(.denied, "first words")
+        try await source.run()
+        source.world.lookFault = GitFault(.denied, "other words")
+        try await source.run()
+        let text: String = source.world.status.forgeFault?.text ?? ""
+        #expect(text.contains("status 403"))
+        #expect(text.contains("Commit statuses: write"))
+        #expect(source.world.status.fault?.text == "other words")
+        let writes = source.world.writes
+        try await source.run()
+        #expect(source.world.writes == writes)
+    }
+
+    @Test func aCommitThatGiteaHasLostGetsNoStatusAndIsNoFault() async throws {
+        var source = try await launched()
+        source.world.changeSource { $0.forge?.kind = .gitea }
+        let commit = source.world.push("two")
+        source.world.forge.lostCommits = [commit]
+        try await source.run()
+        #expect(source.world.running == "two")
+        #expect(source.world.status.reports.isEmpty)
+        #expect(source.world.status.forgeFault == nil)
+    }
+
+    @Test func aFailedPreviewAsksForNoPasswordAndANewOrderTriesItOnceMore() async throws {
+        var source = try await previewing()
+        let sound: String = source.world.forge.pulls[1]?.head ?? ""
+        let broken = source.world.commit(nil)
+        source.world.forge.pulls[2] = SimulatedForge.Pull(head: broken)
+        try await source.run()
+        let text = try #require(source.world.forge.texts(on: 2).first)
+        #expect(text.contains("has failed"))
+        #expect(!text.contains("password"))
+        source.world.changeSource { $0.order = "second" }
+        try await source.run()
+        let ofBroken: Int = source.world.fetched.filter { $0 == broken }.count
+        let ofSound: Int = source.world.fetched.filter { $0 == sound }.count
+        #expect(ofBroken == 2)
+        #expect(ofSound == 1)
+        let attempt: GitStatus.Attempt? = source.world.status.pulls.last?.attempt
+        #expect(attempt?.deployment == 2)
     }
 
     @Test func aPushDoesNotBringADestroyedAssemblyBack() async throws {

@@ -22,6 +22,10 @@ struct SimulatedForge {
     var comments: [Int: [Remark]] = [:]
     /// Every request gets this status.
     var outage: Int?
+    /// The token may read, and write nothing.
+    var isReadOnly = false
+    /// It answers for these commits as Gitea does for those that it lacks.
+    var lostCommits: Set<String> = []
     private var lastID = 0
 
     mutating func answer(_ request: ForgeRequest) throws -> ForgeAnswer {
@@ -30,7 +34,10 @@ struct SimulatedForge {
         let parts: [String] = rest.prefix(while: { $0 != "?" }).split(separator: "/").map { String($0) }
         let fields = try JSONDecoder().decode([String: String].self, from: Data((request.body ?? "{}").utf8))
         guard let first = parts.first else { return ForgeAnswer(status: 200, body: #"{"id":1}"#) }
+        if isReadOnly, request.method != "GET" { return ForgeAnswer(status: 403) }
+        if first == "git" { return ForgeAnswer(status: lostCommits.contains(parts[2]) ? 404 : 200) }
         if first == "statuses" {
+            if lostCommits.contains(parts[1]) { return ForgeAnswer(status: 500) }
             let key = "\(parts[1]) \(fields["context"] ?? "")"
             statuses[key] = "\(fields["state"] ?? ""): \(fields["description"] ?? "")"
             return ForgeAnswer(status: 201)

@@ -207,7 +207,7 @@ final class SimulatedGit: GitWorld {
 
     func call(_ request: ForgeRequest) throws -> ForgeAnswer {
         let answer = try forge.answer(request)
-        if request.method != "GET", forge.outage == nil { try noteWrite() }
+        if request.method != "GET", answer.status < 300 { try noteWrite() }
         return answer
     }
 
@@ -228,6 +228,8 @@ final class SimulatedGit: GitWorld {
         else { return preview }
         var shown = preview
         shown.deployment = last.number
+        let hasRun: Bool = deployments.contains { $0.value.assembly == preview.copy && $0.value.state == .succeeded }
+        if !hasRun { shown.addresses = [] }
         if !last.hasEnded { shown.state = .deploying }
         if last.state == .failed { shown.state = .failed }
         return shown
