@@ -149,7 +149,7 @@ class ForgeAPI:
         if url and not url.startswith(("http://", "https://")):
             raise self._invalid("target_url must use http(s) scheme")
         if not project.repository.find(commit):
-            raise Refusal({"github": 422, "gitlab": 404, "gitea": 500}[self.kind], f"No commit found for SHA: {commit}")
+            raise Refusal({"github": 422, "gitlab": 404, "gitea": 500}[self.kind], f"No commit found for SHA: {commit}", is_fair=self.kind == "gitea")
         statuses = project.statuses.setdefault(commit, [])
         last = [each["state"] for each in statuses if each["context"] == context][-1:]
         if self.is_gitlab and (last, state) in [(["pending"], "pending"), (["running"], "pending"), (["running"], "running")]:

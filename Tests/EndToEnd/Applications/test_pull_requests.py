@@ -95,6 +95,8 @@ def test_a_request_from_its_opening_to_its_closing_without_a_webhook(scene: Prev
     text = shop.wait_comment(number, "is running", url, first)
     assert f"megam preview password {shop.name}" in text and login["password"] not in text
     shop.repository.wait_status(first, "success", f"megam/{shop.name}/preview")
+    key = scene.megam("keys", "add", shop.name, "--assembly", shop.name, "--verb", "preview").out.strip()
+    assert "follows a pull request" in scene.megam("preview", "remove", number, "--name", shop.name, key=key, expect=1).err
 
     broken = shop.repository.commit({"compose.yaml": "services: 7"}, branch="one")
     shop.repository.wait_status(broken, "failure", f"megam/{shop.name}/preview")
