@@ -38,6 +38,15 @@ public struct GitSourceDetail: Codable, Sendable {
     public var deployment: Int?
     /// ``deployment`` was stored for the source's present order.
     public var isDeployed = false
+    /// The state of ``deployment``, and why it waits or has not succeeded. Only a reading has these and the next three.
+    public var outcome: Deployment.State?
+    public var reason: String?
+    /// The assembly's present revision; nil if it is not launched.
+    public var revision: Int?
+    /// The commit whose files that revision has; nil if they came from elsewhere.
+    public var revisionCommit: GitCommit?
+    /// That revision has the files of ``head``. It is false after a rollback, for example.
+    public var hasHead: Bool?
     /// Why the repository cannot be read, and why the forge's API cannot be used.
     public var fault: GitFault?
     public var forgeFault: GitFault?

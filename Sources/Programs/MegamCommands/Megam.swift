@@ -44,6 +44,11 @@ struct Megam: ParsableCommand {
         // These may follow a group whose default command takes them, as in `megam env --name shop`.
         var words = words(in: arguments, skippingValuesOf: ["--name", "--organisation", "--email"])
         if words.first == "help" { words.removeFirst() }
+        let hasToken: Bool = arguments.contains { $0 == "--token" || $0.hasPrefix("--token=") }
+        if hasToken, ["deploy", "up", "git"].contains(words.first ?? "") {
+            throw CommandFailure(
+                .usage, "there is no --token, because other users can read arguments; \(RepositoryOptions.tokenAdvice)")
+        }
         var command: any ParsableCommand.Type = Megam.self
         var path = "megam"
         for (position, word) in words.enumerated() {

@@ -59,7 +59,7 @@ extension LaunchStore {
     /// Returns a source with its state. Throws `notFound` if there is none.
     public func gitSource(_ id: GitSourceID) async throws -> GitSourceDetail {
         guard let records = try await gitRecords(id) else { throw id.sourceNotFound }
-        return records.detail
+        return try await detailWithOutcome(of: records)
     }
 
     /// Lists sources by assembly, also those that are being removed.
@@ -72,7 +72,47 @@ extension LaunchStore {
             let start: String = organisation.map { kind.key($0) } ?? kind.key()
             ranges.append(.prefix(start))
         }
-        return try await gitRecords(in: ranges).map { $0.detail }
+        var details: [GitSourceDetail] = []
+        for records in try await gitRecords(in: ranges) { details.append(try await detailWithOutcome(of: records)) }
+        return details
+    }
+
+    /// Adds the state of the head's deployment, and the assembly's present revision.
+    private func detailWithOutcome(of records: GitRecords) async throws -> GitSourceDetail {
+        var detail = records.detail
+        let id = records.source.value.id
+        var deployed: Int?
+        if let head = records.status?.head {
+            let key = DeploymentID(organisation: id.organisation, assembly: id.assembly, number: head.deployment).key
+            let reads: [Transaction.Operation] = [.get(.key(key))]
+            let result = try await client.commit(Transaction().then(reads))
+            if let bytes = result.get(0)?.kvs.first?.value, let deployment = try? Deployment(json: bytes) {
+                detail.outcome = deployment.state
+                detail.reason = deployment.reason?.text
+                deployed = deployment.revision
+            } else if let hasSucceeded = head.hasSucceeded {
+                detail.outcome = hasSucceeded ? Deployment.State.succeeded : Deployment.State.failed
+            }
+        }
+        let found = Assembly(id.assembly, in: try await inventory(Assembly.ranges(id.assembly)))
+        guard let assembly = found, (assembly.organisation ?? Ownership.standard) == id.organisation else {
+            return detail
+        }
+        let present: Int = assembly.specification.revisionNumber
+        var commits: [Int: GitCommit] = [:]
+        if let commit = assembly.specification.revision?.commit {
+            commits[present] = commit
+        } else {
+            for entry in try await history(of: assembly).entries { commits[entry.revision] = entry.commit }
+        }
+        detail.revision = present
+        detail.revisionCommit = commits[present]
+        // A commit that changes nothing keeps the revision of an earlier one.
+        var alike: [String] = []
+        if let head = detail.head { alike.append(head.id) }
+        if let deployed, let commit = commits[deployed] { alike.append(commit.id) }
+        detail.hasHead = deployed == present || alike.contains(commits[present]?.id ?? "")
+        return detail
     }
 
     /// Returns the secret that signs a source's webhooks; nil if there is no such source.

@@ -6,10 +6,11 @@
  * @typedef {{organisation: string, assembly: string, url: string, branch?: string, tags?: string, folder?: string, file?: string,
  *   pollSeconds?: number, forge?: {kind: string}, removedAt?: string}} GitSource
  * @typedef {{source: GitSource, hasToken: boolean, publicKey?: string, knownHosts?: string, head?: GitCommit, deployment?: number,
- *   isDeployed: boolean, fault?: GitFault, forgeFault?: GitFault, forks?: number, warnings: string[]}} GitDetail
+ *   isDeployed: boolean, outcome?: string, reason?: string, revision?: number, revisionCommit?: GitCommit, hasHead?: boolean,
+ *   fault?: GitFault, forgeFault?: GitFault, forks?: number, warnings: string[]}} GitDetail
  * @typedef {{pullRequests: boolean, isPublic: boolean, hasData: boolean, hasInternet: boolean, limit: number, lifetimeSeconds: number,
  *   file?: string}} PreviewRules
  * @typedef {{key: string, copy: string, state: string, expiresAt: string, pullRequest?: number, deployment?: number, commit?: GitCommit,
- *   addresses: string[], reason?: string}} Preview
+ *   addresses: string[], reason?: string, ending?: string}} Preview
  * @typedef {{rules: PreviewRules, variables: {name: string, component?: string}[], previews: Preview[]}} PreviewOverview
  */

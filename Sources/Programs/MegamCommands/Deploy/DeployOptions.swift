@@ -62,6 +62,10 @@ struct DeployOptions: ParsableArguments {
         try NameOptions.validate(name: name, organisation: organisation)
         if detach, waitTimeout != nil { throw ValidationError("--detach does not wait; leave --wait-timeout out") }
         if let address { return try validate(address: address) }
+        if lacksScheme {
+            throw ValidationError(
+                "there is no such file or folder, and a repository's URL needs its scheme; \(GitURL.advice)")
+        }
         if let flag = repository.firstGiven {
             throw ValidationError(
                 "\(flag) is for a repository's URL; give one, or name a folder or a file without a flag")
@@ -89,9 +93,19 @@ struct DeployOptions: ParsableArguments {
         return path
     }
 
+    /// The argument begins like a host, as in `example.com/acme/shop`, and no folder has that name.
+    private var lacksScheme: Bool {
+        guard let path, let slash = path.firstIndex(of: "/") else { return false }
+        let start = String(path[..<slash])
+        let isLikeHost: Bool = start.contains(".") || start.contains(":")
+        return isLikeHost && !start.hasPrefix(".") && access(start, F_OK) != 0
+    }
+
     private func validate(address: String) throws {
         // The text may have a password, so it is not quoted.
-        guard let url = GitURL(address) else { throw ValidationError("the URL cannot be used; \(GitURL.advice)") }
+        guard let url = GitURL(address) else {
+            throw ValidationError("the URL cannot be used; \(GitURL.advice); a token is given by --token-file")
+        }
         guard inputs.isEmpty, resetInput.isEmpty else {
             throw ValidationError("a repository takes no inputs; set values by megam env set --name NAME")
         }

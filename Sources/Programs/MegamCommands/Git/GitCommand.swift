@@ -22,6 +22,11 @@ struct GitCommand: ParsableCommand {
                 throw ValidationError("give the assembly's name; megam deploy URL makes one follow a repository")
             }
             try DeploymentChoice.validate(name: name, organisation: organisation)
+            if let name, TrialID(ofAssembly: name) != nil {
+                throw ValidationError(
+                    "\(printable(name)) is a copy, and has no repository of its own; to deploy a preview again, "
+                        + "push to its pull request, or repeat megam preview KEY")
+            }
         }
     }
 
@@ -41,7 +46,8 @@ struct GitCommand: ParsableCommand {
             for row in rows {
                 let number: String = row.deployment.map { "\($0)" } ?? "-"
                 let commit: String = row.head?.shortID ?? "-"
-                table.add(row.source.assembly, row.source.url, row.source.followed, commit, number, row.state)
+                let source = row.source
+                table.add(source.assembly, source.url, source.followed, commit, number, row.state, notes: row.notes)
             }
             let absence = "no assembly follows a repository; megam deploy URL makes one\n"
             try session.print(rows) { rows.isEmpty ? absence : table.text(within: session.console.width) }
@@ -81,7 +87,7 @@ struct GitCommand: ParsableCommand {
             change.resetsHostKey = resetHostKey ? true : nil
             change.organisation = target.organisation
             let name = try session.assembly(named: target.name, announcing: true)
-            let detail = try await session.cluster.changeGitSource(of: name, change)
+            let detail = try await session.changeGitSource(of: name, change)
             session.warn(detail.warnings)
             if let key = detail.missingKey { session.showDeployKey(key) }
             session.report(detail, "\(name) follows \(detail.source.followed) of \(detail.source.url)")

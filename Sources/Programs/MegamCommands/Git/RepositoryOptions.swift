@@ -6,6 +6,7 @@ import LaunchModel
 /// The flags of a git source, which `deploy URL` and `git set` share.
 struct RepositoryOptions: ParsableArguments {
     static let tokenVariable = "MEGAM_GIT_TOKEN"
+    static let tokenAdvice = "save the token in a file, and give that by --token-file PATH"
 
     @Option(help: "The branch to follow (default: the repository's default branch).")
     var branch: String?
@@ -50,6 +51,10 @@ struct RepositoryOptions: ParsableArguments {
     }
 
     func validate() throws {
+        if let tokenFile, tokenFile != "-", access(tokenFile, F_OK) != 0 {
+            // The value may be the token itself, so it is not quoted.
+            throw ValidationError("the value of --token-file names no file; \(Self.tokenAdvice)")
+        }
         if branch != nil, tags != nil { throw ValidationError("give only one of --branch and --tags") }
         if let forge, !forge.isEmpty, GitSource.Forge.Kind(rawValue: forge) == nil {
             throw ValidationError("--forge must be github, gitlab, gitea or plain")

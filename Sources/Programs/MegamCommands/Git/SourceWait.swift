@@ -1,5 +1,7 @@
 import Deployments
+import GatewayClient
 import LaunchModel
+import Operations
 import Waiting
 
 /// Waits until the cluster has made a deployment of a source's head, and then follows that.
@@ -17,7 +19,7 @@ struct SourceWait {
     func deploy(_ name: String, with given: GitChange) async throws {
         var change = given
         change.deploys = true
-        let stored = try await session.cluster.changeGitSource(of: name, change)
+        let stored = try await session.changeGitSource(of: name, change)
         let began = ContinuousClock.now
         session.inform("\(name) follows \(stored.source.followed) of \(stored.source.url)")
         session.warn(stored.warnings)
@@ -32,11 +34,23 @@ struct SourceWait {
         if let commit = deployment.source.commit { session.inform("commit \(commit.summary)") }
         if detaches {
             await session.announce("\(deployment.title) is stored; \(deployment.waysOn)\n")
-            if deployment.hasEnded, let failure = deployment.failure { session.warn([failure.text]) }
+            if deployment.hasEnded, let failure = deployment.failure {
+                session.warn([failure.text])
+                sayThatItGoesOn(stored)
+            }
             return session.conclude(deployment)
         }
         let ended = try await session.awaitEnd(of: deployment, limit: limit, spent: began.duration(to: .now))
+        if ended.state == .failed { sayThatItGoesOn(stored) }
         try session.reportEnd(of: ended)
+    }
+
+    /// A source outlasts its failed deployment, also if nothing was launched.
+    private func sayThatItGoesOn(_ detail: GitSourceDetail) {
+        session.inform("the cluster goes on following the repository, and deploys the next push")
+        session.inform(
+            "megam git set \(detail.arguments) changes the branch, the folder or the file; "
+                + "megam git remove \(detail.arguments) stops following")
     }
 
     /// Returns the source when it has a deployment for its order. If it detaches, it also returns one that lacks its key.
@@ -80,6 +94,18 @@ struct SourceWait {
 }
 
 extension Session {
+    /// Changes a source. A refusal of the token names its flag, which the cluster does not know.
+    func changeGitSource(of name: String, _ change: GitChange) async throws -> GitSourceDetail {
+        do { return try await cluster.changeGitSource(of: name, change) } catch {
+            let cause = (error as? OperationError)?.cause ?? (error as? GatewayError)?.cause
+            guard cause?.subject == .field, cause?.name == "token", var failure = CommandFailure(known: error) else {
+                throw error
+            }
+            failure.text += "; \(RepositoryOptions.tokenAdvice)"
+            throw failure
+        }
+    }
+
     func showDeployKey(_ key: String) {
         inform("add this deploy key to the repository (read-only):")
         for line in key.split(separator: "\n") { inform(String(line)) }

@@ -63,7 +63,17 @@ struct PreviewCommand: ParsableCommand {
         func run(in session: Session) async throws {
             let assembly = try name ?? ProjectFolder.assemblyName(in: folder, environment: session.environment)
             let archive = try packFolder(in: session)
-            let stored = try await session.cluster.deployPreview(key, of: assembly, archive: archive, entry: file)
+            let stored: Deployment
+            do {
+                stored = try await session.cluster.deployPreview(key, of: assembly, archive: archive, entry: file)
+            } catch {
+                // A checkout in CI often has another name than the assembly.
+                let isForbidden: Bool = (error as? GatewayError)?.status == 403
+                if name == nil, isForbidden || error.isNotFound {
+                    session.inform("the name \(assembly) comes from the folder; for another assembly, give --name NAME")
+                }
+                throw error
+            }
             session.warn(stored.warnings ?? [])
             if detach {
                 await session.announce("\(stored.title) is stored; megam preview list \(assembly) shows its state\n")
@@ -110,7 +120,8 @@ struct PreviewCommand: ParsableCommand {
                 let hasEnded = row.state == .removing || row.state == .removed
                 let expiry: String = hasEnded ? "-" : "in \(Words.age(since: .now, now: row.expiresAt))"
                 var notes: [String] = Array(row.addresses.dropFirst())
-                if let reason = row.reason { notes.append("reason: \(reason)") }
+                // A removal or a closed pull request is the ordinary end, and needs no reason.
+                if let reason = row.reason, row.ending != .cancelled { notes.append("reason: \(reason)") }
                 let commit: String = row.commit?.shortID ?? "-"
                 let address: String = row.addresses.first ?? "-"
                 table.add(row.key, row.state.rawValue, commit, address, expiry, row.copy, notes: notes)

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Deployments
 import Operations
 
 struct WhyCommand: StoreCommand {
@@ -20,12 +21,27 @@ struct WhyCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         let name = try session.assembly(named: name)
-        let explanation = try await session.cluster.why(name, probesLoopback: session.isStoreLocal)
-        try session.print(explanation) {
-            explanation.findings.isEmpty
-                ? "\(name) runs as wanted, at revision \(explanation.revision)\n"
-                : explanation.findings.map(Self.paragraph).joined(separator: "\n")
+        let explanation: Explanation
+        do { explanation = try await session.cluster.why(name, probesLoopback: session.isStoreLocal) } catch {
+            // A source whose first deployment has failed has no assembly.
+            if error.isNotFound {
+                let added = await Self.gitParagraphs(of: name, hasFindings: false, in: session)
+                for text in added { session.console.writeError(text) }
+            }
+            throw error
         }
+        var paragraphs: [String] = explanation.findings.map(Self.paragraph)
+        let added = await Self.gitParagraphs(of: name, hasFindings: !paragraphs.isEmpty, in: session)
+        if paragraphs.isEmpty { paragraphs = ["\(name) runs as wanted, at revision \(explanation.revision)\n"] }
+        let text: String = (paragraphs + added).joined(separator: "\n")
+        try session.print(explanation) { text }
+    }
+
+    /// They are only for people. A limited key cannot ask, and an older gateway cannot answer; neither is an error.
+    private static func gitParagraphs(of name: String, hasFindings: Bool, in session: Session) async -> [String] {
+        guard session.format == .table else { return [] }
+        guard let detail = try? await session.cluster.gitSource(of: name, organisation: nil) else { return [] }
+        return detail.explanation(hasFindings: hasFindings)
     }
 
     private static func paragraph(_ finding: Explanation.Finding) -> String {

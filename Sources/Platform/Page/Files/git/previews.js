@@ -114,8 +114,8 @@ function previewTable(assembly, previews) {
       rowOf(each.copy) ? link(assemblyLink(each.copy), each.key) : each.key, each.commit && aside(commitWords(each.commit)),
       isOpen(each) && each.addresses.map(address => h("div", {}, webLink(address))),
     ],
-    State: ({ state: word, copy, deployment: number, reason }) => [
-      state(tones[word] ?? "idle", word), reason && h("div.quiet.small.brief", {}, plain(reason, copy)),
+    State: ({ state: word, copy, deployment: number, reason, ending }) => [
+      state(tones[word] ?? "idle", word), reason && ending !== "cancelled" && h("div.quiet.small.brief", {}, plain(reason, copy)),
       number && word !== "removed" && aside(link(deploymentLink({ organisation, assembly: copy, number }), `Deployment ${number}`)),
     ],
     "Expires.wide": each => isOpen(each) && when(each.expiresAt),

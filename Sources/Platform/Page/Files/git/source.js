@@ -16,7 +16,7 @@ import { gitAddress, gitLink, onGitGateway } from "./calls.js";
 import { askDeploy, askDisconnect, askHostKey, askSettings, askToken, copyField, showHook } from "./dialogs.js";
 import { RepositoryForm } from "./form.js";
 import { previewSections } from "./previews.js";
-import { commitWords, drawSourceState, followedWords } from "./words.js";
+import { commitWords, drawSourceState, followedWords, otherRevisionWords } from "./words.js";
 
 const nudgeMilliseconds = 3000;
 
@@ -38,8 +38,12 @@ async function loadSource(name) {
 const lacksDeployKey = ({ fault, publicKey }) => fault?.kind === "denied" && publicKey !== undefined;
 
 /** @param {GitDetail} detail */
-function drawCommit({ source, head: commit, deployment: number }) {
-  return commit && [commitWords(commit), number && aside(link(deploymentLink({ ...source, number }), `Deployment ${number}`))];
+function drawCommit(detail) {
+  const { source, head: commit, deployment: number } = detail;
+  const other = otherRevisionWords(detail);
+  return commit && [
+    commitWords(commit), number && aside(link(deploymentLink({ ...source, number }), `Deployment ${number}`)), other && aside(other),
+  ];
 }
 
 /** @param {GitDetail} detail */
@@ -62,7 +66,7 @@ function drawSource(detail) {
     drawFaults(detail),
     facts({
       Repository: source.url, Follows: followedWords(source), Folder: source.folder, File: source.file, State: drawSourceState(detail),
-      Commit: drawCommit(detail), Token: hasToken ? "set" : "none", Forge: source.forge?.kind,
+      Commit: drawCommit(detail), Reason: detail.reason, Token: hasToken ? "set" : "none", Forge: source.forge?.kind,
       "Deploy key": publicKey && !lacksDeployKey(detail) && h("code", {}, publicKey), "Host key": knownHosts && h("pre", {}, knownHosts),
       Forks: forks && `${count(forks, "pull request")} without a preview, because forks are not built`,
     }),

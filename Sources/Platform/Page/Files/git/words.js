@@ -10,9 +10,23 @@ export function commitWords({ id, ref, subject }) {
 /** @param {GitSource} source */
 export const followedWords = ({ branch, tags }) => tags ? `the tags ${tags}` : branch ? `the branch ${branch}` : "the default branch";
 
+/**
+ * Describes the present revision, unless it has the last commit.
+ * @param {GitDetail} detail
+ */
+export function otherRevisionWords({ revision, revisionCommit, hasHead }) {
+  if (!revision || hasHead) return undefined;
+  return `Revision ${revision} has ${revisionCommit ? `another commit, ${commitWords(revisionCommit)}` : "files that are not from a commit"}`;
+}
+
 /** @param {GitDetail} detail */
-export function drawSourceState({ source, fault, forgeFault }) {
+export function drawSourceState({ source, fault, forgeFault, isDeployed, outcome, revision, hasHead }) {
   if (source.removedAt) return state("busy", "being disconnected");
   if (fault) return state("bad", "cannot be read");
+  if (!isDeployed || !outcome) return state("busy", "waiting for a deployment");
+  if (outcome === "queued" || outcome === "running") return state("busy", "being deployed");
+  if (outcome === "failed") return state("bad", "the deployment has failed");
+  if (outcome !== "succeeded" && outcome !== "stored") return state("warn", `the deployment has ended: ${outcome}`);
+  if (!hasHead) return state("warn", revision ? "replaced by another revision" : "not launched");
   return forgeFault ? state("warn", "the forge's API fails") : state("good", "followed");
 }
