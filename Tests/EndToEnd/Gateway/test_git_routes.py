@@ -208,6 +208,51 @@ def test_the_commands_show_and_change_a_source(scene: GitSite, tmp_path: Path) -
     megam("destroy", name, "--wait")
 
 
+@long
+def test_a_source_is_ok_only_while_its_last_commit_runs(scene: GitSite) -> None:
+    shop, megam = follow(scene, "judged"), scene.megam
+    name = shop.name
+
+    def push(files: dict[str, str], state: str) -> None:
+        commit = shop.repository.commit(files)
+        megam("git", "look", name)
+        scene.wait_commit(name, commit, state)
+
+    def is_listed(state: str) -> bool:
+        return re.search(rf"(?m)^{name} .* {state}$", megam("git").out) is not None
+
+    push(project("two"), "succeeded")
+    assert is_listed("ok") and "git:" not in megam("why", name).out
+    megam("rollback", name, "--wait")
+    assert is_listed("replaced") and f"of another commit: {shop.commit[:8]}" in megam("git", "show", name).out
+
+    push({"megam.yaml": "components: 7"}, "failed")
+    log = f"megam deployments show {name} 3"
+    assert is_listed("failed") and log in megam("git", "show", name).out
+    told = megam("why", name).out
+    assert "push a fix" in told and log in told
+    assert "push a fix" not in megam("why", name, "--json").text
+
+    shop.forge.revoke()
+    megam("git", "look", name)
+    wait_until(lambda: "pushes are not deployed" in megam("why", name).out, "why to name the fault")
+    scene.forget(name)
+
+
+@long
+def test_a_failed_first_deployment_says_that_its_source_stays(scene: GitSite) -> None:
+    megam, name = scene.megam, scene.site.name("mistyped")
+    repository = scene.forge().repository("acme/shop")
+    repository.commit(project("one"))
+    assert "--token-file" in megam("deploy", repository.url, "--name", name, token=WRONG_GUESS, expect=2).err
+    told = scene.follow(repository, name, "--folder", "typo", expect=1).err
+    assert f"megam git set {name}" in told and f"megam git remove {name}" in told
+    shown = megam("git", "show", name).out
+    assert re.search(r"(?m)^state +failed$", shown) and "not launched" in shown
+    assert "push a fix" in megam("why", name, expect=1).err
+    megam("git", "remove", name)
+
+
 def launch_with_secret(scene: GitSite, word: str) -> tuple[str, Client]:
     """Returns production's name, and a key that may only make its previews."""
     name = scene.site.name(word)
@@ -304,6 +349,11 @@ def test_the_commands_for_previews(scene: GitSite, tmp_path: Path) -> None:
     assert re.search(rf"(?m)^12 +failed +- +- +in \w+ +{failed.json['assembly']}$", megam("preview", "list", name, key=key.token).out)
     for _ in range(2):
         assert megam("preview", "remove", 12, "--name", name, "--wait", "--json", key=key.token).json["state"] == "removed"
+    assert "cancelled" not in megam("preview", "list", name).out
+    other = tmp_path / "checkout"
+    other.mkdir()
+    (other / "megam.yaml").write_text("name: checkout\ncomponents: {web: {command: sleep 1000}}")
+    assert "give --name" in megam("preview", 12, other, key=key.token, expect=1).err
     assert "has no preview 13" in megam("preview", "remove", 13, "--name", name).out
     megam("preview", "remove", 12, "--name", f"{name}-2", expect=1)
     megam("destroy", name, "--wait")

@@ -124,6 +124,16 @@ def test_the_incident_of_a_revoked_token_leads_to_a_new_one(page: Browser, scene
     scene.forget("wiki")
 
 
+def test_a_failed_push_is_shown_with_the_commit_that_stays(page: Browser, scene: GitSite) -> None:
+    _, repository = follow(scene, "mail")
+    first = scene.source("mail")["head"]["id"]
+    scene.wait_commit("mail", repository.commit({"megam.yaml": "components: 7"}), "failed")
+    page.go("#/git/mail")
+    page.see("the deployment has failed", "dl")
+    page.see(f"Revision 1 has another commit, {first[:8]}", "dl")
+    scene.forget("mail")
+
+
 def test_previews_are_set_up(page: Browser, scene: GitSite) -> None:
     follow(scene, "docs")
     page.go("#/assemblies/docs/git")

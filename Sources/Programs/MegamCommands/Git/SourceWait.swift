@@ -94,14 +94,13 @@ struct SourceWait {
 }
 
 extension Session {
-    /// Changes a source. A refusal of the token names its flag, which the cluster does not know.
+    /// Changes a source. A refusal of the given token says where that comes from.
     func changeGitSource(of name: String, _ change: GitChange) async throws -> GitSourceDetail {
         do { return try await cluster.changeGitSource(of: name, change) } catch {
             let cause = (error as? OperationError)?.cause ?? (error as? GatewayError)?.cause
-            guard cause?.subject == .field, cause?.name == "token", var failure = CommandFailure(known: error) else {
-                throw error
-            }
-            failure.text += "; \(RepositoryOptions.tokenAdvice)"
+            guard change.token != nil, cause?.subject == .field, cause?.name == "token" else { throw error }
+            guard var failure = CommandFailure(known: error) else { throw error }
+            failure.text += "; the token comes from --token-file, or else from $\(RepositoryOptions.tokenVariable)"
             throw failure
         }
     }

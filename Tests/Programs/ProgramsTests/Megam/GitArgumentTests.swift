@@ -35,6 +35,28 @@ import Testing
         #expect(text.contains("without a password") && !text.contains("sesame"))
     }
 
+    @Test func eachMistakeWithATokenNamesItsFlagAndHidesIt() throws {
+        let lines: [String] = [
+            "deploy \(Self.url) --token sesame", "git set shop --token=sesame",
+            "deploy \(Self.url) --token-file sesame", "git set shop --token-file sesame",
+            "deploy https://sesame@git.example.com/shop.git",
+        ]
+        for line in lines {
+            let text = try #require(complaint(about: line))
+            #expect(text.contains("--token-file") && !text.contains("sesame"), "\(line)")
+        }
+    }
+
+    @Test func aURLWithoutASchemeIsToldSo() {
+        #expect(complaint(about: "deploy git.example.com/acme/shop --token-file -")?.contains("its scheme") == true)
+        #expect(complaint(about: "deploy absent/shop")?.contains("no file or folder absent/shop") == true)
+    }
+
+    @Test func aCopyIsNotAdvisedToFollowARepository() {
+        let copy = TrialID(bits: 7).name(ofCopyOf: "shop")
+        #expect(complaint(about: "git deploy \(copy)")?.contains("push to its pull request") == true)
+    }
+
     @Test func theNameComesFromTheFolderOrElseFromTheRepository() throws {
         let url = try #require(GitURL("git@git.example.com:acme/My_Shop.git"))
         let rows: [(flags: [String], name: String)] = [

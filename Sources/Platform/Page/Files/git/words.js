@@ -16,7 +16,7 @@ export const followedWords = ({ branch, tags }) => tags ? `the tags ${tags}` : b
  */
 export function otherRevisionWords({ revision, revisionCommit, hasHead }) {
   if (!revision || hasHead) return undefined;
-  return `Revision ${revision} has ${revisionCommit ? `another commit, ${commitWords(revisionCommit)}` : "files that are not from a commit"}`;
+  return `Revision ${revision} has ${revisionCommit ? `another commit, ${commitWords(revisionCommit)}` : "files of no commit"}`;
 }
 
 /** @param {GitDetail} detail */
