@@ -25,6 +25,10 @@ extension LaunchStore {
         let upload = Upload(bytes: archive, entry: entry)
         return try await deployPreview(key, of: name, from: upload, token: nil, credentialID: nil)
     }
+
+    public func removePreview(_ key: String, of name: String) async throws -> PreviewSummary {
+        try await removePreview(key, of: name, sparingPullRequests: false)
+    }
 }
 
 extension RemoteCluster {
