@@ -14,7 +14,7 @@ function askUpgrade() {
     title: "Upgrade all machines",
     body: () => [
       h("p", {}, "The cluster is backed up, and then upgraded one machine at a time. At the first failure that machine is put back."),
-      field("URL of the packages", "url", { type: "url", required: true }, "The folder of a release, or one with the files of make deb and their SHA256SUMS."),
+      field("URL of the packages", "url", { type: "url", required: true }, "A release, or the files of make deb with their SHA256SUMS."),
       field("Release key", "releaseKey", {}, "A fingerprint that replaces the key that the cluster knows. Usually it stays empty."),
       checkbox("Accept these packages without checking a signature", "allowUntrusted"),
       checkbox("Accept a newer stored format, from which only a restore leads back", "raiseFormats"),
