@@ -154,7 +154,7 @@ SHARDS = {
     "upkeep": Shard(READY_FOR_LONG, [packages("upkeep")], minutes=12),
     "failover": Shard(READY_FOR_LONG, [packages("failover")], minutes=20),
     "handover": Shard(READY_FOR_LONG, [packages("handover")], minutes=25),
-    "catalogue": Shard(READY_FOR_LONG, [packages("catalogue")], minutes=32),
+    "catalogue": Shard(READY_FOR_LONG, [packages("catalogue")], minutes=48),
     "buckets": Shard(READY_FOR_LONG, [end_to_end("buckets", workers=1)], minutes=25),
     "archive": Shard(READY_FOR_LONG, [packages("archive", workers=3)], minutes=20),
     "restore": Shard(READY_FOR_LONG, [packages("restore")], minutes=25),
@@ -165,7 +165,7 @@ SHARDS = {
     "kernel": Shard(READY_FOR_LONG, [packages("kernel")], minutes=70, is_manual=True),
     "rehearsals": Shard(READY_FOR_LONG, [end_to_end("rehearsals", workers=1), packages("rehearsals")], minutes=45),
     "dist": Shard(READY_FOR_LONG, [packages("dist")], minutes=20),
-    "pushes": Shard(READY_FOR_LONG, [end_to_end("pushes", workers=2), packages("pushes")], minutes=30),
+    "pushes": Shard(READY_FOR_LONG, [end_to_end("pushes", workers=2), packages("pushes")], minutes=22),
     # The builder's image needs debootstrap.
-    "previews": Shard([tools("packages"), *READY_FOR_LONG], [end_to_end("previews", workers=2)], minutes=30),
+    "previews": Shard([tools("packages"), *READY_FOR_LONG], [end_to_end("previews", workers=2)], minutes=18),
 }
