@@ -73,7 +73,7 @@ import Testing
         (["lst"], "there is no command \"megam lst\"; did you mean list?"),
         (["-o", "json", "lst"], "did you mean list?"), (["help", "lst"], "did you mean list?"),
         (["nodes", "forgt", "x"], "there is no command \"megam nodes forgt\"; did you mean forget?"),
-        (["help", "frobnicate"], "there are deploy, up, launch, catalogue,"),
+        (["help", "frobnicate"], "there are deploy, up, git, preview, launch,"),
         (["down", "-v"], "there is no command \"megam down\"; megam destroy NAME"),
         (["config:set", "A=b"], "megam env set K=V sets"), (["domains:add", "a.test"], "megam routes add"),
         (["secrets", "import"], "there is no command \"megam secrets import\"; megam env import"),
