@@ -493,7 +493,8 @@ def aim(document: dict, cloud_settings: dict[str, str]) -> None:
     del preview["examples"]
     for line, operation in operations(document).items():
         method, path = line.split()
-        ends_sessions = line in ("DELETE /v2/session", "DELETE /v2/sessions")
+        # The run takes ids from the answers, and so finds its own session.
+        ends_sessions = line in ("DELETE /v2/session", "DELETE /v2/sessions", "DELETE /v2/sessions/{id}")
         # These would contact a random ACME service, web server, bucket, receiver, provider or repository.
         calls_out = line in ("PUT /v2/acme", "POST /v2/upgrade", "PUT /v2/offsite", "POST /v2/channels", "PUT /v2/sign-on/provider")
         calls_out |= line == "PUT /v2/git/{name}"
