@@ -301,9 +301,8 @@ struct RevisionWriter {
             return try outcome(of: OperationError(failure), &transcript)
         }
         if let faults = error as? SourceError {
-            if faults.errors.count > 1 { for fault in faults.errors.prefix(100) { transcript.add(fault.message) } }
-            let more = faults.errors.count > 1 ? " (and \(faults.errors.count - 1) more, see the log)" : ""
-            return .failed(Deployment.Reason(.invalidSource, (faults.errors.first?.message ?? "") + more))
+            for line in faults.linesOfDeployment { transcript.add(line) }
+            return .failed(faults.reasonOfDeployment)
         }
         if error is PreviewRevision.NotYet { return .pending }
         if let problem = error as? TrialProblem {
