@@ -105,7 +105,7 @@ class GitUser:
 
 
 class GitSite(GitUser):
-    """One agent that is not root, two engines that open incidents soon, and a gateway."""
+    """A site with an agent that is not root, two engines that open incidents soon, and a gateway."""
 
     def __init__(self, platform: Platform, cleanup: contextlib.ExitStack) -> None:
         self.platform, self.site, self.admin, self.cleanup = platform, platform.site, platform.admin, cleanup

@@ -1,4 +1,4 @@
-"""What the platform does in one way is done nowhere else: docs/decisions/development.md."""
+"""The sources use the shared helpers, and no other way: docs/decisions/development.md."""
 
 import re
 from pathlib import Path

@@ -18,7 +18,7 @@ public struct PreviewChange: Codable, Sendable {
     public init() {}
 }
 
-/// One preview, without secrets.
+/// Describes a preview, without its secrets.
 public struct PreviewSummary: Codable, Hashable, Sendable {
     public enum State: String, Codable, Sendable, CaseIterable {
         /// Its last deployment has not ended.

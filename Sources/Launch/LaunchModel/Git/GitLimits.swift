@@ -3,7 +3,7 @@ public enum GitLimits {
     public static let sourcesPerOrganisation = 200
     public static let usualPollSeconds = 30
     public static let pollSeconds = 2...3_600
-    /// One commit with its submodules and LFS files. The bytes also bound each download.
+    /// The size of a commit with its submodules and LFS files. The bytes also bound each download.
     public static let commitBytes = 512 << 20
     public static let commitEntries = 100_000
     /// The files of a commit that one assembly uses. They are read into memory.

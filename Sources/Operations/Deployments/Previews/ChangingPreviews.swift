@@ -23,7 +23,7 @@ extension LaunchStore {
             let json: [UInt8] = new.json(keepingUnknownFieldsOf: found.storedSettings?.value)
             var write = Transaction.if(found.compares).then(.put(Keys.previewSettings(name), json))
             var ended: [Trial] = []
-            // One transaction does both, so that no preview outlasts a choice that was withdrawn.
+            // The same transaction cancels the previews, so that none outlasts a choice that was withdrawn.
             if new.differsInAccess(from: old) {
                 write = write.and([found.hasNoNewTrial])
                 for entry in found.openPreviews {
