@@ -86,12 +86,21 @@ def test_a_cluster_that_knows_a_key_takes_other_packages_only_at_an_admins_word(
     admin = gateway.client()
     laptop.megam("login", gateway.login_link())
 
-    # No engine carries the first order out, and the later ones have its version.
+    # No engine carries the first order out, and the later ones join it because they have its digests.
     def upgrade(name: str, *flags: str, code: int = 0) -> str:
         return laptop.megam("upgrade", "--detach", "--packages", f"{site}/{name}", *flags, code=code).stderr
 
     assert "are not signed, so" in upgrade("packages")
+    first = admin.ok("GET", "/v2/rollout")["rollout"]
+    rebuilt = shutil.copytree(laptop.packages, laptop.folder / "rebuilt")
+    next(rebuilt.glob("gulpd_*")).write_text("another build of the same version")
+    _, builder = sign(rebuilt, "rebuilt-signed")
+    refusal = admin.post("/v2/upgrade", json={"url": f"{site}/rebuilt-signed", "releaseKey": builder})
+    assert not refusal.ok and "other packages" in refusal.text and "megam upgrade --cancel" in refusal.text
+    assert admin.ok("GET", "/v2/rollout").get("releaseKey") is None
+
     assert f"takes only packages of the release key {fingerprint}" in upgrade("own")
+    assert admin.ok("GET", "/v2/rollout")["rollout"] == first
     assert fingerprint in laptop.megam("upgrade").stdout
     assert "--allow-untrusted" in upgrade("packages", code=1)
 

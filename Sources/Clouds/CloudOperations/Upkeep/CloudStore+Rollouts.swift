@@ -162,6 +162,7 @@ extension CloudStore: UpkeepAccess {
                     || (former.packages?.version == rollout.packages?.version
                         && Set(former.reboots).isSubset(of: rollout.reboots) && !former.isCatchingUp)
                 {
+                    try Self.requireSameFiles(rollout.packages, as: former.packages)
                     return RolloutNews(former)
                 }
                 throw OperationError(
@@ -176,6 +177,17 @@ extension CloudStore: UpkeepAccess {
             news.warnings = await store.engineWarning().map { [$0] } ?? []
             return news
         }
+    }
+
+    /// Two builds may have one version, and a signature holds only for its digests. The files' place may differ.
+    private static func requireSameFiles(_ ordered: PackageSet?, as running: PackageSet?) throws {
+        guard let ordered, let running else { return }
+        func digests(of packages: PackageSet) -> Set<[String]> { Set(packages.files.map { [$0.name, $0.sha256] }) }
+        if digests(of: ordered) == digests(of: running) { return }
+        throw OperationError(
+            .refused,
+            "the cluster is busy (an upgrade to other packages of \(running.version) is under way); wait, or run megam upgrade --cancel",
+            cause: .init(.conflict))
     }
 
     private func replaceRollout(_ stored: KeyValue?, by rollout: Rollout) async throws -> Bool {
