@@ -2,6 +2,7 @@
 
 import base64
 import functools
+import json
 import shutil
 import subprocess
 import threading
@@ -32,6 +33,11 @@ def sign(packages: Path, name: str) -> tuple[Path, str]:
     write_sums(folder)
     subprocess.run([KEY, "sign-sums", key, folder], check=True)
     return folder, fingerprint
+
+
+def revision_of(key: str) -> int:
+    [stored] = json.loads(subprocess.check_output([built("gulpctl"), "get", key, "-w", "json"]))["kvs"]
+    return int(stored["mod_revision"])
 
 
 @pytest.fixture
@@ -122,3 +128,8 @@ def test_a_cluster_that_knows_a_key_takes_other_packages_only_at_an_admins_word(
     assert admin.ok("GET", "/v2/rollout")["releaseKey"] == fingerprint
     upgrade("foreign", "--release-key", stranger)
     assert f"release key {stranger} is expected" in upgrade("own", code=1)
+
+    # A new rollout and its key have one revision, so no crash can come between them.
+    subprocess.run([built("gulpctl"), "del", "/megam/upkeep/rollout"], check=True)
+    upgrade("own", "--release-key", fingerprint)
+    assert revision_of("/megam/upkeep/release-key") == revision_of("/megam/upkeep/rollout")

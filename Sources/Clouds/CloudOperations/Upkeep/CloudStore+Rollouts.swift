@@ -43,7 +43,10 @@ extension CloudStore: UpkeepAccess {
             else { continue }
             throw OperationError.field("packages", "\(record.name) needs \(missing), which they lack")
         }
-        var news = try await begin { rollout in
+        let newKey: String? = signer == known ? nil : signer
+        var keyWrites: [Transaction.Operation] = []
+        if let newKey { keyWrites.append(.put(ReleaseKey.key, ReleaseKey(fingerprint: newKey).json)) }
+        var news = try await begin(alsoWriting: keyWrites) { rollout in
             rollout.packages = packages
             rollout.mayRaiseFormats = order.raiseFormats == true
         }
@@ -52,9 +55,8 @@ extension CloudStore: UpkeepAccess {
         }
         news.releaseKey = signer ?? known
         if signer == nil { news.warnings.append(trust.notice) }
-        if let signer, signer != known {
-            try await client.put(ReleaseKey.key, ReleaseKey(fingerprint: signer).json)
-            news.warnings.append("from now on the cluster takes only packages of the release key \(signer)")
+        if let newKey {
+            news.warnings.append("from now on the cluster takes only packages of the release key \(newKey)")
         }
         return news
     }
@@ -149,7 +151,11 @@ extension CloudStore: UpkeepAccess {
     }
 
     /// Writes a new rollout. An order for the one that is under way returns that.
-    private func begin(_ describe: (inout Rollout) -> Void) async throws -> RolloutNews {
+    ///
+    /// - Parameter writes: commit in the new rollout's transaction, or alone if the order joins. A refusal skips them.
+    private func begin(
+        alsoWriting writes: [Transaction.Operation] = [], _ describe: (inout Rollout) -> Void
+    ) async throws -> RolloutNews {
         try await store.requireEngine(with: .upkeep, for: "this")
         var rollout = Rollout(
             id: String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16), since: .now, by: store.caller)
@@ -163,6 +169,7 @@ extension CloudStore: UpkeepAccess {
                         && Set(former.reboots).isSubset(of: rollout.reboots) && !former.isCatchingUp)
                 {
                     try Self.requireSameFiles(rollout.packages, as: former.packages)
+                    if !writes.isEmpty { _ = try await client.change(Transaction().then(writes), mayRepeat: true) }
                     return RolloutNews(former)
                 }
                 throw OperationError(
@@ -172,7 +179,7 @@ extension CloudStore: UpkeepAccess {
             // After an upgrade that has stopped midway, the nodes differ, and the cluster states no build.
             rollout.stated =
                 rollout.packages == nil && (former?.packages == nil || former?.state == .done) ? former?.stated : nil
-            guard try await replaceRollout(stored, by: rollout) else { continue }
+            guard try await replaceRollout(stored, by: rollout, alsoWriting: writes) else { continue }
             var news = RolloutNews(rollout)
             news.warnings = await store.engineWarning().map { [$0] } ?? []
             return news
@@ -190,9 +197,12 @@ extension CloudStore: UpkeepAccess {
             cause: .init(.conflict))
     }
 
-    private func replaceRollout(_ stored: KeyValue?, by rollout: Rollout) async throws -> Bool {
+    private func replaceRollout(
+        _ stored: KeyValue?, by rollout: Rollout, alsoWriting writes: [Transaction.Operation] = []
+    ) async throws -> Bool {
         let write = Transaction.if(.modRevision(.key(Keys.rollout), .equal, stored?.modRevision ?? 0))
-        return try await client.change(write.then(.put(Keys.rollout, rollout.json)), mayRepeat: true).succeeded
+        let change = write.then(.put(Keys.rollout, rollout.json)).then(writes)
+        return try await client.change(change, mayRepeat: true).succeeded
     }
 
     package func run(_ errand: StoreErrand) async throws -> StoreErrand.Answer {
