@@ -10,6 +10,8 @@ package struct ClusterBuilder: Sendable {
     private let shell: SecureShell
     /// The place of the packages for an order that names none.
     package var standardPackages = MachineBoot.standardFolder
+    /// Whether unsigned packages add a warning to the plan. A `megam` that builds a cluster itself has warned already.
+    package var warnsOfUnsignedPackages = false
     /// Gets the warning about a key that the cluster is to keep, and returns whether the person agrees.
     package var consent: @Sendable (String) -> Bool = { _ in true }
     /// The machine to which this builder has moved the cluster's address.
@@ -165,7 +167,7 @@ package struct ClusterBuilder: Sendable {
         var plan = ClusterRecord.Plan(
             account: facts.account, template: template, capacity: capacity, zones: order.zones ?? facts.zones)
         plan.architecture = try await cloud.architecture(ofSize: size)
-        try await checkPackages(of: order, for: plan)
+        let packages = try await checkPackages(of: order, for: plan)
         plan.hasDoors = order.doors != false
         let outlook = try await cloud.assess(
             ClusterNeeds(template: plan.voterTemplate, machines: order.machineCount, zones: plan.zones))
@@ -178,6 +180,10 @@ package struct ClusterBuilder: Sendable {
         plan.wantsAddress = plan.hasDoors == true && outlook.hasMovableAddress
         plan.isUnprepared = true
         plan.warnings = (facts.warnings ?? []) + outlook.warnings
+        // An engine's own packages have no signature beside them, but the platform runs them already.
+        if warnsOfUnsignedPackages, order.packages != nil, let notice = packages.notice {
+            plan.warnings?.append(notice)
+        }
         if outlook.isPrivate, record.jump == nil {
             plan.warnings?.append(
                 "the machines get no public address; unless you reach their network, interrupt this and add --jump HOST"
@@ -187,10 +193,11 @@ package struct ClusterBuilder: Sendable {
         return .planned(plan, ShellKeys(client: client, firstHost: try await shell.makePair()))
     }
 
-    private func checkPackages(of order: ClusterOrder, for plan: ClusterRecord.Plan) async throws {
+    private func checkPackages(of order: ClusterOrder, for plan: ClusterRecord.Plan) async throws -> PackageSource {
         let place = order.packages ?? standardPackages
-        let built = try await PackageSource(of: order, otherwise: standardPackages, shell: shell).architectures
-        guard let needed = plan.architecture, !built.contains(needed) else { return }
+        let source = try await PackageSource(of: order, otherwise: standardPackages, shell: shell)
+        let built = source.architectures
+        guard let needed = plan.architecture, !built.contains(needed) else { return source }
         let others = built.isEmpty ? "" : ", or choose a --size for \(built.joined(separator: " or "))"
         throw BuildProblem(
             .creator,

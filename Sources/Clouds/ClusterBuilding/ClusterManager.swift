@@ -97,6 +97,7 @@ package struct ClusterManager: Sendable {
         do {
             var builder = try ClusterBuilder(record, credentials: credentials, shell: shell)
             builder.standardPackages = packages
+            builder.warnsOfUnsignedPackages = true
             return try await builder.run(record, save: save) { _ in }.blocker == nil
         } catch let problem as BuildProblem {
             try Task.checkCancellation()

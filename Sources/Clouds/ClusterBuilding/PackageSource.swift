@@ -20,6 +20,8 @@ struct PackageSource {
     let files: [File]
     /// The architectures for which all packages are there.
     let architectures: [String]
+    /// The notice for packages that have passed without a signature; nil for signed ones.
+    let notice: String?
 
     /// The machines install only files with the digests that are checked here, whatever the place has later.
     ///
@@ -45,9 +47,11 @@ struct PackageSource {
             throw BuildProblem(.packages, detail: error.detail.replacing(shell.folder, with: place))
         }
         let trust = PackageTrust(key: order.releaseKey, allowsUntrusted: order.allowUntrusted == true)
-        do { _ = try trust.signer(of: packages, signed: signed) } catch {
+        let signer: String?
+        do { signer = try trust.signer(of: packages, signed: signed) } catch {
             throw BuildProblem(.packages, detail: error.description)
         }
+        notice = signer == nil ? trust.notice : nil
         let count = Set(packages.map(\.package)).count
         architectures = Dictionary(grouping: packages, by: \.architecture).filter { $0.value.count == count }.keys
             .sorted()

@@ -15,6 +15,7 @@ from harness import ROOT, Processes, built
 from platform_harness import Gateway
 from secure_mode import SecureStore
 from test_clusters import Laptop, laptop, store  # noqa: F401
+from waiting import wait_until
 
 pytestmark = pytest.mark.gulpd_only("its store is a secure one")
 
@@ -81,6 +82,25 @@ def test_a_new_cluster_knows_the_key_of_its_packages(laptop: Laptop, store: Secu
     laptop.start_engine("e1")
     assert "cannot make its other machines" in laptop.fail_to_create("--packages", f"{site}/own")
     assert fingerprint in subprocess.check_output([built("gulpctl"), "get", "/megam/upkeep/release-key"], text=True)
+
+
+def test_a_platform_warns_of_unsigned_packages(laptop: Laptop, store: SecureStore, processes: Processes) -> None:  # noqa: F811
+    own, _ = sign(laptop.packages, "own")
+    gateway = Gateway(processes, store.endpoints, str(laptop.folder / "gateway.db")).start()
+    laptop.megam("login", gateway.login_link())
+    laptop.add_cloud()
+    laptop.start_engine("e1")
+
+    def create(name: str, folder: Path) -> str:
+        """Returns the command's output up to the first machine, which never answers."""
+        argv = [built("megam"), "clusters", "create", name, "--cloud", "sky", "--packages", folder, "--platform"]
+        processes.start(argv, name, env=laptop.environment())
+        log = processes.directory / f"{name}.log"
+        wait_until(lambda: "waiting for SSH" in log.read_text(), f"the first machine of {name}")
+        return log.read_text()
+
+    assert create("plain", laptop.packages).count("warning: the packages are not signed") == 1
+    assert "not signed" not in create("shop", own)
 
 
 def test_a_cluster_that_knows_a_key_takes_other_packages_only_at_an_admins_word(

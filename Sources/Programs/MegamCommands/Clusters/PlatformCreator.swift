@@ -32,7 +32,6 @@ struct PlatformCreator: ClusterCreator {
             if let failure = cluster?.failure { throw CommandFailure(failure: failure) }
             throw CommandFailure(.failed, "somebody has destroyed \(order.name) meanwhile; see megam audit")
         }
-        for warning in cluster?.warnings ?? [] { desk.tell("warning: \(warning)") }
         try await desk.welcome(to: entry(of: order.name), nil, replacingLogin: false)
     }
 
@@ -70,11 +69,15 @@ struct PlatformCreator: ClusterCreator {
         }
     }
 
-    /// Shows the steps until the work ends. Returns nil if the cluster is gone.
+    /// Shows the steps and the warnings until the work ends. Returns nil if the cluster is gone.
     private func follow(_ first: ClusterSummary) async throws -> ClusterSummary? {
         var told = ""
+        var warned: Set<String> = []
         /// Returns whether there is more to wait for.
         func showStep(of cluster: ClusterSummary?) throws -> Bool {
+            for warning in cluster?.warnings ?? [] where warned.insert(warning).inserted {
+                desk.tell("warning: \(warning)")
+            }
             guard let cluster, [.creating, .destroying].contains(cluster.state) else { return false }
             if let blocker = cluster.blocker {
                 throw CommandFailure(blocker, outcome: "The platform keeps trying; see megam clusters list --platform.")
