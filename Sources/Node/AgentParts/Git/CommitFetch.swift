@@ -96,7 +96,9 @@ struct CommitFetch: Sendable {
     /// - Parameter fallback: the ref to fetch if the host refuses the id.
     private func download(_ part: Part, fallback: String) async throws -> String {
         let remote = part.remote
-        let lacking = GitFault(.other, "\(remote.url.host) does not have the commit \(part.id.prefix(8))")
+        let lacking = GitFault(
+            .other, "\(remote.url.host) does not have the commit \(part.id.prefix(8))",
+            cause: GitFault.Cause(.missingCommit, of: part.id))
         try await folder.run(["git", "init", "--quiet", "--bare", "--template="], on: remote)
         var isFetched = try await fetch(part.id, from: remote)
         if !isFetched, fallback.hasPrefix("refs/"), !fallback.contains(":"), !fallback.contains("*") {

@@ -30,29 +30,39 @@ struct GitFailure: Error {
     /// A look has no commit that could be at fault.
     var faultOfLook: GitFault {
         guard fault.isOfCommit else { return fault }
-        return GitFault(.other, "the repository lists too many branches or tags; delete some")
+        return GitFault(
+            .other, "the repository lists too many branches or tags; delete some", cause: GitFault.Cause(.tooManyRefs))
     }
 
     var fault: GitFault {
         let host = remote.url.host
         if ending == .exited(127) { return GitFault(missing: program, package: program) }
-        if ending == .timedOut { return GitFault(.unreachable, "\(host) has not answered in time") }
+        if ending == .timedOut {
+            return GitFault(
+                .unreachable, "\(host) has not answered in time", cause: GitFault.Cause(.timedOut, of: host))
+        }
         if ending == .tooMuchOutput { return GitFault.tooManyEntries }
         if says(["ssh: not found", "ssh: command not found"]) {
             return GitFault(missing: "ssh", package: "openssh-client")
         }
-        if says(["no space left on device"]) { return GitFault(.busy, "the node's disk is full; free some space") }
+        if says(["no space left on device"]) {
+            return GitFault(.busy, "the node's disk is full; free some space", cause: GitFault.Cause(.diskFull))
+        }
         if says(["out of memory"]) { return GitFault.tooManyBytes }
         if says(["host key verification failed"]) {
             let advice = "if that is expected, run megam git set --reset-host-key"
             return GitFault(.hostKey, line: "\(host) shows another SSH key than at the first use; \(advice)")
         }
-        if says(["error: 429"]) { return GitFault(.busy, "\(host) limits the calls; poll less often") }
+        if says(["error: 429"]) {
+            return GitFault(
+                .busy, "\(host) limits the calls; poll less often", cause: GitFault.Cause(.throttled, of: host))
+        }
         if says(Self.signsOfDenial) { return denial }
-        if says(Self.signsOfOutage) { return GitFault(.unreachable, line: "\(host) cannot be reached: \(detail)") }
+        if says(Self.signsOfOutage) { return outage }
         // Each forge has its own words for a key that does not open a repository.
         if says(["could not read from remote repository"]) { return denial }
-        return GitFault(.other, line: "\(program) has failed: \(detail)")
+        return GitFault(
+            .other, line: "\(program) has failed: \(detail)", cause: GitFault.Cause(.programFailed, of: program))
     }
 
     /// The program's last words. A host can choose them, and so could repeat the token.
@@ -63,6 +73,16 @@ struct GitFailure: Error {
             !Self.idleLines.contains { line.hasPrefix($0) }
         }
         return lines.isEmpty ? "it \(ending)" : lines.suffix(2).joined(separator: "; ")
+    }
+
+    private var outage: GitFault {
+        let host = remote.url.host
+        var code = GitFault.Cause.Code.noConnection
+        if says(["timed out"]) { code = .timedOut }
+        if says(["certificate"]) { code = .certificate }
+        if says(["could not resolve host"]) { code = .unknownHost }
+        let cause = GitFault.Cause(code, of: host)
+        return GitFault(.unreachable, line: "\(host) cannot be reached: \(detail)", cause: cause)
     }
 
     private var denial: GitFault {
@@ -84,10 +104,12 @@ extension GitFault {
         .tooLarge, "the commit has more than \(GitLimits.commitEntries) files and folders; use a smaller repository")
 
     /// Makes one printable line of a text that quotes something from outside.
-    init(_ kind: Kind, line: String) { self.init(kind, line.printable(limit: 300)) }
+    init(_ kind: Kind, line: String, cause: Cause? = nil) { self.init(kind, line.printable(limit: 300), cause: cause) }
 
     init(missing program: String, package name: String) {
-        self.init(.busy, "\(program) is not installed on the node; apt install \(name)")
+        self.init(
+            .busy, "\(program) is not installed on the node; apt install \(name)",
+            cause: Cause(.missingProgram, of: program))
     }
 
     init(lacking choice: GitChoice) {

@@ -49,7 +49,9 @@ package struct NodeGit: AgentPart {
             answer.fault = fault
         } catch {
             // The node itself has failed, so another one may succeed.
-            answer.fault = GitFault(.busy, line: "the node \(context.configuration.nodeName) cannot run git: \(error)")
+            let node = context.configuration.nodeName
+            let cause = GitFault.Cause(.nodeFailed, of: node)
+            answer.fault = GitFault(.busy, line: "the node \(node) cannot run git: \(error)", cause: cause)
         }
         return answer.json
     }
@@ -92,7 +94,10 @@ package struct NodeGit: AgentPart {
             slot = pool.take(for: organisation)
             return slot != nil
         }
-        guard let slot else { throw GitFault(.busy, "the nodes are busy with other repositories; try again soon") }
+        guard let slot else {
+            let cause = GitFault.Cause(.nodesBusy)
+            throw GitFault(.busy, "the nodes are busy with other repositories; try again soon", cause: cause)
+        }
         return slot
     }
 

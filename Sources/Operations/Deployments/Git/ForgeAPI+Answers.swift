@@ -45,14 +45,20 @@ extension ForgeAPI {
     func requireSuccess(_ answer: ForgeAnswer, to work: ForgeWork) throws {
         if (200..<300).contains(answer.status) { return }
         let start = "cannot \(work.rawValue) at \(forge.api): status \(answer.status)"
-        if Self.isThrottled(answer) { throw GitFault(.busy, "\(start); the forge limits its calls") }
+        if Self.isThrottled(answer) {
+            throw GitFault(
+                .busy, "\(start); the forge limits its calls", cause: GitFault.Cause(.throttled, of: forge.api))
+        }
+        let cause = GitFault.Cause(.httpStatus, of: forge.api, call: "\(work)", status: answer.status)
         switch answer.status {
-        case 401: throw GitFault(.denied, "\(start); the token is wrong, revoked or expired")
+        case 401: throw GitFault(.denied, "\(start); the token is wrong, revoked or expired", cause: cause)
         case 403, 404:
             let rights: String = work.rights(at: forge.kind)
-            throw GitFault(.denied, "\(start); the token needs access to \(forge.repository), with \(rights)")
-        case 300..<400: throw GitFault(.other, "\(start); if the repository has moved, follow its new URL")
-        default: throw GitFault(.other, start)
+            let advice = "the token needs access to \(forge.repository), with \(rights)"
+            throw GitFault(.denied, "\(start); \(advice)", cause: cause)
+        case 300..<400:
+            throw GitFault(.other, "\(start); if the repository has moved, follow its new URL", cause: cause)
+        default: throw GitFault(.other, start, cause: cause)
         }
     }
 
@@ -97,7 +103,8 @@ extension ForgeAPI {
         try requireSuccess(answer, to: work)
         guard let value = try? JSONDecoder().decode(type, from: Data(answer.body.utf8)) else {
             let start = "cannot \(work.rawValue) at \(forge.api)"
-            throw GitFault(.other, "\(start): the answer is not that of \(forge.kind.rawValue)")
+            let cause = GitFault.Cause(.unreadableAnswer, of: forge.api, call: "\(work)")
+            throw GitFault(.other, "\(start): the answer is not that of \(forge.kind.rawValue)", cause: cause)
         }
         return value
     }

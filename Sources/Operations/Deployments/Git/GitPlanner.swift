@@ -51,12 +51,10 @@ struct GitPlanner: Sendable {
         if !Self.isSame(status.forgeFault, as: fault) { status.forgeFault = fault }
     }
 
-    /// Numbers do not count, because curl and ssh name durations and ports that differ with each attempt.
+    /// The text does not count, because curl and ssh name durations and ports that differ with each attempt.
     private static func isSame(_ stored: GitFault?, as found: GitFault?) -> Bool {
         guard let stored, let found else { return stored == nil && found == nil }
-        let before: String = stored.text.filter { !$0.isNumber }
-        let after: String = found.text.filter { !$0.isNumber }
-        return stored.kind == found.kind && before == after
+        return stored.kind == found.kind && stored.cause == found.cause
     }
 
     func needsReading(_ head: GitCommit) -> Bool {

@@ -175,7 +175,8 @@ package struct GitRounds {
         } catch {
             let further = try GitSetback(error)
             guard case .broken(let refusal, _) = further else { return further }
-            return .fault(GitFault(.busy, refusal.text.printable(limit: 300)))
+            let cause = GitFault.Cause(.deploymentRefused, of: commit.id)
+            return .fault(GitFault(.busy, refusal.text.printable(limit: 300), cause: cause))
         }
     }
 

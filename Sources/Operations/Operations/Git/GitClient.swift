@@ -62,7 +62,9 @@ package struct GitClient: Sendable {
         return forge
     }
 
-    private static var emptyAnswer: GitFault { GitFault(.busy, "an agent's answer cannot be read; upgrade gulpd") }
+    private static var emptyAnswer: GitFault {
+        GitFault(.busy, "an agent's answer cannot be read; upgrade gulpd", cause: GitFault.Cause(.unreadableAnswer))
+    }
 
     private func ask(_ call: GitCall, mayRepeat: Bool = true) async throws -> GitCall.Answer {
         try await withAgent(mayRepeat: mayRepeat) { agent -> GitCall.Answer in
@@ -100,7 +102,9 @@ package struct GitClient: Sendable {
     /// - Parameter mayRepeat: whether it also goes on after a failure during the call.
     private func withAgent<Value>(mayRepeat: Bool, _ body: (RPCClient) async throws -> Value) async throws -> Value {
         let peers = try await Peer.holders(in: client).filter(\.runsGit).ranked(for: organisation)
-        var last = GitFault(.busy, "no node that can run git is up; start or upgrade a voter's gulpd with --agent")
+        var last = GitFault(
+            .busy, "no node that can run git is up; start or upgrade a voter's gulpd with --agent",
+            cause: GitFault.Cause(.noNode))
         for peer in peers.prefix(Self.mostPeers) {
             var isConnected = false
             do {
@@ -115,7 +119,8 @@ package struct GitClient: Sendable {
             } catch {
                 try Task.checkCancellation()
                 let reason: String = (error as? RPCError)?.message ?? "\(error)"
-                last = GitFault(.busy, "the node \(peer.name) cannot run git: \(reason)".printable(limit: 300))
+                let text: String = "the node \(peer.name) cannot run git: \(reason)".printable(limit: 300)
+                last = GitFault(.busy, text, cause: GitFault.Cause(.nodeFailed, of: peer.name))
                 if isConnected, !mayRepeat { break }
             }
         }

@@ -130,6 +130,21 @@ private func joined(_ lines: [String], by end: String) -> [UInt8] { Array(lines.
         }
     }
 
+    private func failure(of program: String = "git", _ errors: String) throws -> GitFailure {
+        let remote = try GitRemote(text: "https://a.test/shop", login: nil)
+        return GitFailure(program: program, ending: ChildProcess.Ending.exited(128), errors: errors, remote: remote)
+    }
+
+    @Test func twoAttemptsInOneOutageHaveOneCause() throws {
+        let start = "fatal: unable to access 'https://a.test/shop/': "
+        let first = try failure(start + "Failed to connect to a.test port 443 after 3 ms").fault
+        let second = try failure(start + "Failed to connect to a.test port 443 after 14 ms").fault
+        let unknown = try failure(start + "Could not resolve host: a.test").fault
+        #expect(first.cause == GitFault.Cause(.noConnection, of: "a.test"))
+        #expect(second.cause == first.cause)
+        #expect(unknown.cause == GitFault.Cause(.unknownHost, of: "a.test"))
+    }
+
     @Test func theTokenIsOnlyInOneVariableAndNotForOpenHTTP() throws {
         var login = GitLogin()
         login.token = "sesame"

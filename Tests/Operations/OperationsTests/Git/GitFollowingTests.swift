@@ -129,7 +129,7 @@ private func previewing() async throws -> FollowedSource {
         source.world.lookFault = GitFault(.denied, "refused after 3 ms")
         try await source.run()
         let writes = source.world.writes
-        source.world.lookFault = GitFault(.denied, "refused after 14 ms")
+        source.world.lookFault = GitFault(.denied, "refused by another proxy after 14 ms")
         try await source.run()
         #expect(source.world.writes == writes)
         #expect(source.world.status.forgeFault?.kind == GitFault.Kind.denied)
@@ -141,16 +141,16 @@ private func previewing() async throws -> FollowedSource {
         #expect(source.status(of: commit) == "success: deployed as revision 2")
     }
 
-    @Test func aFaultInOtherWordsReplacesTheStoredOne() async throws {
+    @Test func aFaultOfAnotherCauseReplacesTheStoredOne() async throws {
         var source = try await launched()
         source.world.forge.outage = 401
         source.world.push("two")
         try await source.run()
         source.world.forge.outage = nil
         source.world.forge.isReadOnly = true
-        source.world.lookFault = GitFault(.denied, "first words")
+        source.world.lookFault = GitFault(.unreachable, "first words", cause: GitFault.Cause(.unknownHost))
         try await source.run()
-        source.world.lookFault = GitFault(.denied, "other words")
+        source.world.lookFault = GitFault(.unreachable, "other words", cause: GitFault.Cause(.timedOut))
         try await source.run()
         let text: String = source.world.status.forgeFault?.text ?? ""
         #expect(text.contains("status 403"))
