@@ -7,8 +7,13 @@ struct PreviewEnvCommand: ParsableCommand {
         "env", "Set, list and remove the variables of previews, which get none of production's.",
         [List.self, Store.self, Unset.self])
 
+    typealias Store = SetVariablesCommand<ChangeOptions>
+    typealias Unset = UnsetVariablesCommand<ChangeOptions>
+
     /// The options of the commands that change variables.
-    struct ChangeOptions: ParsableArguments {
+    struct ChangeOptions: VariableChangeOptions {
+        static let abstractOfUnset = "Remove variables."
+
         @OptionGroup var target: PreviewCommand.NamedTarget
 
         @Option(help: "Only for this component.")
@@ -37,32 +42,6 @@ struct PreviewEnvCommand: ParsableCommand {
             var table = Table("NAME", "COMPONENT")
             for row in rows { table.add(row.name, row.component ?? "-") }
             try session.print(rows) { table.text(within: session.console.width) }
-        }
-    }
-
-    struct Store: StoreCommand {
-        static let configuration = command("set", "Set variables. A name alone asks for its value.")
-
-        @OptionGroup var values: VariableArguments
-        @OptionGroup var change: ChangeOptions
-        @OptionGroup var global: GlobalOptions
-
-        func run(in session: Session) async throws {
-            try await change.apply(values.changes(for: change.component, in: session), in: session)
-        }
-    }
-
-    struct Unset: StoreCommand {
-        static let configuration = command("unset", "Remove variables.")
-
-        @Argument(help: ArgumentHelp("The variable's name.", valueName: "variable"))
-        var variables: [String]
-        @OptionGroup var change: ChangeOptions
-        @OptionGroup var global: GlobalOptions
-
-        func run(in session: Session) async throws {
-            let names = variables.map { SettingChanges.Name(name: $0, component: change.component) }
-            try await change.apply(SettingChanges(unset: names).resolved(), in: session)
         }
     }
 }

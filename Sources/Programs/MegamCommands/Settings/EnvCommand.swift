@@ -16,6 +16,9 @@ struct EnvCommand: ParsableCommand {
             \(CommandStatus.help)
             """, subcommands: [List.self, Store.self, Unset.self, Import.self], defaultSubcommand: List.self)
 
+    typealias Store = SetVariablesCommand<SettingChangeOptions>
+    typealias Unset = UnsetVariablesCommand<SettingChangeOptions>
+
     struct List: StoreCommand {
         static let configuration = command("list", "List the variables, where each comes from, and who gets it.")
 
@@ -26,32 +29,6 @@ struct EnvCommand: ParsableCommand {
             let name = try session.assembly(named: target.name)
             let list = try await session.cluster.settings(of: name, organisation: target.organisation)
             try session.print(list) { list.table.text(within: session.console.width) }
-        }
-    }
-
-    struct Store: StoreCommand {
-        static let configuration = command("set", "Set variables. A name alone asks for its value.")
-
-        @OptionGroup var values: VariableArguments
-        @OptionGroup var change: SettingChangeOptions
-        @OptionGroup var global: GlobalOptions
-
-        func run(in session: Session) async throws {
-            try await change.apply(values.changes(for: change.component, in: session), in: session)
-        }
-    }
-
-    struct Unset: StoreCommand {
-        static let configuration = command("unset", "Remove settings, or values that a deployment has kept.")
-
-        @Argument(help: ArgumentHelp("The variable's name.", valueName: "variable"))
-        var variables: [String]
-        @OptionGroup var change: SettingChangeOptions
-        @OptionGroup var global: GlobalOptions
-
-        func run(in session: Session) async throws {
-            let names = variables.map { SettingChanges.Name(name: $0, component: change.component) }
-            try await change.apply(SettingChanges(unset: names).resolved(), in: session)
         }
     }
 

@@ -36,7 +36,9 @@ struct SecrecyOptions: ParsableArguments {
 }
 
 /// The options of the commands that change settings.
-struct SettingChangeOptions: ParsableArguments {
+struct SettingChangeOptions: VariableChangeOptions {
+    static let abstractOfUnset = "Remove settings, or values that a deployment has kept."
+
     @OptionGroup var target: SettingTarget
 
     @Option(help: "Only for this component.")
