@@ -85,10 +85,9 @@ struct CommitFetch: Sendable {
         return Outcome(commit: commit, files: files, warnings: whole.warnings)
     }
 
-    /// A submodule's fault is the commit's. It says nothing about the source's own login or host.
     private static func blame(_ fault: GitFault, on part: Part) -> GitFault {
         guard part.depth > 0, fault.kind != .tooLarge else { return fault }
-        return GitFault(.incomplete, line: "the submodule \(part.root) cannot be fetched: \(fault.text)")
+        return GitFault(ofPart: fault, line: "the submodule \(part.root) cannot be fetched: \(fault.text)")
     }
 
     /// Returns the commit's subject.
@@ -169,7 +168,7 @@ struct CommitFetch: Sendable {
         {
             let fault = failure.fault
             let reason: String = fault.kind == .busy ? fault.text : failure.detail
-            throw GitFault(.incomplete, line: "the LFS files cannot be fetched: \(reason)")
+            throw GitFault(ofPart: fault, line: "the LFS files cannot be fetched: \(reason)")
         }
     }
 

@@ -11,11 +11,13 @@ struct GitFailure: Error {
     private static let signsOfOutage: [String] = [
         "unable to access", "ssh: connect to host", "could not resolve host", "connection closed", "connection reset",
         "timed out", "kex_exchange_identification", "rpc failed", "early eof", "unexpected disconnect",
+        // These are the words of git-lfs.
+        "dial tcp", "i/o timeout", "fatal error: server error",
     ]
-    /// git adds these lines to every failure of ssh.
+    /// git adds these lines to every failure of ssh, and git-lfs the last two to a server's error.
     private static let idleLines: [String] = [
         "fatal: Could not read from remote", "Please make sure you have", "and the repository exists",
-        "Warning: Permanently added",
+        "Warning: Permanently added", "Errors logged to", "Use `git lfs logs",
     ]
 
     let program: String
@@ -53,7 +55,7 @@ struct GitFailure: Error {
             let advice = "if that is expected, run megam git set --reset-host-key"
             return GitFault(.hostKey, line: "\(host) shows another SSH key than at the first use; \(advice)")
         }
-        if says(["error: 429"]) {
+        if says(["error: 429", "rate limit exceeded"]) {
             return GitFault(
                 .busy, "\(host) limits the calls; poll less often", cause: GitFault.Cause(.throttled, of: host))
         }
@@ -105,6 +107,15 @@ extension GitFault {
 
     /// Makes one printable line of a text that quotes something from outside.
     init(_ kind: Kind, line: String, cause: Cause? = nil) { self.init(kind, line.printable(limit: 300), cause: cause) }
+
+    /// Restates the fault of a submodule or of an LFS server as that of the whole fetch.
+    ///
+    /// An outage may pass, so the commit is tried again. It is never `busy`, because a host that the commit has chosen must
+    /// not hold up the source without end. Any other fault is the commit's, and says nothing about the source's own login.
+    init(ofPart fault: GitFault, line: String) {
+        let mayPass: Bool = fault.kind == .unreachable || fault.cause?.code == Cause.Code.throttled
+        self.init(mayPass ? Kind.unreachable : Kind.incomplete, line: line, cause: fault.cause)
+    }
 
     init(missing program: String, package name: String) {
         self.init(

@@ -145,6 +145,22 @@ private func joined(_ lines: [String], by end: String) -> [UInt8] { Array(lines.
         #expect(unknown.cause == GitFault.Cause(.unknownHost, of: "a.test"))
     }
 
+    @Test func onlyAnOutageOfASubmoduleOrOfAnLFSServerIsTriedAgain() throws {
+        let cases: [(program: String, errors: String, kind: GitFault.Kind)] = [
+            ("git", "fatal: unable to access 'https://a.test/': The requested URL returned error: 503", .unreachable),
+            ("git", "fatal: unable to access 'https://a.test/': The requested URL returned error: 429", .unreachable),
+            ("git", "fatal: Authentication failed for 'https://a.test/'", .incomplete),
+            ("git-lfs", "batch response: dial tcp 127.0.0.1:1: connect: connection refused", .unreachable),
+            ("git-lfs", "batch response: Fatal error: Server error: https://a.test/", .unreachable),
+            ("git-lfs", "batch response: Rate limit exceeded: https://a.test/", .unreachable),
+            ("git-lfs", "Object does not exist: [404] Object does not exist", .incomplete),
+        ]
+        for each in cases {
+            let fault = try failure(of: each.program, each.errors).fault
+            #expect(GitFault(ofPart: fault, line: "no luck").kind == each.kind, "\(each.errors)")
+        }
+    }
+
     @Test func theTokenIsOnlyInOneVariableAndNotForOpenHTTP() throws {
         var login = GitLogin()
         login.token = "sesame"
