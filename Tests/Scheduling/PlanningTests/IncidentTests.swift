@@ -22,6 +22,12 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
             .map { "\($0.finding.kind.rawValue) \($0.finding.name ?? "-") \($0.patience)" }.sorted()
     }
 
+    private func adviceAfterRollback() -> [NextStep.Action] {
+        let found = Symptoms(cluster.store.readAll(), around, IncidentBook(), at: at(0), unit: 20_000) { _ in .utc }
+        let steps: [NextStep] = found.all.values.first { $0.finding.kind == .rolledBack }?.finding.steps ?? []
+        return steps.map { $0.action }
+    }
+
     /// Launches a database with nightly backups, and returns its node.
     private mutating func launchDatabase(_ change: (inout BackupStatus) -> Void) throws -> String {
         var database = part("db")
@@ -72,6 +78,21 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         source.removedAt = at(1)
         cluster.store.put(id.key, source)
         #expect(symptoms() == [])
+    }
+
+    @Test mutating func aFailedUpdateAsksForAPushWhileAGitSourceIsFollowed() throws {
+        _ = try launchDatabase { _ in }
+        var specification = try #require(cluster.store.value(Keys.specification("a"), AssemblySpecification.self))
+        specification.revision = RevisionNote(number: 3, cause: .failure, time: at(0), restores: 1)
+        cluster.store.put(Keys.specification("a"), specification)
+        #expect(adviceAfterRollback() == [.correctFile])
+        let id = GitSourceID(organisation: "default", assembly: "a")
+        var source = GitSource(id, url: "git@forge.test:acme/a.git", order: "o", time: at(0), by: nil)
+        cluster.store.put(id.key, source)
+        #expect(adviceAfterRollback() == [.explain, .pushFix])
+        source.removedAt = at(1)
+        cluster.store.put(id.key, source)
+        #expect(adviceAfterRollback() == [.correctFile])
     }
 
     @Test mutating func aFailedDrillIsAnIncidentUntilAnotherVerdict() throws {

@@ -50,6 +50,7 @@ public struct NextStep: Record {
         case backUpCluster = "back-up-cluster"
         case drillAgain = "drill-again"
         case checkGit = "check-git"
+        case pushFix = "push-fix"
         case reclaimStore = "reclaim-store"
         case checkCloud = "check-cloud"
         case openTunnelPort = "open-tunnel-port"
@@ -173,6 +174,7 @@ public struct NextStep: Record {
         case .backUpCluster: "fix the cause, and try again with megam offsite run"
         case .drillAgain:
             "fix the cause, make a new backup, and run megam backups drill \(self.assembly ?? "--cluster")"
+        case .pushFix: "push a fix to the repository that \(assembly) follows"
         case .checkGit: "megam git show \(self.assembly ?? "NAME") has the details, and megam git set takes a new token"
         case .reclaimStore: "megam store reclaim drops its history and frees the space"
         case .checkCloud: "megam clouds check \(name) tries the credentials"

@@ -12,16 +12,27 @@ extension Examination {
         let record: AssemblyRecord
         /// Without the runs of scheduled jobs.
         let holdings: [Holding]
+        let followsGit: Bool
 
         var isInError: Bool { record.state == .preerror || record.state == .posterror }
 
         func subject(_ topic: String) -> String { "\(topic)/\(name)/\(record.launch)" }
 
         func finding(_ kind: Incident.Kind, _ cause: Cause, steps: [NextStep] = []) -> Incident.Finding {
-            let next = steps + cause.nextSteps
+            let next = adapted(steps + cause.nextSteps)
             return Incident.Finding(
                 kind, name, cause, steps: next.isEmpty ? [NextStep(.explain, assembly: name)] : next,
                 organisation: view.organisation)
+        }
+
+        /// Advises a push in place of `megam update` if a git source is followed, whose next push would undo the update.
+        func adapted(_ steps: [NextStep]) -> [NextStep] {
+            guard followsGit else { return steps }
+            let push = NextStep(.pushFix, assembly: name, organisation: view.organisation)
+            return steps.flatMap { (step: NextStep) -> [NextStep] in
+                if step.action == .correctFile { return [NextStep(.explain, assembly: name), push] }
+                return step.action == .update ? [push] : [step]
+            }
         }
     }
 
@@ -39,9 +50,11 @@ extension Examination {
             let record = assembly.currentRecord, let stored = assembly.specification?.value
         else { return }
         let holdings = assembly.assignments.keys.sorted().flatMap(assembly.holdings).filter { !$0.isScheduled }
+        let source: GitSource? = view.gitSources[GitSourceID(organisation: assembly.organisation, assembly: name)]?
+            .value
         let launch = Launch(
             name: name, view: assembly, specification: stored.steered(by: assembly.currentSteering), record: record,
-            holdings: holdings)
+            holdings: holdings, followsGit: source != nil && source?.removedAt == nil)
         examineRuns(of: launch, stranded: noteStranded(of: launch))
         examineLastUpdate(of: launch)
         examinePasswords(of: launch)
@@ -172,7 +185,7 @@ extension Examination {
         else { return }
         let cause = Cause.lastUpdateFailed(earlierRevision: note.restores ?? 1, because: note.failureCause)
         var finding = launch.finding(.rolledBack, cause)
-        finding.steps = [NextStep(.correctFile, assembly: launch.name)]
+        finding.steps = launch.adapted([NextStep(.correctFile, assembly: launch.name)])
         add(launch.subject("update") + "/\(note.number)", finding, .immediate, assembly: launch.name)
     }
 

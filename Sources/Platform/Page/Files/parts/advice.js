@@ -43,6 +43,8 @@ const showRoutes = () => go("Show routes", "#/routes");
 /** @type {Offer} */
 const showOrganisation = ({ organisation }) => organisation && go("Show organisation", path`#/organisations/${organisation}`);
 /** @type {Offer} */
+const showRepository = ({ assembly, organisation }) => assembly && go("Show repository", gitLink({ assembly, organisation }));
+/** @type {Offer} */
 const addServer = () => isAdmin() && button("Add a server…", askServer);
 
 const reclaim = () => confirmLoss("Reclaim", "the store's space", "The store drops its history of keys. Revisions and backups stay.",
@@ -74,7 +76,7 @@ const sufficient = {
   "renew-certificate": showRoutes,
   "back-up-cluster": () => isAdmin() && button("Back up now", backUpCluster),
   "reclaim-store": () => isAdmin() && button("Reclaim space…", reclaim),
-  "check-git": ({ assembly, organisation }) => assembly && go("Show repository", gitLink({ assembly, organisation })),
+  "check-git": showRepository,
   "check-cloud": () => isAdmin() && go("Show clouds", "#/clouds"),
 };
 
@@ -96,6 +98,7 @@ const leading = {
   "move-again": move("Move…", true),
   "change-policy": tab("Show policies", "policies"),
   "drill-again": tab("Show backups", "data"),
+  "push-fix": showRepository,
   "start-agent": addServer,
   "await-own-machine": () => isAdmin() && go("Show pools", "#/pools"),
 };
