@@ -395,7 +395,7 @@ addWing(
             "Caretaker",
             imports: """
                 AssemblySources Controllers Engine EtcdClient LaunchModel Logging Operations Planning Voters Waiting
-                AdmissionReader AgentCalls Deployments Refusals Shares
+                AdmissionReader AgentCalls Deployments Refusals Retry Shares
                 SecretHiding Trust
                 """),
         .library(

@@ -5,13 +5,17 @@ import LaunchModel
 import Operations
 import Planning
 import Refusals
+import Retry
+import Waiting
 
 /// Runs a drill's command in the copy. The planner limits its time, and the driver then cancels it.
 struct TrialCommand: Sendable {
     /// This much of the output is kept. It is far more than the result shows, so that a secret is hidden as a whole.
     private static let keptBytes = 256 << 10
-    /// A restarted agent may refuse before it has registered. Once it has, the planner cancels this run.
-    private static let refusalPause: Duration = .seconds(15)
+    /// A restarting agent may break the command off, or refuse it until it has registered. Then the planner cancels
+    /// this run. The pauses between the attempts add up to about 15 s.
+    private static let pauses = BackOff(first: .seconds(1), longest: .seconds(8))
+    private static let mostAttempts = 5
 
     private let copy: String
     private let request: CommandRequest
@@ -29,26 +33,42 @@ struct TrialCommand: Sendable {
         by = trial.by ?? "the engine"
     }
 
-    /// - Throws: if the store or the agent cannot be reached. Any other refusal is the command's end.
+    /// - Throws: if the store or the agent cannot be reached. Any other refusal that lasts is the command's end.
     func run(as client: EtcdClient) async throws -> TrialPlanner.CommandEnd {
         var end = TrialPlanner.CommandEnd(code: nil)
         var output: [UInt8] = []
         do {
-            let ranges: [KeyRange] = [.prefix(Keys.nodes), .prefix(Keys.agents), .prefix(Keys.reports)]
-            let (assembly, inventory) = try await LaunchStore(client: client, caller: by).read(copy, with: ranges)
-            let started = try await CommandClient(as: client).start(request, of: assembly, in: inventory, by: by)
-            try await started.follow { event in
-                if let data = event.data { output.append(contentsOf: data) }
-                if output.count > 2 * Self.keptBytes { output.removeFirst(output.count - Self.keptBytes) }
-                guard event.kind == .exit else { return }
-                end.code = event.code
-                end.reason = event.reason
+            try await Self.retryRefusals { () async throws -> Void in
+                let started = try await start(as: client)
+                output = []
+                try await started.follow { event in
+                    if let data = event.data { output.append(contentsOf: data) }
+                    if output.count > 2 * Self.keptBytes { output.removeFirst(output.count - Self.keptBytes) }
+                    guard event.kind == .exit else { return }
+                    end.code = event.code
+                    end.reason = event.reason
+                }
             }
-        } catch let error as OperationError where error.cause.code != .unavailable {
+        } catch let error as OperationError where Self.isRefusal(error) {
             end.reason = error.description
-            try await Task.sleep(for: Self.refusalPause)
         }
         end.output = String(decoding: output.suffix(Self.keptBytes), as: UTF8.self)
         return end
+    }
+
+    /// Repeats a refused attempt, and throws the last refusal. Any other failure is thrown at once.
+    static func retryRefusals(_ attempt: () async throws -> Void) async throws {
+        try await pauses.retry(attempt, while: { error, failures in isRefusal(error) && failures < mostAttempts })
+    }
+
+    private static func isRefusal(_ error: any Error) -> Bool {
+        guard let failure = error as? OperationError else { return false }
+        return failure.cause.code != .unavailable
+    }
+
+    private func start(as client: EtcdClient) async throws -> StartedCommand {
+        let ranges: [KeyRange] = [.prefix(Keys.nodes), .prefix(Keys.agents), .prefix(Keys.reports)]
+        let (assembly, inventory) = try await LaunchStore(client: client, caller: by).read(copy, with: ranges)
+        return try await CommandClient(as: client).start(request, of: assembly, in: inventory, by: by)
     }
 }
