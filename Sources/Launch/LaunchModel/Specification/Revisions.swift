@@ -126,6 +126,14 @@ extension ComponentSpecification {
         hasVolumes || !fixedPorts.isEmpty || onDisconnect == .stop || update?.order == .stopFirst
     }
 
+    /// The time that a new run has to become healthy. A deadline that no run could meet counts from `ready-after`.
+    public var healthDeadlineMilliseconds: Int64 {
+        let written = (update ?? UpdateRule()).healthyWithinMilliseconds
+        // A job may complete sooner and a check may pass sooner, so there the user's deadline is meant as it stands.
+        let isMeant = update != nil && (restart.when != .always || health != nil)
+        return isMeant || written > readyAfterMilliseconds ? written : written + readyAfterMilliseconds
+    }
+
     public var hasVolumes: Bool { volumes?.isEmpty == false }
 
     /// The numbers that the component reserves at its node's address, for TCP and UDP alike.

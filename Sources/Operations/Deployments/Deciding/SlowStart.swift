@@ -17,9 +17,8 @@ package struct SlowStart: Hashable, Sendable {
         else { return nil }
         // A run that has been ready also reports `starting` while it is replaced.
         let age = now.milliseconds - max(start, report.since).milliseconds
-        // An update has the same deadline, at which the engine takes it back.
-        let deadline = max(
-            (component.update ?? UpdateRule()).healthyWithinMilliseconds, component.readyAfterMilliseconds)
+        // A launch gets the time of an update, and at least `ready-after` and the check's grace.
+        let deadline = max(component.healthDeadlineMilliseconds, component.readyAfterMilliseconds)
         let isLate = component.isJob != true && age > max(deadline, component.health?.graceMilliseconds ?? 0)
         guard isLate || age > Self.quietMilliseconds else { return nil }
         text = "\(instance) \(reason)"

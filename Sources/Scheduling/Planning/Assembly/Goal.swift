@@ -66,15 +66,11 @@ struct Goal {
     /// Whether the run came with the update that is under way.
     func isOnTrial(_ holding: Holding) -> Bool { isUpdating && holding.notes.introduced ?? 1 > settled ?? 0 }
 
-    /// Returns the rule for replacing a component. A deadline that no run could meet counts from `ready-after`.
+    /// Returns the rule for replacing a component.
     func rule(for component: ComponentSpecification) -> UpdateRule {
         guard let current = components[component.name] else { return component.update ?? UpdateRule() }
         var rule = current.update ?? UpdateRule()
-        // A job may complete sooner and a check may pass sooner, so there the user's deadline is meant as it stands.
-        let isMeant = current.update != nil && (current.restart.when != .always || current.health != nil)
-        if rule.healthyWithinMilliseconds <= current.readyAfterMilliseconds, !isMeant {
-            rule.healthyWithinMilliseconds += current.readyAfterMilliseconds
-        }
+        rule.healthyWithinMilliseconds = current.healthDeadlineMilliseconds
         return rule
     }
 

@@ -180,8 +180,7 @@ struct RunningCopy {
             if holding.component.hasArchive { return nil }
             text = "is unhealthy: \(answer)"
             // A slow starter gets the time that an update of production would give it.
-            let rule = holding.component.update ?? UpdateRule()
-            patience = max(rule.healthyWithinMilliseconds, Self.unhealthyMilliseconds)
+            patience = max(holding.component.healthDeadlineMilliseconds, Self.unhealthyMilliseconds)
         } else if report.state == .waiting {
             text = "does not start: \(detail)"
             patience = Self.waitingMilliseconds
