@@ -3,6 +3,8 @@ import StandardLog
 import Waiting
 
 /// The gateway that systemd runs on this machine, as cluster/megam-gateway.service describes it.
+///
+/// Tests/Layout/test_installed_service.py compares the user and the paths with that unit.
 enum InstalledService {
     private static let settingsFile = "/etc/default/megam-gateway"
 
