@@ -46,6 +46,22 @@ private let day: Int64 = 86_400_000
         #expect(problem?.text == "shop.web.0 does not start: the registry is down")
     }
 
+    @Test(arguments: [false, true]) mutating func aCopysEventsSayWhetherTheLoginWasChecked(isVerified: Bool) throws {
+        let id = world.rehearse()
+        var order = try #require(world.trial(id))
+        order.verified = isVerified ? true : nil
+        world.cluster.store.put(id.key, order)
+        let prefix = Keys.events(order.copyName)
+        func authoredEvents(in world: TrialWorld) -> [AssemblyEvent] {
+            let store = world.cluster.store
+            return store.keys(prefix).compactMap { store.value($0, AssemblyEvent.self) }.filter { $0.by != nil }
+        }
+        // The launch and the update name their author.
+        world.run { authoredEvents(in: $0).count >= 2 }
+        let marks: [Bool] = authoredEvents(in: world).map { $0.verified == true }
+        #expect(marks == [isVerified, isVerified])
+    }
+
     @Test mutating func aSlowStarterGetsTheTimeOfAnUpdate() {
         world.reviseShop { shop in
             for index in shop.components.indices where shop.components[index].name == "web" {

@@ -84,6 +84,8 @@ public struct Trial: Record {
     public var time: Timestamp
     /// `user@host`, or the email of a login; nil for a weekly drill.
     public var by: String?
+    /// A gateway has checked the login of ``by``.
+    public var verified: Bool?
     /// A drill's command; nil for that of the assembly's settings, if they have one.
     public var command: DrillCommand?
     /// The number of the deployment that it rehearses.

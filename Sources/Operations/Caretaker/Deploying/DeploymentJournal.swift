@@ -54,6 +54,7 @@ struct DeploymentJournal: Sendable {
         var trial = Trial(
             TrialID.random(), .rehearsal, of: id.assembly, in: id.organisation, launch: held.launch, time: .now,
             by: deployment.by)
+        trial.verified = deployment.verified
         trial.revision = held.basis
         trial.deployment = id.number
         trial.keepsFailed = keepsFailed ? true : nil

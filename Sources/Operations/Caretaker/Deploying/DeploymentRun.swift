@@ -116,14 +116,14 @@ struct DeploymentRun {
             try await end(as: .failed, failure, in: situation, &transcript)
             return .stop
         case .followRehearsal(let trial, let reason):
-            let follower = RehearsalFollower(journal: journal, trial: trial, isVerified: deployment.verified == true)
+            let follower = RehearsalFollower(journal: journal, trial: trial)
             let followed = try await follower.follow(&transcript)
             try await note(reason, in: followed, &transcript)
             let ranges: [KeyRange] = [.key(trial.id.key), .prefix(Keys.events(trial.copyName))]
             try await waitForChange(after: situation.revision, alsoIn: ranges)
             return .after(.milliseconds(200))
         case .concludeRehearsal(let trial, let result):
-            let follower = RehearsalFollower(journal: journal, trial: trial, isVerified: deployment.verified == true)
+            let follower = RehearsalFollower(journal: journal, trial: trial)
             try await follower.conclude(with: result, &transcript)
             return .after(.zero)
         case .wait(let reason):

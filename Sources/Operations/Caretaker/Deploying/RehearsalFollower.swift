@@ -8,8 +8,6 @@ import Operations
 struct RehearsalFollower {
     let journal: DeploymentJournal
     let trial: Trial
-    /// A gateway has checked the login of the deployment's author.
-    let isVerified: Bool
 
     /// Returns the record with the step that the trial is in.
     func follow(_ transcript: inout DeploymentTranscript) async throws -> Deployment {
@@ -58,15 +56,9 @@ struct RehearsalFollower {
         for sequence in events.keys.sorted() {
             guard let event = events[sequence] else { continue }
             // The copy has secrets of its own, such as the passwords of its bindings.
-            let text = journal.leading.hide(transcript.hidden(sentence(of: event), because: event.cause), of: name)
+            let text = journal.leading.hide(transcript.hidden(event.text, because: event.cause), of: name)
             transcript.add("copy: \(text)")
             transcript.log.lastCopyEvent = sequence
         }
-    }
-
-    /// A trial keeps only its author's name, so the copy's events call even a checked login unverified.
-    private func sentence(of event: AssemblyEvent) -> String {
-        guard isVerified, let cause = event.cause, let author = event.by, author == trial.by else { return event.text }
-        return AssemblyEvent(time: event.time, state: event.state, cause, by: author, verified: true).text
     }
 }

@@ -106,6 +106,7 @@ extension LaunchStore {
         var trial = Trial(
             TrialID.random(), .preview, of: assembly.name, in: organisation, launch: assembly.launch, time: .now,
             by: caller)
+        trial.verified = verified
         let copy = Trial.Copy(
             original: assembly.name, organisation: organisation, launch: assembly.launch,
             revision: assembly.specification.revisionNumber, usage: Usage())

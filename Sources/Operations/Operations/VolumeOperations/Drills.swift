@@ -32,6 +32,7 @@ extension LaunchStore {
             var trial = Trial(
                 TrialID.random(), .drill, of: name, in: organisation, launch: assembly.launch, time: .now,
                 by: caller ?? "unknown")
+            trial.verified = verified
             trial.command = command
             trial.keepsFailed = keepsFailed ? true : nil
             let write = Transaction.if(

@@ -42,6 +42,7 @@ extension TrialPlanning {
         }
         var specification = part.specification
         specification.revision = RevisionNote(number: 1, cause: .launch, time: now, by: trial.by)
+        specification.revision?.verified = trial.verified
         var ownership = Ownership(organisation: copy.organisation)
         let seeds = part.data.seeds
         ownership.trial = TrialMark(
@@ -64,6 +65,7 @@ extension TrialPlanning {
         let number = copy.specification.revisionNumber.following
         next.revision = RevisionNote(
             number: number, cause: restores == nil ? .update : .rollback, time: now, by: trial.by, restores: restores)
+        next.revision?.verified = trial.verified
         let json = next.json
         let key = Keys.specification(copy.name)
         step.compares.append(Step.Compare(key: key, modRevision: copy.view.specification?.modRevision ?? 0))
