@@ -120,7 +120,7 @@ extension GitFault {
     init(missing program: String, package name: String) {
         self.init(
             .busy, "\(program) is not installed on the node; apt install \(name)",
-            cause: Cause(.missingProgram, of: program))
+            cause: GitFault.Cause(.missingProgram, of: program))
     }
 
     init(lacking choice: GitChoice) {
