@@ -71,12 +71,15 @@ def previous_packages(folder: Path) -> Packages:
 
 
 @pytest.fixture
-def laptop(previous_packages: Packages, local_cloud: LocalCloud, tmp_path: Path) -> Laptop:
+def laptop(previous_packages: Packages, local_cloud: LocalCloud, tmp_path: Path) -> Iterator[Laptop]:
     """A computer with the megam and the packages of 0.4."""
     # megam looks for the provisioner `local` where its package has it.
     (tmp_path / "usr/bin").mkdir(parents=True)
     shutil.copytree(ROOT / "cluster/megam-local", tmp_path / "usr/share/megam/local")
-    return Laptop(tmp_path, local_cloud, Path(shutil.copy(PREVIOUS / "megam", tmp_path / "usr/bin")), previous_packages["gulpd"].parent)
+    yield Laptop(tmp_path, local_cloud, Path(shutil.copy(PREVIOUS / "megam", tmp_path / "usr/bin")), previous_packages["gulpd"].parent)
+    # pytest shows this if a test has failed.
+    for machine in local_cloud.machines().values():
+        print(machine.run("journalctl", "--no-pager", "--lines=300", "--unit=gulp*", "--unit=megam*", check=False).stdout)
 
 
 @contextmanager
@@ -154,7 +157,8 @@ def built_image(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
         yield
     assert set(answers) == {"200 first"}
     (folder / "index.html").write_text("second")
-    laptop.megam("update", str(folder / "compose.yaml"), *WAIT)
+    # The mirror lacks BuildKit's packages, so the node first fails to make its builder, and then builds with podman.
+    laptop.megam("update", str(folder / "compose.yaml"), *WAIT, seconds=3 * PATIENCE)
     visitor.expect(host, "200 second", PATIENCE)
     # This needs the image that 0.4 has built.
     laptop.megam("rollback", "blog", *WAIT)

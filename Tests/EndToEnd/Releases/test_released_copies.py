@@ -11,7 +11,7 @@ from harness import ROOT, Processes
 from launch_harness import Programs
 from network_fleet import INSIDE, MARKER
 from trial_scene import BACKUP, INFIX, DrillScene, container, running_drill_scene
-from waiting import wait_until
+from waiting import Complaint, wait_until
 
 pytestmark = [
     pytest.mark.long("previous"),
@@ -70,7 +70,7 @@ def test_the_released_engine_makes_no_login_for_a_copy(scene: ReturningScene) ->
     # That engine shows the copy production's names, and the walls still refuse them.
     wait_until(lambda: "web.blog" in scene.shell(f"{scene.copy}.web.0", "cat /etc/hosts"), "production's names")
     fetch = f"timeout 5 wget -Y off -qO- db.pg:{INSIDE}"
-    assert scene.shell("blog.web.0", fetch) == f"{MARKER} pg"
+    wait_until(lambda: scene.shell("blog.web.0", fetch) == f"{MARKER} pg", "the new client to reach production")
     assert scene.shell(f"{scene.copy}.web.0", fetch) != f"{MARKER} pg"
 
 
@@ -82,6 +82,13 @@ def test_the_released_agent_starts_no_copy(scene: ReturningScene) -> None:
     os.kill(scene.container_pid(instance), signal.SIGKILL)
     scene.programs = dataclasses.replace(scene.programs, gulpd=str(PREVIOUS / "gulpd"), guard=str(PREVIOUS / "gulp-guard"))
     scene.start_agent(scene.near)
-    wait_until(lambda: "GULP_TRIAL_WALLS" in scene.ask_megam("show", scene.copy, "--json").out, "the agent to miss the secret")
+
+    def misses_secret() -> bool | Complaint:
+        # The specification names the secret all along, so only the agent's report counts.
+        instances = scene.ask_megam("show", scene.copy, "--json").json["instances"]
+        reports = [each.get("report", {}) for each in instances if each["instance"] == instance]
+        return any("secret GULP_TRIAL_WALLS" in report.get("reason", "") for report in reports) or Complaint(reports)
+
+    wait_until(misses_secret, "the agent to miss the secret")
     assert scene.container(instance) is None
     assert scene.container("shop.web.0") is not None
