@@ -748,8 +748,9 @@ package.targets += [
     .library(
         "FuzzTargets", at: "Tests/Fuzz/Targets",
         imports: """
-            Bundles COpenSSL Certificates EtcdAPI GRPC Logging Logins MachineBoot MemberRuntime NIOCore NIOEmbedded OpenID
-            Raft Replica SeededRandom Server Storage Store SwiftProtobuf TLS Transport Trust V2API WebSignatures
+            AgentParts Bundles COpenSSL Certificates ChildProcess ClusterPlanning EtcdAPI GRPC LaunchModel Logging Logins
+            MachineBoot MemberRuntime NIOCore NIOEmbedded Offsite OpenID Raft Replica SeededRandom Server Storage Store
+            SwiftProtobuf TLS Transport Trust V2API WebSignatures
             """),
     .program("fuzz", at: "Tests/Fuzz/Program", imports: "FuzzTargets"),
     .tests("FuzzTests", at: "Tests/Fuzz/Tests", imports: "FuzzTargets"),

@@ -9,13 +9,18 @@
 /// - `swift run fuzz NAME FILE…` runs single inputs, for instance those that one of the two left behind.
 public struct FuzzTarget: Sendable, CustomStringConvertible {
     public let name: String
+    /// How long `FuzzTests` runs mutations of its corpus.
+    public var testSeconds: Double = 1.5
     public let run: @Sendable ([UInt8]) throws -> Void
 
     public var description: String { name }
 
+    /// The ``testSeconds`` of a parser of short texts.
+    static let briefSeconds: Double = 0.4
+
     private static let groups: [[FuzzTarget]] = [
         clientPort, peerPort, replicated, stored, tokens, identities, transportSecurity, v2, savedImages, signOn,
-        releases,
+        releases, git, buildFiles, firewalls, nodeFiles, buckets, shells,
     ]
 
     public static let all: [FuzzTarget] = groups.flatMap { $0 }
@@ -30,6 +35,21 @@ public struct Finding: Error, CustomStringConvertible {
 func expect(_ condition: Bool, _ promise: @autoclosure () -> String) throws {
     if !condition { throw Finding("not so: " + promise()) }
 }
+
+/// Whether a path is absolute or climbs. It compares bytes, as a file system does.
+func leadsOutside(_ path: String) -> Bool {
+    let bytes: [UInt8] = Array(path.utf8)
+    let slash = UInt8(ascii: "/")
+    return bytes.first == slash || bytes.split(separator: slash).contains { $0.elementsEqual("..".utf8) }
+}
+
+/// Whether a text has no control character, and at most `limit` Unicode scalars.
+func isOneLine(_ text: String, limit: Int) -> Bool {
+    text.unicodeScalars.count <= limit && text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
+}
+
+/// Whether the bytes are ASCII without NUL.
+func isPlainASCII(_ bytes: [UInt8]) -> Bool { bytes.allSatisfy { $0 > 0 && $0 < 0x80 } }
 
 /// Bytes taken apart in a way that mutations rarely upset: a length that is too long means the rest.
 struct Pieces {

@@ -6,8 +6,6 @@ import Testing
 @Suite(.serialized) struct FuzzTests {
     private static let corpus = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .appending(path: "Corpus")
-    /// For each target.
-    private static let seconds = 1.5
     private static let seed =
         ProcessInfo.processInfo.environment["FUZZ_SEED"].flatMap { UInt64($0) } ?? UInt64.random(in: 0...UInt64.max)
 
@@ -56,7 +54,7 @@ import Testing
         }
         var mutation = Mutation(seed: Self.seed)
         var count = 0
-        let end = ContinuousClock.now + .seconds(Self.seconds)
+        let end = ContinuousClock.now + .seconds(target.testSeconds)
         while ContinuousClock.now < end {
             count += 1
             guard run(mutation.input(from: corpus), "mutation \(count) of seed \(Self.seed)") else { return }
