@@ -31,11 +31,13 @@ class Fleet:
         return {each.key: each.value for each in self.store.members[0].kv.Range(request, timeout=60).kvs}
 
     def replace_log(self, values: dict[bytes, bytes]) -> None:
-        """Does to the accounts what the restore of a snapshot does."""
-        kv = self.store.members[0].kv
-        kv.DeleteRange(rpc_pb2.DeleteRangeRequest(key=LOG, range_end=LOG[:-1] + b"0"), timeout=60)
-        for key, value in values.items():
-            kv.Put(rpc_pb2.PutRequest(key=key, value=value), timeout=60)
+        """Does to the accounts what the restore of a snapshot does. It is one step, or a running gateway would fill the empty log."""
+        # A transaction must not put a key that it deletes, so it deletes the ranges between the keys.
+        keys = sorted(values)
+        gaps = zip([LOG, *(key + b"\0" for key in keys)], [*keys, LOG[:-1] + b"0"])
+        deletes = [rpc_pb2.RequestOp(request_delete_range=rpc_pb2.DeleteRangeRequest(key=start, range_end=end)) for start, end in gaps]
+        puts = [rpc_pb2.RequestOp(request_put=rpc_pb2.PutRequest(key=key, value=value)) for key, value in values.items()]
+        self.store.members[0].kv.Txn(rpc_pb2.TxnRequest(success=deletes + puts), timeout=60)
 
 
 @contextlib.contextmanager
