@@ -165,3 +165,8 @@ def test_the_folder_gives_a_bare_debian_13_a_cluster_and_a_changed_package_is_re
     assert "does not fit" in laptop.megam("upgrade", "--packages", f"http://{ADDRESS}/changed", code=1).stderr
     assert "are not signed, but" in laptop.megam("upgrade", "--packages", str(laptop.packages), code=1).stderr
     assert "is done" in laptop.megam("upgrade", "--latest").stdout
+
+    # The laptop's record of the cluster still has the key of the creation.
+    successor = subprocess.check_output([KEY, "fingerprint", other], text=True).strip()
+    laptop.megam("upgrade", "--packages", f"http://{ADDRESS}/foreign", "--release-key", successor)
+    assert f"{successor} is expected" in laptop.megam("nodes", "add", "root@desk", code=1).stderr
