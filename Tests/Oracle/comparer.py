@@ -43,7 +43,7 @@ class Listed:
     shown_by: dict[str, list[str]]
     # The patterns also count in every other project.
     is_general: bool = False
-    # It depends on a race, so no project must show it.
+    # It depends on a race or on the kernel, so no project must show it.
     is_sporadic: bool = False
     podman: tuple[str, ...] = ("4.3", "5.4")
 

@@ -78,6 +78,14 @@ ACCEPTED = [
         {"limits-of-deploy": [r"limit memory\.(memsw\.limit_in_bytes|swap\.max): \d{1,13} -> \d{1,13}"]}, is_general=True,
     ),
     Listed(
+        "a reservation of memory",
+        "makes it a soft limit, if the kernel has those",
+        "sets no soft limit, and instead [places the instance where that much is free](../guides/scaling.md#reserve-and-limit-cpu-and-memory)",
+        {"limits-of-deploy": [r"limit memory\.soft_limit_in_bytes: \d{1,13} -> \d{19}", r"limit memory\.low: \d+ -> 0"]},
+        is_general=True,
+        is_sporadic=True,
+    ),
+    Listed(
         "an unquoted `>` in a command", "ends the command there, silently", "refuses the file, because no shell would read the sign",
         {"command-redirect": REFUSED},
     ),

@@ -29,7 +29,7 @@ class DockerSide(Side):
     """One daemon for all projects."""
 
     def __init__(self, engine: Engine, host: Host, outsider: Host) -> None:
-        super().__init__([host], outsider)
+        super().__init__([host], [engine], outsider)
         self.engine = engine
         self._too_new: set[Project] = set()
 

@@ -6,6 +6,7 @@ import json
 import socket
 import subprocess
 import threading
+import uuid
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -16,6 +17,7 @@ from typing import Any
 from container_harness import PROCESSES, ContainerEngine
 from harness import Processes
 from hosts import Host
+from waiting import wait_until
 
 # Each host has the registry on its own loopback.
 REGISTRY = "127.0.0.1:5000"
@@ -72,6 +74,7 @@ class Engine(ContainerEngine):
         self._runs: list[Run] = []
         self._created: dict[str, float] = {}
         self._ends: dict[str, tuple[float, int]] = {}
+        self._volumes_seen: set[str] = set()
         if layers:
             lower = [":".join(str(layer / top) for layer in layers) for top in ("etc", "usr")]
             subprocess.run(self.inside("sh", "-ec", OTHER_RELEASE, *lower), check=True)
@@ -117,12 +120,22 @@ class Engine(ContainerEngine):
         """All starts so far, the oldest first."""
         return list(self._runs)
 
+    def catch_up(self) -> None:
+        """Waits until the record has all earlier events, which podman sends late. A new volume's event marks the place."""
+        mark = f"mark-{uuid.uuid4().hex}"
+        self.call("POST", "/volumes/create", {"Name": mark})
+        wait_until(lambda: mark in self._volumes_seen, "the engine's events to arrive")
+        self.call("DELETE", f"/volumes/{mark}")
+
     def _follow(self, connection: http.client.HTTPConnection) -> None:
         # The stream breaks off when the engine ends.
         with contextlib.closing(connection), contextlib.suppress(OSError, http.client.HTTPException):
             for line in connection.getresponse():
                 if (event := json.loads(line))["Type"] == "container":
                     self._record(event["Action"], event["Actor"]["ID"], event["Actor"]["Attributes"], event["timeNano"] / 1e9)
+                elif event["Type"] == "volume":
+                    # Docker gives a volume's name as its id.
+                    self._volumes_seen.add(event["Actor"]["ID"] or event["Actor"]["Attributes"]["name"])
 
     def _record(self, action: str, container: str, attributes: dict[str, str], time: float) -> None:
         last = next((run for run in reversed(self._runs) if run.container == container), None)

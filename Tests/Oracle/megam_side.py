@@ -38,8 +38,8 @@ class MegamSide(Side):
     """One cluster for all projects. They have the permissions of a created cluster's `default`, unless they ask for power over their node."""
 
     def __init__(self, fleet: TwoNodes, engines: list[Engine]) -> None:
-        super().__init__([fleet.first, *fleet.nodes], fleet.outsider)
-        self.fleet, self.engines = fleet, engines
+        super().__init__([fleet.first, *fleet.nodes], engines, fleet.outsider)
+        self.fleet = fleet
         fleet.megam("organisations", "grant", "default", "container-engine")
         fleet.megam("organisations", "grant", TRUSTED, "privileged")
 

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from compose_model import Model
 from compose_projects import Project
-from engines import Run
+from engines import Engine, Run
 from facts import DEPLOY, DONE, PROJECT, REFUSED, Aspect, ContainerFacts, Facts, Key
 from file_probe import file_facts
 from hosts import Host, network_of
@@ -68,8 +68,8 @@ class Rest:
 class Side(ABC):
     """Runs projects on `nodes`, several at once. `outsider` is a host that calls their published ports."""
 
-    def __init__(self, nodes: list[Host], outsider: Host) -> None:
-        self.nodes, self.outsider = nodes, outsider
+    def __init__(self, nodes: list[Host], engines: list[Engine], outsider: Host) -> None:
+        self.nodes, self.engines, self.outsider = nodes, engines, outsider
         self._claimed: set[str] = set()
         self._claims_changed = threading.Condition()
 
@@ -124,6 +124,8 @@ class Side(ABC):
         deployment.began = time.time()
         done = self.up(deployment, is_first)
         deployment.log += done.stdout + done.stderr
+        for engine in self.engines:
+            engine.catch_up()
         has_started = any(run.started > deployment.began for runs in self.runs(deployment.project).values() for run in runs)
         deployment.is_done = done.returncode == 0 or has_started
 

@@ -4,10 +4,11 @@ import os
 import re
 
 import pytest
-from comparer import Listed
+from comparer import Difference, Listed, judge
 from compose_projects import OWN_PROJECTS, projects_in
 from debian_13 import ROOT
 from differences import ACCEPTED, FAULTS
+from facts import Aspect, Key
 
 MANUAL = ROOT / "docs/reference/docker-differences.md"
 
@@ -41,3 +42,10 @@ def test_no_general_entry_excuses_a_failure() -> None:
     failures = ["launch project deploy: done -> refused", "launch web.0 state: running -> exited with 1", "update web.0 content /app: a -> b"]
     patterns = [pattern for entry in ACCEPTED + FAULTS if entry.is_general for each in entry.shown_by.values() for pattern in each]
     assert [pattern for pattern in patterns for line in failures if re.search(pattern, line)] == []
+
+
+@pytest.mark.parametrize(("file", "unset"), [("memory.soft_limit_in_bytes", "9223372036854771712"), ("memory.low", "0")])
+def test_a_reservation_is_listed_for_kernels_with_soft_limits(file: str, unset: str) -> None:
+    """Some kernels ignore a soft limit, and on those no project shows the difference."""
+    difference = Difference("launch", Key("app.0", Aspect.LIMIT, file), "16777216", unset)
+    assert judge([difference], "limits-of-deploy", "4.3", ACCEPTED, FAULTS).unlisted == []
