@@ -82,6 +82,15 @@ class Repository:
         script = "git init -q && git add -A && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm change"
         subprocess.run(script, shell=True, cwd=self.root, check=True)
 
+    def publish_library(self, *tag: str) -> str:
+        """Makes the library's repository with `git tag TAG …`, and returns the commit."""
+        folder = self.root.with_name("library")
+        git = ["git", "-C", str(folder), "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"]
+        folder.mkdir()
+        for words in ["init", "-q"], ["commit", "-qm", "first", "--allow-empty"], ["tag", "--no-sign", *tag]:
+            subprocess.run([*git, *words], check=True)
+        return subprocess.check_output([*git, "rev-parse", "HEAD"], text=True).strip()
+
     def ship(self) -> str:
         return ship.Shipment(self.root, self.key, self.passes).run()
 
@@ -111,4 +120,6 @@ def set_swift(monkeypatch: pytest.MonkeyPatch, folder: Path, version: str) -> No
 @pytest.fixture
 def repository(keys: list[Path], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Repository:
     set_swift(monkeypatch, tmp_path, "6.3.1")
+    for name, value in {"COUNT": "1", "KEY_0": f"url.{tmp_path}/.insteadOf", "VALUE_0": "https://forge.example.test/"}.items():
+        monkeypatch.setenv(f"GIT_CONFIG_{name}", value)
     return Repository(tmp_path / "repository", keys[0])

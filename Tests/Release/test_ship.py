@@ -12,15 +12,30 @@ from release_scene import OWNER, PIN, ROOT, Repository, key_command, keys, repos
 
 def test_a_release_is_signed_and_says_what_it_is_made_of(repository: Repository, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
     monkeypatch.setenv("MAKEFLAGS", "-- QUICK=1")
-    (repository.root / "Package.resolved").unlink()
     assert key_command("fingerprint", repository.key) in repository.ship()
     assert repository.builds() == [OWNER]
-    assert versions.resolved(repository.root) == {"library": ["1.2.0", "a" * 40, PIN["location"]]}
     files = {file.name: file.read_bytes() for file in repository.dist.iterdir()}
     assert {line[66:] for line in files["SHA256SUMS"].decode().splitlines()} == set(files) - {"SHA256SUMS", "SHA256SUMS.sig"}
     assert all(text in files["LICENSES.txt"] for text in (b"The library's licence", b"Swift's licence", b"Facebook"))
     assert re.match(rb"commit [0-9a-f]{40}\nswift 6.3.1\n", files["VERSIONS.txt"])
+    assert f"library 1.2.0 {PIN['location']} {'a' * 40}" in files["VERSIONS.txt"].decode().splitlines()
     assert not any(b"PRIVATE KEY" in content for content in files.values())
+
+
+@pytest.mark.parametrize("tag", [["1.2.0"], ["v1.2.0"], ["1.2.0", "--message=annotated"]], ids=" ".join)
+def test_a_fresh_clone_takes_the_commit_that_its_own_source_has_tagged(repository: Repository, tag: list[str]) -> None:  # noqa: F811
+    """The list may have been noted behind a mirror, whose commits no other source has."""
+    commit = repository.publish_library(*tag)
+    (repository.root / "Package.resolved").unlink()
+    repository.ship()
+    assert versions.resolved(repository.root) == {"library": ["1.2.0", PIN["location"], commit]}
+
+
+def test_a_version_that_cannot_be_had_is_named(repository: Repository) -> None:  # noqa: F811
+    (repository.root / "Package.resolved").unlink()
+    assert f"cannot get version 1.2.0 of {PIN['location']}: fatal:" in repository.refusal()
+    repository.publish_library("11.2.0")
+    assert "no such tag" in repository.refusal()
 
 
 def test_all_reasons_are_named_before_anything_is_built(repository: Repository, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:  # noqa: F811
@@ -28,9 +43,9 @@ def test_all_reasons_are_named_before_anything_is_built(repository: Repository, 
     repository.commit()
     repository.write("notes", "")
     set_swift(monkeypatch, tmp_path, "6.4")
-    repository.write("Package.resolved", json.dumps({"pins": [PIN | {"state": {"version": "1.2.0", "revision": "b"}}, PIN | {"identity": "new"}]}))
+    repository.write("Package.resolved", json.dumps({"pins": [PIN | {"state": {"version": "1.2.1", "revision": "b"}}, PIN | {"identity": "new"}]}))
     said = repository.refusal()
-    for reason in ("such as notes", "swift is 6.4, and not 6.3.1", "library is 1.2.0 b,", "and not absent", "SHARD='store'"):
+    for reason in ("such as notes", "swift is 6.4, and not 6.3.1", "library is 1.2.1,", "and not absent", "SHARD='store'"):
         assert reason in said
     assert repository.builds() == []
 

@@ -41,7 +41,7 @@ class Shipment:
         fingerprint, owner = self._ask_key("fingerprint"), self._ask_key("owner")
         commit = self._output("git", "rev-parse", "HEAD")
         if not (self.root / "Package.resolved").exists():
-            versions.pin(self.root)
+            self._pin_versions()
         self._refuse(self._tree_problems() + self._version_problems(versions.resolved(self.root)) + self._shard_problems())
 
         self._make_packages(commit, owner)
@@ -54,6 +54,12 @@ class Shipment:
             self._fill_dist(commit, Path(work))
             self._try_dist(fingerprint, Path(work))
         return f"{self.dist} is the release of commit {commit[:12]}. Publish it, and elsewhere its key's fingerprint: {fingerprint}"
+
+    def _pin_versions(self) -> None:
+        try:
+            versions.pin(self.root)
+        except versions.MissingVersion as missing:
+            raise Refusal(*missing.args) from None
 
     def _tree_problems(self) -> list[str]:
         changed = self._output("git", "status", "--porcelain", "--untracked-files=normal").splitlines()
@@ -88,7 +94,8 @@ class Shipment:
 
     def _fill_dist(self, commit: str, work: Path) -> None:
         record = work / "VERSIONS.txt"
-        record.write_text(f"commit {commit}\n" + "".join(f"{name} {' '.join(row)}\n" for name, row in versions.listed(self.root).items()))
+        used = versions.of_system() | versions.built(self.build)
+        record.write_text(f"commit {commit}\n" + "".join(f"{name} {' '.join(row)}\n" for name, row in used.items()))
         # All of the folder is published, so nothing of an earlier run may stay.
         shutil.rmtree(self.dist, ignore_errors=True)
         self._step("signing", "bash", "cluster/debian/dist.sh", RELEASE_KEY=str(self.key), RECORD=str(record), BUILD=str(self.build))

@@ -14,8 +14,12 @@ HEADING = "# A release is built from exactly these. `cluster/release/versions.py
 STATIC_LIBRARIES = ("libqrcodegen-dev", "librocksdb-dev")
 SYSTEM = ("swift", "debian", *STATIC_LIBRARIES)
 
-# By name: a version, and for a Swift package also its commit and its URL.
+# By name: a version, and for a Swift package also its URL and its commit. The list has no commits, because a mirror's are its own.
 Versions = dict[str, list[str]]
+
+
+class MissingVersion(Exception):
+    """A package's repository does not give a listed version."""
 
 
 def output(*command: str) -> str:
@@ -41,7 +45,7 @@ def of_system() -> Versions:
 
 
 def row(state: dict[str, str], location: str) -> list[str]:
-    return [state.get("version", "none"), state.get("revision", "none"), location]
+    return [state.get("version", "none"), location, state.get("revision", "none")]
 
 
 def resolved(root: Path) -> Versions:
@@ -57,28 +61,42 @@ def built(build: Path) -> Versions:
 
 
 def differences(wanted: Versions, found: Versions) -> list[str]:
-    """A line for each name whose version or commit differs. A mirror may have another URL."""
+    """A line for each name whose version differs. A mirror may have another URL."""
 
-    def words(versions: Versions, name: str) -> str:
-        return " ".join(versions.get(name, ["absent"])[:2])
+    def version(versions: Versions, name: str) -> str:
+        return versions.get(name, ["absent"])[0]
 
     names = sorted(wanted.keys() | found.keys())
-    return [f"{name} is {words(found, name)}, and not {words(wanted, name)}" for name in names if words(found, name) != words(wanted, name)]
+    differing = [name for name in names if version(found, name) != version(wanted, name)]
+    return [f"{name} is {version(found, name)}, and not {version(wanted, name)}" for name in differing]
+
+
+def tagged_commit(location: str, version: str) -> str:
+    """Asks a repository for the commit of a version, whose tag may begin with a v."""
+    # An annotated tag is an object of its own, and `^{}` names its commit.
+    names = [f"refs/tags/{prefix}{version}{suffix}" for prefix in ("", "v") for suffix in ("^{}", "")]
+    done = subprocess.run(["git", "ls-remote", "--", location, *names], capture_output=True, text=True)
+    commits = {name: commit for commit, name in map(str.split, done.stdout.splitlines())}
+    for name in names:
+        if name in commits:
+            return commits[name]
+    cause = done.stderr.strip().partition("\n")[0] if done.returncode else f"it has no such tag; correct {LIST}"
+    raise MissingVersion(f"cannot get version {version} of {location}: {cause}")
 
 
 def pin(root: Path) -> None:
     """Makes SwiftPM take the listed packages, whatever has been published since."""
     packages = {name: words for name, words in listed(root).items() if name not in SYSTEM}
     pins = [
-        {"identity": name, "kind": "remoteSourceControl", "location": location, "state": {"revision": revision, "version": version}}
-        for name, (version, revision, location) in packages.items()
+        {"identity": name, "kind": "remoteSourceControl", "location": url, "state": {"revision": tagged_commit(url, version), "version": version}}
+        for name, (version, url) in packages.items()
     ]
     (root / "Package.resolved").write_text(json.dumps({"pins": pins, "version": 2}, indent=2) + "\n")
 
 
 def note(root: Path) -> None:
     """Lists the versions that this machine and Package.resolved have."""
-    (root / LIST).write_text(HEADING + "".join(f"{name} {' '.join(words)}\n" for name, words in (of_system() | resolved(root)).items()))
+    (root / LIST).write_text(HEADING + "".join(f"{name} {' '.join(words[:2])}\n" for name, words in (of_system() | resolved(root)).items()))
 
 
 def main() -> None:
@@ -86,7 +104,10 @@ def main() -> None:
     parser.add_argument("action", choices=["pin", "note"], help="pin: write Package.resolved from the list; note: write the list")
     root = Path(__file__).resolve().parents[2]
     if parser.parse_args().action == "pin":
-        pin(root)
+        try:
+            pin(root)
+        except MissingVersion as missing:
+            parser.exit(1, f"{parser.prog}: {missing}\n")
     elif (root / "Package.resolved").exists():
         note(root)
     else:
