@@ -61,6 +61,7 @@ class Repository:
         for name, text in {"Makefile": "deb:\n\t@sh build.sh\n", "build.sh": BUILD, "Sources/a": "", "Tests/Runner/passed.txt": ""}.items():
             self.write(name, text)
         self.write(".build-optimised/checkouts/library/LICENSE.txt", "The library's licence\n")
+        self.write(".build-optimised/checkouts/library/Sources/CParser/LICENSE", "Its parser's licence\n")
         self.write(".build-optimised/share/swift/LICENSE.txt", "Swift's licence\n")
         for folder in ("lib", "optimised-toolchain"):
             (root / ".build-optimised" / folder).mkdir()

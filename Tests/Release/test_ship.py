@@ -16,7 +16,7 @@ def test_a_release_is_signed_and_says_what_it_is_made_of(repository: Repository,
     assert repository.builds() == [OWNER]
     files = {file.name: file.read_bytes() for file in repository.dist.iterdir()}
     assert {line[66:] for line in files["SHA256SUMS"].decode().splitlines()} == set(files) - {"SHA256SUMS", "SHA256SUMS.sig"}
-    assert all(text in files["LICENSES.txt"] for text in (b"The library's licence", b"Swift's licence", b"Facebook"))
+    assert all(text in files["LICENSES.txt"] for text in (b"The library's licence", b"Its parser's licence", b"Swift's licence", b"Facebook"))
     assert re.match(rb"commit [0-9a-f]{40}\nswift 6.3.1\n", files["VERSIONS.txt"])
     assert f"library 1.2.0 {PIN['location']} {'a' * 40}" in files["VERSIONS.txt"].decode().splitlines()
     assert not any(b"PRIVATE KEY" in content for content in files.values())
