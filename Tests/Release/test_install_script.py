@@ -1,6 +1,7 @@
 """The builds that install.sh accepts, and the key that it pins."""
 
 import os
+import re
 import subprocess
 from pathlib import Path
 
@@ -68,3 +69,8 @@ def test_a_changed_archive_is_refused_whichever_digests_are_rewritten(
     subprocess.run(["sh", "-ec", script, "sh", *rewritten.split()], cwd=repository.dist, check=True)
     assert reason in computer.install(repository.dist, code=1)
     assert not computer.pin.exists()
+
+
+def test_every_placeholder_of_the_script_is_filled(repository: Repository) -> None:  # noqa: F811
+    repository.ship()
+    assert re.findall("@[A-Z]+@", (repository.dist / "install.sh").read_text()) == []

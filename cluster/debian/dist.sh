@@ -59,7 +59,7 @@ END
 [ -z "$key" ] || cluster/release/key sign-repository "$key" "$new"
 
 (cd "$new" && sha256sum ./*.deb ./*.tar.gz | sed 's|  \./|  |') >"$work/sums"
-sed "s|@URL@|$url|; s|@KEY@|$public|; s|@ARCHITECTURE@|$architecture|; /^@SUMS@$/{r $work/sums"$'\n'"d}" cluster/debian/install.sh >"$new/install.sh"
+sed "s|@URL@|$url|; s|@KEY@|$public|; s|@ARCHITECTURE@|$architecture|g; /^@SUMS@$/{r $work/sums"$'\n'"d}" cluster/debian/install.sh >"$new/install.sh"
 chmod 755 "$new/install.sh"
 (cd "$new" && sha256sum -- *) >"$work/sums"
 mv "$work/sums" "$new/SHA256SUMS"
