@@ -6,7 +6,11 @@ from pathlib import Path
 from parts import ROOT
 
 CREATION = "Clouds/ClusterBuilding Clouds/ClusterPlanning Clouds/MachineBoot Programs/MegamCommands/Clusters"
-PACKAGING = "/cluster/debian /cluster/*.service /cluster/gulp-join /cluster/gulpd-prepare /cluster/gulpd-upgrade Clouds/MachineBoot/Files/setup.sh"
+# This leaves out the packages' licences, and the scripts of `make dist`, which only the shard `dist` runs.
+PACKAGING = (
+    "/cluster/debian/*/* /cluster/debian/build.sh /cluster/debian/manual.py /cluster/*.service /cluster/gulp-join /cluster/gulpd-prepare"
+    " /cluster/gulpd-upgrade Clouds/MachineBoot/Files/setup.sh"
+)
 DATABASE = "/cluster/catalogue /docs/guides/postgres.md Scheduling/Planning Node/AgentParts"
 GIT = "Launch/LaunchModel/Git Node/AgentParts/Git Operations/Operations/Git Operations/AssemblySources/Commits Operations/Caretaker/Following"
 # A path is below Sources, unless it begins with a slash. A star is git's: it also matches slashes.
@@ -23,7 +27,7 @@ SUBJECTS = {
                     " /Tests/EndToEnd/compose_* /Tests/EndToEnd/django_shop",
     "gateway": "Platform Wire/OpenID Operations Scheduling/Incidents Client/GatewayClient Programs/megam-* Programs/MegamCommands/ClusterAccess",
     "clouds": "Clouds Launch/CloudModel Scheduling/PoolPlanning Wire/AWSWire Programs/cloud-call Programs/MegamCommands/Clouds",
-    "packages": f"{PACKAGING} /cluster/cloud-init.yaml",
+    "packages": f"{PACKAGING} /cluster/debian/copyright /cluster/cloud-init.yaml",
     "machines": "Clouds/Provisioners Clouds/MachineBoot Node/NodeNetwork /cluster/megam-local /Tests/Packages/vm-image.sh",
     "clusters": f"{CREATION} Clouds/PoolManager Scheduling/PoolPlanning",
     "address": f"{CREATION} Ingress Node/DoorCore",
@@ -54,7 +58,7 @@ SUBJECTS = {
               " Operations/Notifier",
     "kernel": "Node/AgentParts/Firewall Node/Containers Clouds/MachineBoot/Files/setup.sh /cluster/*.service /Tests/Packages/vm-image.sh",
     "rehearsals": "Operations/Deployments Operations/Caretaker Launch/LaunchModel/Trials Scheduling/Planning /cluster/catalogue/postgres",
-    "dist": f"{CREATION} {PACKAGING} Clouds/CloudOperations/Upkeep Programs/MegamCommands/Upkeep /cluster/release",
+    "dist": f"{CREATION} {PACKAGING} Clouds/CloudOperations/Upkeep Programs/MegamCommands/Upkeep /cluster/release /cluster/debian",
     "pushes": f"{GIT} Operations/Deployments Operations/Caretaker/Deploying Programs/MegamCommands/Git Platform/Page/Files/git"
               " Platform/LaunchRoutes /docs/guides/git.md",
     "previews": f"{GIT} Operations/Deployments Operations/Caretaker/Deploying Operations/Caretaker/Trying Launch/LaunchModel/Trials"
