@@ -7,19 +7,25 @@ package struct PrimaryWatch: Hashable, Sendable {
     /// Whether to run the command `hand-over` too.
     package let handsOver: Bool
     package private(set) var isPrimary: Bool
-    private var failures = 0
+    /// The failed probes in a row that a primary may still have.
+    private var spareFailures: Int
 
-    init(_ rule: PrimaryRule, target: ProbeTarget?, handsOver: Bool, isPrimary: Bool) {
+    /// - Parameter followsHandOver: the run's last watch had the order to hand over, whose effect may be still to come.
+    init(_ rule: PrimaryRule, target: ProbeTarget?, handsOver: Bool, followsHandOver: Bool, isPrimary: Bool) {
         self.rule = rule
         self.target = target
         self.handsOver = handsOver
         self.isPrimary = isPrimary
+        spareFailures = handsOver || followsHandOver ? 0 : rule.check.threshold - 1
     }
 
     /// Counts a probe, and returns whether the role has changed. One pass makes a primary, since clients are waiting.
+    ///
+    /// In a hand-over, one failure ends it. The newest report counts, so a claim that outlasted the successor's would take
+    /// the traffic back with any other change of the report, such as a closed port.
     package mutating func count(hasPassed: Bool) -> Bool {
-        failures = hasPassed ? 0 : min(failures + 1, rule.check.threshold)
-        let next = hasPassed || (isPrimary && failures < rule.check.threshold)
+        let next = hasPassed || (isPrimary && spareFailures > 0)
+        spareFailures = hasPassed && !handsOver ? rule.check.threshold - 1 : max(spareFailures - 1, 0)
         return exchange(&isPrimary, with: next) != next
     }
 }
@@ -34,9 +40,12 @@ extension InstanceMachine {
         let handsOver = assignment.handsOver == true
         guard watchedRole?.key != run.key || watchedRole?.handsOver != handsOver else { return [] }
         let ending = watchedRole.map { [Effect.endPrimaryWatch($0.key)] } ?? []
+        let followsHandOver = watchedRole?.key == run.key && watchedRole?.handsOver == true
         watchedRole = (run.key, handsOver)
         let target = ProbeTarget(rule.check, of: assignment.component, numbers: record.ports ?? [:])
-        let watch = PrimaryWatch(rule, target: target, handsOver: handsOver, isPrimary: record.isPrimary == true)
+        let watch = PrimaryWatch(
+            rule, target: target, handsOver: handsOver, followsHandOver: followsHandOver,
+            isPrimary: record.isPrimary == true)
         return ending + [.watchPrimary(run.key, watch)]
     }
 
