@@ -113,7 +113,11 @@ def test_databases_are_backed_up_unasked_and_come_back_by_one_command(db: Databa
     acks = list(db.client.acks)
     await_archive(db, after=now())
     assert laptop.json("status")["withoutBackup"] == []
-    for machine in laptop.cloud.machines().values():
+    lost = laptop.cloud.machines().values()
+    # A deletion takes a while, in which the other two voters would replace the first.
+    for machine in lost:
+        machine.kill()
+    for machine in lost:
         laptop.cloud.call("delete", owner=machine.owner, id=machine.id)
 
     db.laptop = second = another(laptop, "second")
