@@ -33,4 +33,37 @@ import Testing
         #expect(roles(after: "-", followsHandOver: true) == "-")
         #expect(roles(after: "+---", followsHandOver: true) == "+++-")
     }
+
+    /// The engine may take the order back while the command still runs.
+    @Test func theWatchAfterAnOrderKnowsOfIt() throws {
+        var check = HealthCheck(.tcp)
+        check.threshold = 3
+        let component = PlanHarness.component {
+            $0.primary = PrimaryRule(check)
+            $0.readyAfterMilliseconds = 0
+        }
+        var assignment = Assignment(
+            instance: PlanHarness.instance, launch: 3, generation: 1, run: true, component: component)
+        var harness = PlanHarness()
+        _ = harness.register([assignment.instance: .assigned(token: 7, assignment)])
+        var first = try #require(harness.started(PlanHarness.run(1)).primaryWatch)
+        #expect(first.count(hasPassed: true) == true)
+        #expect(first.count(hasPassed: false) == false)
+        _ = harness.send(.role(PlanHarness.run(1), isPrimary: true))
+
+        for handsOver in [true, nil] {
+            assignment.handsOver = handsOver
+            let effects = harness.send(.assignments([assignment.instance: .assigned(token: 7, assignment)]))
+            var watch = try #require(effects.primaryWatch)
+            #expect(watch.isPrimary && watch.handsOver == (handsOver == true))
+            _ = watch.count(hasPassed: false)
+            #expect(!watch.isPrimary)
+        }
+    }
+}
+
+extension [Effect] {
+    fileprivate var primaryWatch: PrimaryWatch? {
+        compactMap { if case .watchPrimary(_, let watch) = $0 { watch } else { nil } }.last
+    }
 }
