@@ -10,22 +10,21 @@ package struct PrimaryWatch: Hashable, Sendable {
     /// The failed probes in a row that a primary may still have.
     private var spareFailures: Int
 
-    /// - Parameter followsHandOver: the run's last watch had the order to hand over, whose effect may be still to come.
+    /// - Parameter followsHandOver: the engine has just taken back the order to hand over, as it does when there is a
+    ///   successor. Then one failure ends the claim. The newest report counts, so a claim that lingered would take the
+    ///   traffic back with any other change of the report, such as a closed port.
     init(_ rule: PrimaryRule, target: ProbeTarget?, handsOver: Bool, followsHandOver: Bool, isPrimary: Bool) {
         self.rule = rule
         self.target = target
         self.handsOver = handsOver
         self.isPrimary = isPrimary
-        spareFailures = handsOver || followsHandOver ? 0 : rule.check.threshold - 1
+        spareFailures = followsHandOver ? 0 : rule.check.threshold - 1
     }
 
     /// Counts a probe, and returns whether the role has changed. One pass makes a primary, since clients are waiting.
-    ///
-    /// In a hand-over, one failure ends it. The newest report counts, so a claim that outlasted the successor's would take
-    /// the traffic back with any other change of the report, such as a closed port.
     package mutating func count(hasPassed: Bool) -> Bool {
         let next = hasPassed || (isPrimary && spareFailures > 0)
-        spareFailures = hasPassed && !handsOver ? rule.check.threshold - 1 : max(spareFailures - 1, 0)
+        spareFailures = hasPassed ? rule.check.threshold - 1 : max(spareFailures - 1, 0)
         return exchange(&isPrimary, with: next) != next
     }
 }

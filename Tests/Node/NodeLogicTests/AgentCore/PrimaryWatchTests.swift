@@ -24,9 +24,9 @@ import Testing
         #expect(roles(after: "--+----+--") == "+++++--+++")
     }
 
-    @Test func aPrimaryThatHandsOverEndsAtItsFirstFailure() {
-        #expect(roles(after: "++--", handsOver: true) == "++--")
-        #expect(roles(after: "-+-", handsOver: true) == "-+-")
+    /// A reboot waits for the claim, so one slow probe must not end it before there is a successor.
+    @Test func theThresholdHoldsWhileTheOrderToHandOverStands() {
+        #expect(roles(after: "-+---", handsOver: true) == "++++-")
     }
 
     @Test func theThresholdHoldsAgainOnlyWhenAProbeHasPassedAfterTheOrder() {
@@ -34,8 +34,7 @@ import Testing
         #expect(roles(after: "+---", followsHandOver: true) == "+++-")
     }
 
-    /// The engine may take the order back while the command still runs.
-    @Test func theWatchAfterAnOrderKnowsOfIt() throws {
+    @Test func aClaimEndsAtOnceWhenTheOrderIsTakenBackAndAProbeFails() throws {
         var check = HealthCheck(.tcp)
         check.threshold = 3
         let component = PlanHarness.component {
@@ -57,7 +56,7 @@ import Testing
             var watch = try #require(effects.primaryWatch)
             #expect(watch.isPrimary && watch.handsOver == (handsOver == true))
             _ = watch.count(hasPassed: false)
-            #expect(!watch.isPrimary)
+            #expect(watch.isPrimary == watch.handsOver)
         }
     }
 }
