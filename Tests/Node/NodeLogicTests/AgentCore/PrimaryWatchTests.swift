@@ -45,6 +45,7 @@ import Testing
             instance: PlanHarness.instance, launch: 3, generation: 1, run: true, component: component)
         var harness = PlanHarness()
         _ = harness.register([assignment.instance: .assigned(token: 7, assignment)])
+        #expect(harness.send(.prepared(assignment.instance, ports: [:], image: nil)).starts == [PlanHarness.run(1)])
         var first = try #require(harness.started(PlanHarness.run(1)).primaryWatch)
         #expect(first.count(hasPassed: true) == true)
         #expect(first.count(hasPassed: false) == false)
