@@ -47,7 +47,9 @@ def round_with_power_cut(cluster, rng, prefix):
         enough = rng.randrange(200, 1000)
         wait_until(lambda: writers.count >= enough, f"{enough} acknowledged puts")
         cluster.kill_all()
-    cuts = {member.name: member.disk.power_cut(rng) for member in cluster.members}
+    # The cuts draw as often as there are unsynced files. With `rng` itself, that would change the puts of the next round.
+    cutting = random.Random(rng.random())
+    cuts = {member.name: member.disk.power_cut(cutting) for member in cluster.members}
     for name, made in cuts.items():
         for cut in made:
             print(f"{name}: {cut.path.name} synced to {cut.synced}, written to {cut.written}, cut to {cut.kept}")

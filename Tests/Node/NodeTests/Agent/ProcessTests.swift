@@ -2,6 +2,7 @@ import EtcdClient
 import Foundation
 import Glibc
 import LaunchModel
+import SeededRandom
 import TestFiles
 import TestSupport
 import Testing
@@ -96,13 +97,17 @@ extension WithProcesses {
                     exec 9> \(scene.directory)/held; flock -n 9 || { echo overlap >> \(file); exit 1; }
                     echo run >> \(file); while :; do sleep 0.02; done
                     """
+                let givenSeed: UInt64? = ProcessInfo.processInfo.environment["GULP_SEED"].flatMap { UInt64($0) }
+                let seed: UInt64 = givenSeed ?? UInt64.random(in: 0...UInt64.max)
+                print("seed of the agent's kills: GULP_SEED=\(seed)")
+                var random = SplitMix64(seed: seed)
                 for round in 0..<8 {
                     let agent = try AgentProcess(scene)
                     try await scene.assign(Scene.shell(script), generation: round + 1)
                     if round == 0 { try await eventually("one has run") { !scene.lines("stamps").isEmpty } }
-                    try await Task.sleep(for: .milliseconds(Int.random(in: 50...600)))
+                    try await Task.sleep(for: .milliseconds(Int.random(in: 50...600, using: &random)))
                     try await scene.unassign()
-                    try await Task.sleep(for: .milliseconds(Int.random(in: 0...80)))
+                    try await Task.sleep(for: .milliseconds(Int.random(in: 0...80, using: &random)))
                     try await agent.end(SIGKILL)
                 }
                 try await scene.destroy()

@@ -1,3 +1,4 @@
+import SeededRandom
 import Testing
 
 @testable import Waiting
@@ -38,7 +39,8 @@ import Testing
 
     @Test func aKeyHasOneHolderAmidCancellationsAndErrors() async throws {
         let tasks = (0..<200).map { _ in Task { try await holdBriefly() } }
-        for task in tasks.shuffled().prefix(100) {
+        var random = SplitMix64(seed: 1)
+        for task in tasks.shuffled(using: &random).prefix(100) {
             task.cancel()
             await Task.yield()
         }
