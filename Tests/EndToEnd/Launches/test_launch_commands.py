@@ -202,7 +202,7 @@ def test_exit_codes_tell_scripts_what_happened(site):
     slow = site.write({"name": site.name("slow"), "components": [site.stamper("slow", ready_after="1h")]})
     answer = site.megam("launch", slow, "--wait", "--wait-timeout", "2s", expect=4)
     assert site.name("slow") in answer.text
-    assert site.record(site.name("slow"))["state"] in ("initialized", "bootstrapped")
+    wait_until(lambda: (site.record(site.name("slow")) or {}).get("state") in ("initialized", "bootstrapped"), "the launch to go on")
 
 
 def test_output_that_nobody_gets_does_not_turn_a_failure_into_success(site):

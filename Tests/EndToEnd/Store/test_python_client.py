@@ -4,6 +4,7 @@ import threading
 import time
 
 import etcd3
+import grpc
 import pytest
 from harness import Cluster
 from waiting import wait_until
@@ -90,9 +91,19 @@ def test_lease(client):
 
 
 def test_a_lease_that_is_not_kept_alive_takes_its_keys_with_it(client):
-    began = time.monotonic()
-    lease = client.lease(2)
-    client.put("/short", "here", lease=lease)
+    def put_with_lease() -> float | None:
+        """Returns the time before the grant, or None if a busy machine let the lease end before the put."""
+        asked = time.monotonic()
+        lease = client.lease(2)
+        try:
+            client.put("/short", "here", lease=lease)
+        except grpc.RpcError as error:
+            if error.code() == grpc.StatusCode.NOT_FOUND and time.monotonic() - asked >= 2:
+                return None
+            raise
+        return asked
+
+    began = wait_until(put_with_lease, "a put within its lease")
     wait_until(lambda: client.get("/short") == (None, None), "the key of a lease of 2 s to go")
     assert time.monotonic() - began >= 2, "the lease ended before its time"
 

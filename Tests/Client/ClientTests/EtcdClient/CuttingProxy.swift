@@ -13,6 +13,7 @@ final class CuttingProxy: Sendable {
     /// The state that all its connections share.
     fileprivate final class Gate: Sendable {
         let dropsAnswers = Atomic(false)
+        let hasDropped = Atomic(false)
         let connectionCount = Atomic(0)
         let channels = Mutex<[any Channel]>([])
     }
@@ -41,6 +42,9 @@ final class CuttingProxy: Sendable {
     }
 
     var connectionCount: Int { gate.connectionCount.load(ordering: .relaxed) }
+
+    /// Whether it has kept back anything that the server sent.
+    var hasDropped: Bool { gate.hasDropped.load(ordering: .relaxed) }
 
     /// From now on what the server says does not reach the client.
     func dropAnswers() { gate.dropsAnswers.store(true, ordering: .relaxed) }
@@ -72,7 +76,10 @@ final class CuttingProxy: Sendable {
         }
 
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-            if gate?.dropsAnswers.load(ordering: .relaxed) == true { return }
+            if let gate, gate.dropsAnswers.load(ordering: .relaxed) {
+                gate.hasDropped.store(true, ordering: .relaxed)
+                return
+            }
             other.writeAndFlush(unwrapInboundIn(data), promise: nil)
         }
 

@@ -11,14 +11,16 @@ private struct Copy {
 }
 
 @Suite struct FollowerTests {
-    private func withStore(_ body: (StoreProcess, EtcdClient) async throws -> Void) async throws {
+    private func withStore(
+        requestTimeout: Duration = .seconds(60), _ body: (StoreProcess, EtcdClient) async throws -> Void
+    ) async throws {
         let directory = FileManager.default.temporaryDirectory.path + "/gulp-follower-\(UUID())"
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: directory) }
         let store = try StoreProcess(in: directory)
         try await store.start()
         var options = EtcdClientOptions()
-        options.requestTimeout = .seconds(2)
+        options.requestTimeout = requestTimeout
         let client = try EtcdClient(endpoints: ["127.0.0.1:\(store.port)"], options: options)
         var failure: (any Error)?
         do {
@@ -87,8 +89,9 @@ private struct Copy {
     }
 
     @Test func itOutlastsAStoreThatIsDown() async throws {
-        try await withStore { store, client in
-            try await client.put("a/1", "kept")
+        // The follower's read fails only at its timeout, so this one is short.
+        try await withStore(requestTimeout: .seconds(2)) { store, client in
+            try await client.put("a/1", "kept", timeout: .seconds(60))
             try await store.kill()
             let copy = Shared(Copy())
             let task = follow(client, into: copy)

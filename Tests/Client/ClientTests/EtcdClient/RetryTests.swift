@@ -43,8 +43,7 @@ extension WithServers {
                 try await direct.put("k", "v")
                 proxy.dropAnswers()
                 let read = Task { try await through.get("k") }
-                // Nothing tells that the read has arrived; whether it has or not, it must be answered.
-                try await Task.sleep(for: .milliseconds(100))
+                try await eventually("its answer is lost") { proxy.hasDropped }
                 await proxy.cut()
                 #expect(try await read.value.first?.valueText == "v")
                 #expect(proxy.connectionCount == 2)

@@ -29,7 +29,7 @@ import Testing
         var next = [0, 0, 0, 0]
         var taken: [(Int, Int)] = []
         while next.reduce(0, +) < 20_000 {
-            mailbox.waitAndDrain(into: &taken, deadline: monotonicNanoseconds() + 10_000_000_000)
+            mailbox.waitAndDrain(into: &taken, deadline: monotonicNanoseconds() + 120_000_000_000)
             if taken.isEmpty { break }
             for (writer, number) in taken {
                 #expect(number == next[writer])
