@@ -32,7 +32,7 @@ PROGRAMS = (ROOT / os.environ.get("PROGRAMS", ".build/release")).resolve()
 # Made by cluster/install-deps.sh.
 PREPARED = ROOT / ".build-packages"
 DEBIAN = PREPARED / "bookworm"
-RELEASES = {"0.1": "ed94b3e", "0.2": "fbad3de", "0.3": "c0a773d", "0.4": "aaaa965"}
+RELEASES = {"0.1": "ed94b3e", "0.2": "fbad3de", "0.3": "c0a773d", "0.4": "aaaa965", "0.5": "df5d36f"}
 LATER = "99.0"
 SERVICES = ("megam-gateway", "megam-analytics")
 PACKAGES = ("gulpd", "megam", *SERVICES)

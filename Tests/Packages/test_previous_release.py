@@ -1,6 +1,6 @@
-"""A cluster of release 0.4, made by its own programs, takes today's packages by its own `megam upgrade`, and its bucket restores today.
+"""A cluster of release 0.5, made by its own programs, takes today's packages by its own `megam upgrade`, and its bucket restores today.
 
-Whatever an upgrade must carry over or mend is a step in `STEPS`. A step uses 0.4 up to its `yield`, and checks the upgraded cluster after it.
+Whatever an upgrade must carry over or correct is a step in `STEPS`. A step uses 0.5 up to its `yield`, and checks the upgraded cluster after it.
 """
 
 import base64
@@ -24,7 +24,7 @@ from waiting import wait_until
 
 pytestmark = pytest.mark.long("previous")
 
-PREVIOUS = ROOT / ".build-released/0.4/bin"
+PREVIOUS = ROOT / ".build-released/0.5/bin"
 WAIT = ("--wait", f"--wait-timeout={PATIENCE}s")
 GUARDED = """
 name: staff
@@ -66,13 +66,13 @@ while True:
 
 @pytest.fixture(scope="session")
 def previous_packages(folder: Path) -> Packages:
-    assert PREVIOUS.exists(), "make test-long SHARD=previous builds the programs of 0.4"
-    return build(released_tree("0.4", folder / "tree-0.4"), folder / "0.4", PROGRAMS=str(PREVIOUS), PACKAGE_VERSION="0.4.0")
+    assert PREVIOUS.exists(), "make test-long SHARD=previous builds the programs of 0.5"
+    return build(released_tree("0.5", folder / "tree-0.5"), folder / "0.5", PROGRAMS=str(PREVIOUS), PACKAGE_VERSION="0.5.0")
 
 
 @pytest.fixture
 def laptop(previous_packages: Packages, local_cloud: LocalCloud, tmp_path: Path) -> Iterator[Laptop]:
-    """A computer with the megam and the packages of 0.4."""
+    """A computer with the megam and the packages of 0.5."""
     # megam looks for the provisioner `local` where its package has it.
     (tmp_path / "usr/bin").mkdir(parents=True)
     shutil.copytree(ROOT / "cluster/megam-local", tmp_path / "usr/share/megam/local")
@@ -94,14 +94,10 @@ def generated_route_password(laptop: Laptop, visitor: Visitor) -> Iterator[None]
         logins = [base64.b64encode(f"admin:{word}".encode()).decode() for word in (generated, placeholder)]
         return [visitor.ask(host, headers={"Authorization": f"Basic {login}"})[:3] for login in logins]
 
-    wait_until(lambda: statuses() == ["401", "200"], "0.4 to take the placeholder")
+    wait_until(lambda: statuses() == ["200", "401"], "the route to take only the generated password")
     with visitor.load(host, clients=1) as without_password:
         yield
-        wait_until(lambda: statuses() == ["200", "401"], "the route to take only the generated password")
-    # A route with a new guard answers 503 until its door has reloaded.
-    assert {answer[:3] for answer in without_password} - {"503"} == {"401"}
-    wait_until(lambda: "public password" in laptop.megam("status").stdout, "the owner to be told")
-    assert "anybody could compute" in laptop.megam("events", "--all").stdout
+    assert {answer[:3] for answer in without_password} == {"401"} and statuses() == ["200", "401"]
     laptop.megam("rollback", "staff", *WAIT)
     assert statuses() == ["200", "401"]
 
@@ -111,7 +107,6 @@ def limited_key(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
     key = laptop.megam("keys", "add", "ci", "--assembly", "site,later").stdout.strip()
     laptop.megam("organisations", "add", "acme")
     yield
-    assert "later (default), site (default)" in laptop.megam("status").stderr
     assert "running" in laptop.type("megam list", laptop.folder, MEGAM_KEY=key).stdout
     (laptop.folder / "later.yaml").write_text("{name: later, components: {web: {command: [sleep, '600']}}}")
     assert "this key is limited" in laptop.type("megam launch later.yaml --organisation acme", laptop.folder, MEGAM_KEY=key).stderr
@@ -151,16 +146,16 @@ def built_image(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
     folder.mkdir()
     for name, text in BUILT.items():
         (folder / name).write_text(text)
-    laptop.megam("launch", str(folder / "compose.yaml"), *WAIT)
+    # The mirror lacks BuildKit's packages, so the node first fails to make its builder, and then builds with podman.
+    laptop.megam("launch", str(folder / "compose.yaml"), *WAIT, seconds=3 * PATIENCE)
     wait_until(lambda: all(visitor.ask(host, seconds=2) == "200 first" for _ in range(6)), "the blog to serve", seconds=PATIENCE)
     with visitor.load(host, clients=1) as answers:
         yield
     assert set(answers) == {"200 first"}
     (folder / "index.html").write_text("second")
-    # The mirror lacks BuildKit's packages, so the node first fails to make its builder, and then builds with podman.
     laptop.megam("update", str(folder / "compose.yaml"), *WAIT, seconds=3 * PATIENCE)
     visitor.expect(host, "200 second", PATIENCE)
-    # This needs the image that 0.4 has built.
+    # This needs the image that 0.5 has built.
     laptop.megam("rollback", "blog", *WAIT)
     visitor.expect(host, "200 first", PATIENCE)
 
@@ -181,7 +176,7 @@ def site_under_load(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
 STEPS = [generated_route_password, limited_key, private_network_and_isolation, built_image, site_under_load]
 
 
-def test_a_cluster_of_0_4_is_upgraded_under_load(db: Database, laptop: Laptop, packages: Packages) -> None:  # noqa: F811
+def test_a_cluster_of_0_5_is_upgraded_under_load(db: Database, laptop: Laptop, packages: Packages) -> None:  # noqa: F811
     laptop.create.append("--wireguard")
     visitor = create(laptop, 3)
     laptop.wait_for_machines(3, 0)
@@ -201,7 +196,7 @@ def test_a_cluster_of_0_4_is_upgraded_under_load(db: Database, laptop: Laptop, p
             assert laptop.type(f"megam upgrade --packages http://{ADDRESS}/today", laptop.folder).returncode == 0
         assert db.client.acks[-1].timeline == timeline, "the primary has changed"
         assert laptop.megam("nodes").stdout.count(packages["gulpd"].name.split("_")[1]) == 3
-        # The megam of 0.4 must read the records that are new to it.
+        # The megam of 0.5 must read the records that are new to it.
         for command in ("status", "incidents", "events --all"):
             laptop.megam(*command.split())
         laptop.program = PROGRAMS / "megam"
@@ -212,7 +207,7 @@ def test_a_cluster_of_0_4_is_upgraded_under_load(db: Database, laptop: Laptop, p
     assert laptop.cloud.machines() == {}
 
 
-def test_a_bucket_of_0_4_is_restored_by_todays_programs(laptop: Laptop, packages: Packages, bucket: str) -> None:
+def test_a_bucket_of_0_5_is_restored_by_todays_programs(laptop: Laptop, packages: Packages, bucket: str) -> None:
     visitor = create(laptop, 1)
     recovery_key = laptop.megam("offsite", "key").stdout.strip()
     laptop.environment |= BUCKET_KEYS
@@ -232,7 +227,7 @@ def test_a_bucket_of_0_4_is_restored_by_todays_programs(laptop: Laptop, packages
     assert inside(today, 'cat greeting.txt "$MEGAM_VOLUME_DATA/rows"; echo "$WORD"').split() == ["hello", "kept", "open-sesame"]
     wait_for_site(visitor)
     assert today.megam("nodes").stdout.count(packages["gulpd"].name.split("_")[1]) == 2
-    # Today's programs go on with the repositories of 0.4.
+    # Today's programs go on with the repositories of 0.5.
     today.megam("backups", "run", "notes.db.0", "--wait")
     today.megam("offsite", "run")
     today.environment["MEGAM_KEY"] = api_key

@@ -35,13 +35,13 @@ def with_whole_help(server: Server, tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.parametrize("commit", ["fbad3de", "c0a773d", "aaaa965"])
+@pytest.mark.parametrize("commit", ["fbad3de", "c0a773d", "aaaa965", "df5d36f"])
 def test_a_released_platform_keeps_its_data_flags_and_routes(with_whole_help: Path, commit: str) -> None:
     script, data = shared_data("released", "whole_platform.py"), shared_data("released", commit)
     assert commit in check(sys.executable, script, "check", with_whole_help, data)
 
 
-@pytest.mark.parametrize("commit", ["c0a773d", "aaaa965"])
+@pytest.mark.parametrize("commit", ["c0a773d", "aaaa965", "df5d36f"])
 def test_a_released_secure_platform_keeps_its_identities_secrets_and_backups(server: Server, commit: str) -> None:
     script, data = shared_data("released", "secure_platform.sh"), shared_data("released", commit)
     assert commit in check("bash", script, "check", data, BIN=str(Path(server.binary).parent))

@@ -14,7 +14,7 @@ from trial_scene import BACKUP, INFIX, DrillScene, container, running_drill_scen
 from waiting import Complaint, wait_until
 
 pytestmark = [
-    pytest.mark.long("previous"),
+    pytest.mark.long("older"),
     pytest.mark.needs_root("the agents change the packet filter"),
     pytest.mark.gulpd_only("etcd has no secure clusters"),
 ]
