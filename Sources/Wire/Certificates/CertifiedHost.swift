@@ -8,9 +8,11 @@ package struct CertifiedHost: Hashable, Sendable {
     /// Returns nil for a text that a certificate cannot carry, for a wildcard and for an unspecified address.
     package init?(_ text: String) {
         guard !text.utf8.contains(0) else { return nil }
-        for (family, count) in [(AF_INET, 4), (AF_INET6, 16)] {
+        // Browsers read `10.0.0.1.` as an address. As a name, it would come back from a certificate as that address.
+        let undotted = text.hasSuffix(".") ? String(text.dropLast()) : text
+        for (family, count, written) in [(AF_INET, 4, undotted), (AF_INET6, 16, text)] {
             var bytes = [UInt8](repeating: 0, count: count)
-            guard inet_pton(family, text, &bytes) == 1 else { continue }
+            guard inet_pton(family, written, &bytes) == 1 else { continue }
             // Go takes an IPv4 address and its mapped form for the same host.
             if bytes.starts(with: Self.mappedStart) { bytes.removeFirst(Self.mappedStart.count) }
             guard bytes.contains(where: { $0 != 0 }), let spelt = Self.text(ofAddress: bytes) else { return nil }
@@ -18,7 +20,7 @@ package struct CertifiedHost: Hashable, Sendable {
             isAddress = true
             return
         }
-        let name = (text.hasSuffix(".") ? String(text.dropLast()) : text).lowercased()
+        let name = undotted.lowercased()
         let labels = name.split(separator: ".", omittingEmptySubsequences: false)
         guard name.utf8.count <= 253, labels.allSatisfy(Self.isLabel) else { return nil }
         self.text = name

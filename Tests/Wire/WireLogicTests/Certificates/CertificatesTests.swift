@@ -101,6 +101,13 @@ private let voter = Machine(role: .voter, name: "vm1", id: "cd34")
         #expect([-90_000, 0, 99, 101].map { read.isDue(at: now + $0) } == [true, false, false, true])
     }
 
+    @Test func anAddressWithAFinalDotIsThatAddress() {
+        #expect(CertifiedHost("10.0.10.0.")?.isAddress == true)
+        #expect(CertifiedHost("10.0.10.0.") == CertifiedHost("10.0.10.0"))
+        #expect(CertifiedHost("0.0.0.0.") == nil)
+        #expect(CertifiedHost.wildcard("*.10.0.10.0.") == nil)
+    }
+
     @Test(arguments: [
         "gulp:worker/vm4/ab12/program/admin", "gulp:voter/vm1/cd34/x/admin", "gulp:voter//vm1/cd34",
         "gulp:person/a/b/c",
