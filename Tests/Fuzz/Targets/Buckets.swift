@@ -4,7 +4,7 @@ import Offsite
 /// The parsers of a component's requests to its archive, and of a bucket's refusals.
 extension FuzzTarget {
     static let buckets: [FuzzTarget] = [
-        FuzzTarget(name: "bucket", testSeconds: briefSeconds) { bytes in
+        FuzzTarget(name: "bucket", mutations: 5_000) { bytes in
             try readAsArchiveRequest(bytes)
             try readAsRefusal(bytes)
         }

@@ -6,7 +6,7 @@ import LaunchModel
 /// The parsers of a project's `Dockerfile` and `.dockerignore`.
 extension FuzzTarget {
     static let buildFiles: [FuzzTarget] = [
-        FuzzTarget(name: "build-files", testSeconds: briefSeconds) { bytes in
+        FuzzTarget(name: "build-files", mutations: 1_500) { bytes in
             try readAsDockerfile(bytes)
             try readAsIgnoreFile(bytes)
         }

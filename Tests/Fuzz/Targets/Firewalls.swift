@@ -5,7 +5,7 @@ import LaunchModel
 /// The parsers of the rules that other programs have put into a machine's packet filter.
 extension FuzzTarget {
     static let firewalls: [FuzzTarget] = [
-        FuzzTarget(name: "firewall", testSeconds: briefSeconds) { bytes in try readAsRules(bytes) }
+        FuzzTarget(name: "firewall", mutations: 5_000) { bytes in try readAsRules(bytes) }
     ]
 
     /// The input has up to three parts with `|` between them: a text of iptables-save or nft, nft's JSON, and that of a set.

@@ -4,19 +4,16 @@
 /// not hold for these bytes. Each has a corpus under `Tests/Fuzz/Corpus/NAME`, of inputs that reach different places, and of
 /// those that found something once.
 ///
-/// - `make test` runs the corpus and some seconds of mutations of it (`FuzzTests`).
+/// - `make test` runs the corpus and a fixed number of its mutations (`FuzzTests`), so every machine tries the same inputs.
 /// - `make fuzz` builds the targets with coverage and lets libFuzzer look for new places (`FUZZ_SECONDS` for each).
 /// - `swift run fuzz NAME FILE…` runs single inputs, for instance those that one of the two left behind.
 public struct FuzzTarget: Sendable, CustomStringConvertible {
     public let name: String
-    /// How long `FuzzTests` runs mutations of its corpus.
-    public var testSeconds: Double = 1.5
+    /// The number of mutations that `FuzzTests` runs. It is lower where an input costs much.
+    public var mutations: Int = 20_000
     public let run: @Sendable ([UInt8]) throws -> Void
 
     public var description: String { name }
-
-    /// The ``testSeconds`` of a parser of short texts.
-    static let briefSeconds: Double = 0.4
 
     private static let groups: [[FuzzTarget]] = [
         clientPort, peerPort, replicated, stored, tokens, identities, transportSecurity, v2, savedImages, signOn,

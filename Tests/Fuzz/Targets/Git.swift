@@ -7,8 +7,8 @@ import LaunchModel
 /// The parsers of repositories' addresses and of git's output. A commit's author and its host choose these bytes.
 extension FuzzTarget {
     static let git: [FuzzTarget] = [
-        FuzzTarget(name: "git-address", testSeconds: briefSeconds) { bytes in try readAsAddresses(bytes) },
-        FuzzTarget(name: "git-output", testSeconds: briefSeconds) { bytes in
+        FuzzTarget(name: "git-address", mutations: 5_000) { bytes in try readAsAddresses(bytes) },
+        FuzzTarget(name: "git-output", mutations: 5_000) { bytes in
             try readAsRefs(bytes)
             try readAsTree(bytes)
             try readAsSettings(bytes)

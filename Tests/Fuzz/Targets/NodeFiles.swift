@@ -6,7 +6,7 @@ import LaunchModel
 /// The small parsers of a node: of addresses, of the kernel's tables, of the dumps in a volume and of a tar header.
 extension FuzzTarget {
     static let nodeFiles: [FuzzTarget] = [
-        FuzzTarget(name: "node-files", testSeconds: briefSeconds) { bytes in
+        FuzzTarget(name: "node-files", mutations: 5_000) { bytes in
             try readAsRanges(bytes)
             try readAsInterfaces(bytes)
             try readAsConnections(bytes)

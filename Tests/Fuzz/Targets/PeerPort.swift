@@ -12,7 +12,7 @@ extension FuzzTarget {
 
     /// A listener's connection. Pieces are sent as frames with a right checksum, their first byte being the kind; the rest of
     /// the input as it is.
-    private static let peer = FuzzTarget(name: "peer") { bytes in
+    private static let peer = FuzzTarget(name: "peer", mutations: 1_500) { bytes in
         let eventLoop = EmbeddedEventLoop()
         let transport = PeerTransport(
             identity: .init(clusterID: 7, memberID: MemberID(2)), group: eventLoop,

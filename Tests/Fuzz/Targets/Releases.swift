@@ -2,7 +2,7 @@ import MachineBoot
 
 /// The parsers of a release's key and sums, which come from any web server.
 extension FuzzTarget {
-    static let releases = [FuzzTarget(name: "release") { bytes in try readAsRelease(bytes) }]
+    static let releases = [FuzzTarget(name: "release", mutations: 5_000) { bytes in try readAsRelease(bytes) }]
 
     /// The input is a key, a `#`, and the sums. Its last 64 bytes are also the signature.
     private static func readAsRelease(_ bytes: [UInt8]) throws {

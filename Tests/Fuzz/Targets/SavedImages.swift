@@ -3,7 +3,7 @@ import Bundles
 /// The reader of the archives that a container engine saves.
 extension FuzzTarget {
     static let savedImages = [
-        FuzzTarget(name: "saved-image") { archive in
+        FuzzTarget(name: "saved-image", mutations: 1_500) { archive in
             let cut = TarCut(pieceBytes: 2_048, mostPieces: 6, leastOwnBytes: 1_024)
             guard let pieces = cut.pieces(ofArchive: archive.count, read: { Array(archive[$0]) }) else {
                 return try expect(archive.count > 6 * 2_048, "only an archive that cannot fit is refused")

@@ -3,7 +3,7 @@ import ClusterPlanning
 /// The parsers of the output of a command over SSH, into which a server's start-up files may print anything.
 extension FuzzTarget {
     static let shells: [FuzzTarget] = [
-        FuzzTarget(name: "ssh-output", testSeconds: briefSeconds) { bytes in
+        FuzzTarget(name: "ssh-output", mutations: 5_000) { bytes in
             try readAsTranscript(bytes)
             try readAsAnswer(bytes)
         }

@@ -2,7 +2,7 @@ import OpenID
 
 /// The parsers of a provider's answers, and of the secret that a stranger's browser brings back.
 extension FuzzTarget {
-    static let signOn = [FuzzTarget(name: "sign-on") { bytes in try readAsProviderAnswers(bytes) }]
+    static let signOn = [FuzzTarget(name: "sign-on", mutations: 5_000) { bytes in try readAsProviderAnswers(bytes) }]
 
     private static func readAsProviderAnswers(_ bytes: [UInt8]) throws {
         let issuer = "https://id.example.org"

@@ -10,7 +10,7 @@ extension FuzzTarget {
 
     /// The first byte chooses the version, the size of the pieces that arrive, and what the rest is: a stranger's bytes
     /// for the server, or changes to a real conversation.
-    private static let tlsHandshake = FuzzTarget(name: "tls-handshake") { bytes in
+    private static let tlsHandshake = FuzzTarget(name: "tls-handshake", mutations: 400) { bytes in
         var pieces = Pieces(bytes)
         let kind = pieces.byte()
         let link = try EmbeddedTLS(kind & 2 == 0 ? .tls13 : .tls12)
@@ -49,7 +49,7 @@ extension FuzzTarget {
     }
 
     /// The input as each kind of file, and as changes to a certificate in DER.
-    private static let tlsFiles = FuzzTarget(name: "tls-files") { bytes in
+    private static let tlsFiles = FuzzTarget(name: "tls-files", mutations: 1_500) { bytes in
         let sample = try sample.get()
         let files = TLSKeyPair(certificateFile: "", keyFile: "")
         _ = Revocations(bytes)

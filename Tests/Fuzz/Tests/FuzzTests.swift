@@ -2,12 +2,13 @@ import Foundation
 import FuzzTargets
 import Testing
 
-/// The corpus of each target, and for a short time what lies near it.
+/// The corpus of each target, and a fixed number of its mutations. The shard `unit` runs ten times as many.
 @Suite(.serialized) struct FuzzTests {
     private static let corpus = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
         .appending(path: "Corpus")
     private static let seed =
         ProcessInfo.processInfo.environment["FUZZ_SEED"].flatMap { UInt64($0) } ?? UInt64.random(in: 0...UInt64.max)
+    private static let rounds: Int = ProcessInfo.processInfo.environment["GULP_LONG"] == "1" ? 10 : 1
 
     /// Keeps the input that is being run in a file: after a trap it is all that is left.
     private struct Evidence {
@@ -53,11 +54,9 @@ import Testing
             guard run(input, name) else { return }
         }
         var mutation = Mutation(seed: Self.seed)
-        var count = 0
-        let end = ContinuousClock.now + .seconds(target.testSeconds)
-        while ContinuousClock.now < end {
-            count += 1
-            guard run(mutation.input(from: corpus), "mutation \(count) of seed \(Self.seed)") else { return }
+        let count: Int = target.mutations * Self.rounds
+        for number in 1...count {
+            guard run(mutation.input(from: corpus), "mutation \(number) of seed \(Self.seed)") else { return }
         }
         print("fuzz \(target): \(corpus.count) inputs and \(count) mutations, nothing found")
         evidence.remove()
