@@ -120,6 +120,15 @@ final class TLSHandler: ChannelDuplexHandler {
         }
     }
 
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        // A client that ends with unread bytes resets its connection.
+        guard phase == .handshake, case .server = role, error is IOError else {
+            return context.fireErrorCaught(error)
+        }
+        step?.isReported = true
+        giveUpHandshake(context)
+    }
+
     func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
         let bytes = unwrapOutboundIn(data)
         if phase == .handshake { return earlyWrites.append((bytes, promise)) }

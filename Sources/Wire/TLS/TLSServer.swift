@@ -117,6 +117,7 @@ public final class TLSServer: Sendable {
             "remote-addr": "\(origin)", "reason": "\(error.reason.rawValue)", "error": "\(error)",
         ]
         if skipped > 0 { metadata["skipped"] = "\(skipped)" }
-        logger.warning("rejected connection", metadata: metadata)
+        // A client that dials all members leaves when the first one has answered, so that is no fault.
+        logger.log(level: error.reason == .closed ? .info : .warning, "rejected connection", metadata: metadata)
     }
 }

@@ -4,9 +4,10 @@ import base64
 import shutil
 import socket
 import ssl
+import struct
 import subprocess
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -272,6 +273,25 @@ def test_a_flood_of_rejections_is_logged_at_a_bounded_rate(strict: Strict) -> No
         ask_version(dial(member.client_port), None)
     wait_until(counted, "a line that counts the skipped ones")
     assert len(log_lines(member, "plain-text")) < 100
+
+
+@pytest.mark.parametrize("resets", [False, True])
+def test_a_client_that_leaves_during_its_handshake_causes_no_warning(strict: Strict, resets: bool) -> None:
+    """megam dials all members, and ends when one has answered."""
+    hello = ssl.MemoryBIO()
+    with suppress(ssl.SSLWantReadError):
+        ssl.create_default_context().wrap_bio(ssl.MemoryBIO(), hello, server_hostname="localhost").do_handshake()
+    with dial(strict.member.client_port) as connection:
+        source = f"127.0.0.1:{connection.getsockname()[1]}"
+        connection.sendall(hello.read())
+        assert connection.recv(1)
+        if resets:
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        else:
+            connection.shutdown(socket.SHUT_WR)
+            read_to_end(connection)
+    line = rejection_of(strict.member, source)
+    assert (line["reason"], line["level"]) == ("closed", "info")
 
 
 def test_a_stalled_handshake_is_ended(strict: Strict) -> None:
