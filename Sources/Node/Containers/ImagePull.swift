@@ -105,6 +105,10 @@ package struct ImagePull: Sendable {
             try await askEngine(for: image, as: login.map { RegistryLogin($0) } ?? found?.login)
         } catch DockerError.refused(_, let message) {
             try? await images.settle(image, on: engine)
+            if var outage = UnreachableRegistry(engineMessage: message) {
+                outage.image = image
+                throw outage
+            }
             let isDenied = ["unauthorized", "denied", "auth"].contains { message.lowercased().contains($0) }
             let command = "\"megam registries add \(login?.registry ?? image.registry) --user NAME\""
             let advice =

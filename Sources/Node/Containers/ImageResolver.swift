@@ -16,7 +16,9 @@ struct ImageResolver: Sendable {
             }
             return answer
         } catch {
-            return ImageLookup.Answer(reason: "\(error)")
+            var answer = ImageLookup.Answer(reason: "\(error)")
+            if (error as? Registry.Failure)?.isUnreachable == true { answer.isRegistryUnreachable = true }
+            return answer
         }
     }
 

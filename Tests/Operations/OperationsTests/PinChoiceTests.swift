@@ -37,6 +37,22 @@ import Testing
         #expect(try pin(.init(digest: "sha256:../x")) == "none*")
     }
 
+    @Test func anUnreachableRegistryIsNamedFirstAndOnceForAllItsImages() throws {
+        var answer = ImageLookup.Answer(reason: "the registry docker.io cannot be reached (no route)")
+        answer.isRegistryUnreachable = true
+        let warnings: [PinWarning] = try ["site:1", "db:2"].map { image in
+            var next = file(image: image)
+            let use = try #require(ImageUse(next.components[0]))
+            let warning = PinChoice(["n1": answer, "n2": answer]).apply(to: &next, use, replacing: nil)
+            return try #require(warning)
+        }
+        #expect(
+            PinWarning.sentences(of: [.other("another")] + warnings) == [
+                "the registry docker.io cannot be reached (no route), so image site:1 is not pinned to a build; "
+                    + "image db:2 is not pinned to a build", "another",
+            ])
+    }
+
     @Test func aLookUpHasFailedOnlyIfNoNodeKnowsAnything() throws {
         let use = try #require(ImageUse(file().components[0]))
         func hasFailed(_ answers: [String: ImageLookup.Answer], digest: String? = nil) -> Bool {

@@ -12,6 +12,8 @@ public struct BuildOrder: Record {
         public var failure: String?
         /// Whether the failure is that the node cannot heed ``BuildOrder/closesMetadata``. Nothing has run then.
         public var needsMetadata: Bool?
+        /// Whether the failure is that no connection to a base image's registry could be made.
+        public var isRegistryUnreachable: Bool?
         /// Says why the node's engine has built in BuildKit's place.
         public var warning: String?
         /// The last lines that the build has printed.

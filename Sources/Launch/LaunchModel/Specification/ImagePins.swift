@@ -37,6 +37,9 @@ extension AssemblySpecification {
 public struct ImageLookup: Record {
     /// The agent's method. Its messages are the JSON of this record and of ``Answer``.
     public static let method = "/megam.Images/LookUp"
+    /// The advice that follows a pull or a build which could not reach its registry.
+    package static let adviceWithoutRegistry: String =
+        "check the image's name and the node's network, or give its container engine a mirror"
 
     /// The agent's answer. It has a digest, an id, or a reason for having neither.
     public struct Answer: Record {
@@ -47,6 +50,8 @@ public struct ImageLookup: Record {
         public var reason: String?
         /// With a reason: the image is certainly not to be had. Otherwise the agent could not find out.
         public var isMissing = false
+        /// Whether the reason is that no connection to the registry could be made.
+        public var isRegistryUnreachable: Bool?
         /// A container of the assembly was created from this tag, and runs another build.
         public var runsOtherBuild = false
 

@@ -123,7 +123,8 @@ final class BuildKitBuild {
         } catch {
             // With `pull`, an earlier copy in the builder must not stand in.
             if recipe.pulls == true || Task.isCancelled { throw error }
-            log.add("\(error)\n")
+            // If the build fails for this reason, its failure says so.
+            log.add(error is UnreachableRegistry ? "the node lacks \(image)\n" : "\(error)\n")
             missingBase = missingBase ?? error
             return nil
         }

@@ -77,9 +77,11 @@ actor BuilderImages {
         let image: BuilderImage
         do { image = try await make(pulling: false, log: log) } catch {
             try Task.checkCancellation()
+            let failure: String =
+                (error as? UnreachableRegistry).map { "\($0.reason), so the builder's image cannot be made" }
+                ?? "the builder's image cannot be made (\("\(error)".prefix(300)))"
             let error = AgentError(
-                "the builder's image cannot be made (\("\(error)".prefix(300))); try megam builder renew, or give a node "
-                    + "without internet --agent-builder-image")
+                "\(failure); try megam builder renew, or give a node without internet --agent-builder-image")
             failures.record(error, of: .image)
             throw error
         }

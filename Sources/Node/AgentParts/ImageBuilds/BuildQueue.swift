@@ -119,6 +119,10 @@ actor BuildQueue {
         } catch {
             result.failure = error is CancellationError ? "it took more than an hour" : "\(error)"
             if error is WalledEngine.Obstacle { result.needsMetadata = true }
+            if let outage = error as? UnreachableRegistry {
+                result.failure = outage.reason
+                result.isRegistryUnreachable = true
+            }
         }
         // After a cancellation, the same order may have started another build.
         if Task.isCancelled { return }

@@ -59,6 +59,7 @@ struct EngineBuild: Sendable {
         } catch {
             await noteImages(of: nil, bases: names, steps: log.steps, before: before)
             guard case DockerError.refused(_, let message) = error else { throw error }
+            if let outage = UnreachableRegistry(engineMessage: message) { throw outage }
             throw AgentError(message + advice(for: message, dockerfile: dockerfile))
         }
     }

@@ -13,6 +13,8 @@ package struct Registry {
         package var description: String
         /// The HTTP status, if the registry has refused.
         var status: Int?
+        /// Whether no connection could be made.
+        var isUnreachable: Bool = false
     }
 
     /// One way to connect.
@@ -156,7 +158,10 @@ package struct Registry {
         do {
             try await client.stream(
                 method, url, headers: headers, body: [], patience: .seconds(5), onConnection: {}, receive: receive)
-        } catch WebClient.Failure.unreachable(let reason), WebClient.Failure.unacceptable(let reason) {
+        } catch WebClient.Failure.unreachable(let reason) {
+            throw Failure(
+                description: UnreachableRegistry(registry: image.registry, cause: reason).reason, isUnreachable: true)
+        } catch WebClient.Failure.unacceptable(let reason) {
             throw Failure(description: "\(image.registry) cannot be asked: \(reason)")
         } catch WebClient.Failure.timedOut {
             throw Failure(description: "\(image.registry) does not answer within 5 s")

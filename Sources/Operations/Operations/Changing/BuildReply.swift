@@ -81,8 +81,8 @@ struct BuildReply: Sendable {
 
     /// Says why BuildKit has not made the image; nil if it has.
     var warning: String? {
-        let reason = node.has(Capability.buildKit) ? answer.warning : "its gulpd is older than 0.5"
-        return reason.map { "\(node.name) has built with its container engine, which knows less than BuildKit: \($0)" }
+        let reason = node.has(Capability.buildKit) ? answer.warning : "the gulpd of \(node.name) is older than 0.5"
+        return reason.map { "\($0). \(node.name) has built with its container engine, which knows less than BuildKit" }
     }
 
     /// The refusal of a build that no node can keep from the metadata addresses.
@@ -122,7 +122,11 @@ struct BuildReply: Sendable {
     /// The error of a failed build. The end of the log follows its first line.
     private var failure: OperationError? {
         answer.failure.map { reason in
-            let lines = ["the build of \(component) has failed on \(node.name): \(reason)"] + answer.log
+            let failed: String = "the build of \(component) has failed on \(node.name)"
+            let first: String =
+                answer.isRegistryUnreachable == true
+                ? "\(reason), so \(failed); \(ImageLookup.adviceWithoutRegistry)" : "\(failed): \(reason)"
+            let lines = [first] + answer.log
             return OperationError(
                 .refused, lines.joined(separator: "\n"), cause: .init(.invalidFile, .component, component))
         }

@@ -7,6 +7,8 @@ struct PinChoice {
     /// The nodes could not name a build, so an earlier pin of the same image stays.
     private var keepsEarlier = false
     private var problem: String?
+    /// The problem without the node's name, if it is that the registry cannot be reached.
+    private var outage: String?
     private var runsOtherBuild = false
     /// No node has said which build the tag names, nor that there is none.
     private var isUnanswered = false
@@ -29,6 +31,9 @@ struct PinChoice {
         guard let first = found.first else {
             let telling = all.first { $0.value.isMissing } ?? all.first
             let reason = telling.map { "on \($0.key), \(($0.value.reason ?? "its id is no SHA-256").prefix(300))" }
+            if let answer = telling?.value, answer.isRegistryUnreachable == true {
+                outage = answer.reason.map { String($0.prefix(300)) }
+            }
             keepsEarlier = true
             isUnanswered = !all.contains(where: \.value.isMissing)
             wasAsked = !all.isEmpty
@@ -60,7 +65,7 @@ struct PinChoice {
     func apply(
         to specification: inout AssemblySpecification, _ use: ImageUse, replacing current: AssemblySpecification?
     )
-        -> String?
+        -> PinWarning?
     {
         let earlier = current?.components.first { ImageUse($0) == use && $0.container?.pin != nil }?.container
         for (index, component) in specification.components.enumerated() where ImageUse(component) == use {
@@ -70,10 +75,31 @@ struct PinChoice {
             specification.components[index].container?.imageId = keepsEarlier ? earlier?.imageId : build?.imageId
         }
         guard let problem else { return nil }
-        guard keepsEarlier, let pin = earlier?.pin else {
-            return "image \(use.image) is not pinned to a build: \(problem)"
+        var effect: String = "image \(use.image) is not pinned to a build"
+        if keepsEarlier, let pin = earlier?.pin {
+            effect = "image \(use.image) stays pinned to \(pin), although its tag may have moved"
         }
-        return "image \(use.image) stays pinned to \(pin), although its tag may have moved: \(problem)"
+        return outage.map { .outage($0, effect: effect) } ?? .other("\(effect): \(problem)")
+    }
+}
+
+/// Says that an image is not pinned to the build that its tag names.
+enum PinWarning {
+    /// Its registry cannot be reached.
+    case outage(String, effect: String)
+    case other(String)
+
+    /// Returns the sentences. Each unreachable registry gets one, for all of its images, and these come first.
+    static func sentences(of warnings: [PinWarning]) -> [String] {
+        var effects: [String: [String]] = [:]
+        var others: [String] = []
+        for warning in warnings {
+            switch warning {
+            case .outage(let outage, let effect): effects[outage, default: []].append(effect)
+            case .other(let sentence): others.append(sentence)
+            }
+        }
+        return effects.map { "\($0.key), so \($0.value.joined(separator: "; "))" }.sorted() + others
     }
 }
 

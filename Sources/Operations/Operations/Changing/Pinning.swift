@@ -47,7 +47,7 @@ extension LaunchStore {
         try Task.checkCancellation()
         let warnings = uses.compactMap { choices[$0]?.apply(to: &specification, $0, replacing: current) }
         let failures = uses.compactMap { choices[$0]?.failure(of: $0, replacing: current) }
-        return (warnings, failures)
+        return (PinWarning.sentences(of: warnings), failures)
     }
 }
 
