@@ -5,6 +5,10 @@ FUZZ_SECONDS ?= 60
 PYTHON = .venv/bin/python
 PAGE = Sources/Platform/Page
 RUNNER = python3 Tests/Runner/run.py
+# A test's name may hold quotes and dollar signs, so it reaches the shell by the environment.
+export GULP_ONLY = $(value ONLY)
+unexport ONLY
+CHOICE = $(PART:%=--part %) --only "$$GULP_ONLY"
 
 # `make run` and the tests share the quick build in .build. Packages and measurements get the optimised one.
 QUICK_BUILD = cluster/quick-swift build
@@ -12,26 +16,27 @@ OPTIMISED = cluster/build/swiftpm optimised build
 MEASURED = .build-optimised/release
 
 .NOTPARALLEL:
-.PHONY: run check test test-system test-long test-due release optimised deb dist ship chaos chaos-planted soak fuzz bench bench-all bench-raft bench-nodes format lint clean
+.PHONY: run check test test-system test-long test-due candidate release optimised deb dist ship chaos chaos-planted soak fuzz bench bench-all bench-raft bench-nodes format lint clean
 
 # Builds and runs three members with agents, and two engines, on loopback until Ctrl-C. SECURE=1 makes the cluster secure.
 # ROOT=1 runs it through sudo, so that it has containers. A ROOT in the environment does not count.
-run: deps-run
-	@$(QUICK_BUILD) --target ShippedPrograms
+run: deps-runner
+	@$(RUNNER) build
 	@$(SECURE:%=GULP_SECURE=%) bash cluster/run/launcher.sh $(if $(filter command line,$(origin ROOT)),$(ROOT))
 
 # Lint, the unit tests and a short simulation, for use between commits.
-check: deps-build
-	@$(RUNNER) check $(PART:%=--part %)
+check: deps-runner
+	@$(RUNNER) check $(CHOICE)
 
 # The tests for everybody: they need no root, browser, container engine or service. PART=conformance runs one part.
 # ONLY=test_locks.py or ONLY=FILE::TEST runs those end-to-end tests, of any tier. They may need `make deps-system` or `make deps-long`.
-ifdef ONLY
+# With PART, ONLY names one test of that part, as the report of a failure does.
+ifeq ($(if $(PART),part,$(if $(value ONLY),alone)),alone)
 test: release deps-test
 	$(PYTHON) -m pytest '$(wildcard Tests/EndToEnd/*/$(firstword $(subst ::, ,$(ONLY))))$(if $(findstring ::,$(ONLY)),::$(word 2,$(subst ::, ,$(ONLY))))'
 else
-test: deps-build
-	@$(RUNNER) basic $(PART:%=--part %) $(WITHIN:%=--within %)
+test: deps-runner
+	@$(RUNNER) basic $(CHOICE) $(WITHIN:%=--within %)
 endif
 
 # The rest of the gate: containers, a browser, the packages under systemd. It lists what it will install, and asks on a terminal.
@@ -41,16 +46,20 @@ test-system:
 	printf 'make test-system will install:\n%s\n' "$$missing"; \
 	[ -t 0 ] || exit 0; \
 	printf 'Go on? [y/N] '; read -r answer; case $$answer in [yY]*) ;; *) echo "Nothing was installed."; exit 1 ;; esac
-	@bash cluster/install-deps.sh build
-	@$(RUNNER) system $(PART:%=--part %) $(WITHIN:%=--within %)
+	@bash cluster/install-deps.sh runner
+	@$(RUNNER) system $(CHOICE) $(WITHIN:%=--within %)
 
 # All other tests, with new seeds. SHARD=3 or SHARD=security runs one shard. A pass is noted in Tests/Runner/passed.txt: commit that.
-test-long: deps-build
-	@$(RUNNER) long $(SHARD:%=--shard %) $(PART:%=--part %)
+test-long: deps-runner
+	@$(RUNNER) long $(SHARD:%=--shard %) $(CHOICE)
 
-# The shards whose paths have changed since they last passed. WITHIN=MINUTES runs those that fit, so WITHIN=0 only lists them.
-test-due: deps-build
+# The shards whose subject has changed since they last passed. WITHIN=MINUTES runs those that fit, so WITHIN=0 only lists them.
+test-due: deps-runner
 	@$(RUNNER) due $(WITHIN:%=--within %)
+
+# Names the present commit as the release candidate. Every shard must then pass once: see docs/internals/releasing.md.
+candidate: deps-runner
+	@$(RUNNER) candidate
 
 # The quick build of the programs, and of the tools that tests start.
 release: deps-build
@@ -76,7 +85,7 @@ dist ship: export RELEASE_KEY = $(if $(filter command line,$(origin KEY)),$(KEY)
 dist: deb
 	@bash cluster/debian/dist.sh
 
-# The same as a release: signed, of a commit whose shards have passed, and with the listed versions. See docs/internals/releasing.md.
+# The same as a release: signed, of a candidate whose shards have passed, and with the listed versions. See docs/internals/releasing.md.
 ship: deps-deb
 	@python3 -B cluster/release/ship.py "$$RELEASE_KEY"
 

@@ -4,9 +4,10 @@
 #
 #   cluster/install-deps.sh [--list] LEVEL
 #
+#   runner      Python, in which Tests/Runner shows the steps of `make run` and `make test`
 #   build       what the Swift toolchain needs, and the native libraries of the programs
 #   run         as `build`, and HAProxy, restic, git-lfs, ssh and the servers that the samples start
-#   containers  as `run`, and podman, for `make run` as root
+#   containers  as `run`, podman, and the BusyBox of the sample `notes`, for `make run` as root
 #   test        as `build`, and the command-line tools of `make test`: linters, .venv (pytest, etcd 3.5.1) and .venv/etcd (etcd 3.5.16).
 #               It has no browser, container engine or service.
 #   system      as `test` and `containers`, and what the other end-to-end tests start: Chromium, Ganglia, a registry, an ACME service
@@ -30,14 +31,14 @@ if [ "${1:-}" = --list ]; then
 fi
 level=${1:-run}
 case $level in
-build | run | test | deb) levels=$level ;;
+runner | build | run | test | deb) levels=$level ;;
 containers) levels="run containers" ;;
 system | long | bench | platform) levels="run containers test system $level" ;;
 plots) levels="run containers test system bench plots" ;;
 packages) levels="run containers test system deb packages" ;;
 oracle) levels="run containers test system deb packages oracle" ;;
 *)
-    echo "usage: cluster/install-deps.sh [--list] build|run|containers|test|system|deb|packages|oracle|long|bench|plots|platform" >&2
+    echo "usage: cluster/install-deps.sh [--list] runner|build|run|containers|test|system|deb|packages|oracle|long|bench|plots|platform" >&2
     exit 2
     ;;
 esac
@@ -83,6 +84,7 @@ needs test dpkg-dev gpg gpg-agent gpgv
 needs packages debootstrap systemd systemd-container
 # The libraries of cloud-init, which itself is only unpacked.
 needs packages python3-configobj python3-jinja2 python3-jsonpatch python3-requests python3-serial python3-yaml
+[ "$level" != runner ] || packages=(python3)
 
 die() {
     echo "install-deps: $*" >&2
@@ -125,7 +127,8 @@ install_packages() {
     command -v apt-get >/dev/null || die "no apt-get here; install these Debian packages' equivalents: ${missing[*]}"
     begins "Debian's packages, as root: ${missing[*]}" || return 0
     # A list of some third party that cannot be fetched must not stop us: the install decides.
-    as_root apt-get -qq -o Acquire::Retries=3 update || echo "apt-get update did not succeed for every source" >&2
+    local said
+    said=$(as_root apt-get -qq -o Acquire::Retries=3 update 2>&1) || true
     # These packages would start a service, most of them on all addresses. The mask ends with the next boot at the latest.
     local services=() service
     for service in nginx etcd-discovery docker-registry ganglia-monitor gmetad haproxy podman{,.socket,-restart,-auto-update{,.timer}}; do
@@ -139,14 +142,16 @@ install_packages() {
         as_root mkdir -p "${no_database%/*}"
         echo "create_main_cluster = false" | as_root tee $no_database >/dev/null
     fi
-    as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Acquire::Retries=3 install \
-        --no-install-recommends "${missing[@]}" </dev/null >/dev/null || status=$?
+    said+=$'\n'$(as_root env DEBIAN_FRONTEND=noninteractive apt-get -qq -y -o Acquire::Retries=3 install \
+        --no-install-recommends "${missing[@]}" </dev/null 2>&1) || status=$?
     [ ! -e $no_database ] || as_root rm $no_database
     for service in "${services[@]}"; do
         as_root systemctl --quiet unmask --runtime "$service"
         as_root systemctl --quiet disable --now "$service" || true
     done
-    [ $status = 0 ] || die "apt-get could not install: ${missing[*]}"
+    [ $status != 0 ] || return 0
+    tail -n 10 <<<"$said" >&2
+    die "apt-get could not install: ${missing[*]}"
 }
 
 # install_venv DIRECTORY REQUIREMENTS: the stamp is a copy of the requirements the environment was made from; it is
@@ -166,7 +171,7 @@ install_venv() {
 # unpacked, so this machine's sources and services stay as they are.
 unpack_from_debian() {
     local suite=$1 folder=$PWD/$2 program=$3 mirror package
-    [ ! -x "$folder/usr/bin/$program" ] || return 0
+    [[ ! -x $folder/usr/bin/$program && ! -x $folder/bin/$program ]] || return 0
     begins "$program of Debian's suite $suite, into $2" || return 0
     # shellcheck disable=SC2016
     mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' 'Release: bookworm' 'Component: main' | grep '/debian/$' | sed -n 1p) ||
@@ -255,6 +260,11 @@ install_newest_etcd() {
 }
 
 install_packages
+if includes containers; then
+    # It is unpacked, because the installed package would replace the BusyBox of this machine's initramfs.
+    unpack_from_debian bookworm .build-busybox busybox busybox-static
+    $lists || cp --update .build-busybox/bin/busybox cluster/samples/notes/
+fi
 if includes test; then
     install_venv .venv Tests/EndToEnd/requirements.txt
     # The tests compare gulpd with this etcd.

@@ -2,9 +2,10 @@
 
 import ast
 import re
+import statistics
+import subprocess
 import sys
 from collections.abc import Iterator
-from fnmatch import fnmatch
 from pathlib import Path
 
 import pytest
@@ -13,9 +14,11 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "Tests/Runner"))
 
 from plan import GATE, SHARDS
-from shard_paths import SUBJECTS, paths_by_shard, subject_paths
+from shard_paths import minutes_of_commits, rule_for, rules, shards_for
 
 TIERS = {**GATE, **SHARDS}
+# No shard tests these further than the gate does.
+PROVED_BY_THE_GATE = {"cluster/Containerfile", "cluster/install-deps.sh", "cluster/prometheus-alerts.yaml"}
 # A Swift test may ask for root, for etcd, for a file of the system or of the shared data, or for the shard `unit`.
 SWIFT_CONDITION = re.compile(r"\.enabled\(\s*if: (?!geteuid\(\) == 0|isLong,|FileManager|TestFiles\.has|\w+\.are\w*Needed)[^\n]*|\.disabled\(")
 
@@ -23,7 +26,7 @@ SWIFT_CONDITION = re.compile(r"\.enabled\(\s*if: (?!geteuid\(\) == 0|isLong,|Fil
 def runs(tier: str, path: Path) -> bool:
     """Whether a part gives pytest a folder that holds the file, and selects the tests of a shard or of a half of the gate."""
     parts = [part for name in (GATE if tier in GATE else [tier]) for part in TIERS[name].all_parts]
-    calls = [call for part in parts for call in re.findall(r"-m pytest ([^;\n]*)", part.script)]
+    calls = [call for part in parts for call in re.findall(r"-m pytest .*? ((?:Tests/|chaos )[^;\n]*)", part.script)]
     return any(
         path.is_relative_to(ROOT / folder)
         for call in calls if f"--tier {tier}" in call or (tier in GATE and ("--tier gate" in call or "--tier" not in call))
@@ -78,21 +81,49 @@ def test_the_manual_lists_every_shard_with_its_number() -> None:
     assert rows == [(str(number), name) for number, name in enumerate(SHARDS, 1)]
 
 
-def covers(pattern: str, file: str) -> bool:
-    return file.startswith(f"{pattern}/") or fnmatch(file, pattern)
+def tracked_files() -> list[str]:
+    return subprocess.check_output(["git", "-c", f"safe.directory={ROOT}", "ls-files"], cwd=ROOT, text=True).splitlines()
 
 
-def test_every_path_of_a_shard_exists_and_every_module_calls_for_a_shard() -> None:
-    assert list(SUBJECTS) == list(SHARDS)
-    files = [str(path.relative_to(ROOT)) for top in ("Sources", "Tests", "cluster", "chaos") for path in (ROOT / top).rglob("*")]
-    patterns = {pattern for name, shard in SHARDS.items() if not shard.is_manual for pattern in subject_paths(name)}
-    assert [pattern for pattern in patterns if not (ROOT / pattern).exists() and not any(covers(pattern, file) for file in files)] == []
-    modules = [str(path.relative_to(ROOT)) for path in ROOT.glob("Sources/*/*")]
-    uncovered = {Path(module).name for module in modules if not any(covers(pattern, f"{module}/file") for pattern in patterns)}
-    assert uncovered == {"ShippedPrograms", "raft-bench", "raft-scenario"}, "add the module to Tests/Runner/shard_paths.py"
+def test_every_source_file_calls_for_one_or_two_shards() -> None:
+    sources = [str(path.relative_to(ROOT)) for path in (ROOT / "Sources").rglob("*") if path.is_file() and "__pycache__" not in path.parts]
+    scripts = [file for file in tracked_files() if file.startswith("cluster/") and file not in PROVED_BY_THE_GATE]
+    assert len(sources) > 1000 and scripts
+    assert [file for file in sources + scripts if not 1 <= len(shards_for(file)) <= 2] == [], "add them to Tests/Runner/subjects.txt"
 
 
-def test_a_shard_covers_its_tests_and_the_modules_that_they_import() -> None:
-    paths = set(paths_by_shard()["failover"])
-    assert {"Tests/Packages/test_failover.py", "Tests/Packages/conftest.py", "Tests/Packages/hosts.py"} <= paths
-    assert "Tests/Packages/test_libvirt.py" not in paths
+def test_a_swift_test_with_a_long_form_calls_for_the_shard_that_runs_it() -> None:
+    files = [file for file in tracked_files() if file.endswith(".swift") and file.startswith("Tests/") and "GULP_LONG" in (ROOT / file).read_text()]
+    assert files and [file for file in files if shards_for(file) != (("planner",) if "/PlanningTests/" in file else ("unit",))] == []
+
+
+def test_every_path_of_the_table_decides_for_some_file_and_every_shard_has_a_subject() -> None:
+    deciding = {rule_for(file) for file in tracked_files()}
+    assert [rule.pattern for rule in rules() if rule not in deciding] == []
+    assert {shard for rule in rules() for shard in rule.shards} == set(SHARDS)
+
+
+@pytest.mark.parametrize(
+    ("file", "shards"),
+    [
+        ("Sources/Node/AgentParts/Telemetry/Ring.swift", ("launches",)),
+        ("Sources/Node/AgentCore/NodePlan.swift", ("failover", "launches")),
+        ("Sources/Node/AgentCore/InstanceMachine+Primary.swift", ("failover", "handover")),
+        ("Sources/Scheduling/Planning/Assembly/AssemblyPlanning+Primary.swift", ("failover", "handover")),
+        ("Sources/Operations/Caretaker/RolloutKeeper.swift", ("handover", "rollouts")),
+        ("Tests/Packages/test_failover.py", ("failover",)),
+        ("Tests/Packages/database_scene.py", ("failover",)),
+        ("Tests/EndToEnd/waiting.py", ("addresses",)),
+        ("Tests/EndToEnd/Store/test_locks.py", ()),
+        ("README.md", ()),
+    ],
+)
+def test_a_change_calls_for_the_shards_of_its_subject(file: str, shards: tuple[str, ...]) -> None:
+    assert (ROOT / file).exists() and shards_for(file) == shards
+
+
+def test_the_median_commit_of_0_5_calls_for_at_most_45_minutes() -> None:
+    if subprocess.run(["git", "-c", f"safe.directory={ROOT}", "cat-file", "-e", "aaaa965"], cwd=ROOT, capture_output=True).returncode:
+        pytest.skip("needs the git history of release 0.5")
+    minutes = minutes_of_commits("aaaa965..df5d36f")
+    assert len(minutes) == 272 and statistics.median(minutes) <= 45

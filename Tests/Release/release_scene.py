@@ -14,7 +14,8 @@ sys.path.insert(0, str(ROOT / "cluster/release"))
 
 import ship
 import versions
-from passes import Passes
+from passes import VERSION_FILE, Candidate, Passes
+from run import name_candidate  # noqa: F401
 
 OWNER = "The tests <tests@example.test>"
 PIN = {"identity": "library", "location": "https://forge.example.test/library", "state": {"version": "1.2.0", "revision": "a" * 40}}
@@ -50,7 +51,7 @@ def keys(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
 
 
 class Repository:
-    """It is committed, and its only shard has passed."""
+    """It is committed, and both of its shards have passed on the candidate."""
 
     def __init__(self, root: Path, key: Path) -> None:
         self.root, self.key, self.dist = root, key, root / ".build/dist"
@@ -60,6 +61,7 @@ class Repository:
             shutil.copy(ROOT / file, root)
         for name, text in {"Makefile": "deb:\n\t@sh build.sh\n", "build.sh": BUILD, "Sources/a": "", "Tests/Runner/passed.txt": ""}.items():
             self.write(name, text)
+        self.write(VERSION_FILE, 'public static let version = "1.0.0"\n')
         self.write(".build-optimised/checkouts/library/LICENSE.txt", "The library's licence\n")
         self.write(".build-optimised/checkouts/library/Sources/CParser/LICENSE", "Its parser's licence\n")
         self.write(".build-optimised/share/swift/LICENSE.txt", "Swift's licence\n")
@@ -71,8 +73,13 @@ class Repository:
         self.write(".build-optimised/workspace-state.json", json.dumps({"object": {"dependencies": [checkout]}}))
         versions.note(root)
         self.commit()
-        self.passes = Passes(root, {"store": ["Sources"]})
-        self.passes.note("store", self.passes.tested_commit() or "")
+        self.passes = Passes(root, ["store", "engine"], lambda file: ["store"] if file == "Sources/a" else [])
+        self.passes.name_candidate(Candidate("1.0.0", self.passes.tested_commit() or ""))
+        self.pass_shards("store", "engine")
+
+    def pass_shards(self, *names: str) -> None:
+        for name in names:
+            self.passes.note(name, self.passes.tested_commit() or "")
         self.commit()
 
     def write(self, name: str, text: str) -> None:

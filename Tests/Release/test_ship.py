@@ -7,7 +7,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from release_scene import OWNER, PIN, ROOT, Repository, key_command, keys, repository, set_swift, versions  # noqa: F401
+from release_scene import OWNER, PIN, ROOT, VERSION_FILE, Repository, key_command, keys, name_candidate, repository, set_swift, versions  # noqa: F401
 
 
 def test_a_release_is_signed_and_says_what_it_is_made_of(repository: Repository, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
@@ -48,6 +48,23 @@ def test_all_reasons_are_named_before_anything_is_built(repository: Repository, 
     for reason in ("such as notes", "swift is 6.4, and not 6.3.1", "library is 1.2.1,", "and not absent", "SHARD='store'"):
         assert reason in said
     assert repository.builds() == []
+
+
+def test_a_candidate_passes_every_shard_once_and_a_fix_repeats_only_its_subject(repository: Repository) -> None:  # noqa: F811
+    repository.write(VERSION_FILE, 'public static let version = "1.1.0"\n')
+    repository.commit()
+    assert "1.1.0 has no release candidate; run make candidate" in repository.refusal()
+
+    name_candidate(repository.passes)
+    repository.commit()
+    assert "SHARD='store engine'" in repository.refusal()
+    repository.pass_shards("store", "engine")
+
+    repository.write("Sources/a", "fixed")
+    repository.commit()
+    assert "SHARD='store'" in repository.refusal()
+    repository.pass_shards("store")
+    assert "is the release of commit" in repository.ship()
 
 
 @pytest.mark.parametrize(

@@ -6,14 +6,15 @@ from dataclasses import dataclass, replace
 from lanes import Tier
 from parts import ROOT, Part
 
-PYTEST = ".venv/bin/python -m pytest"
+PYTEST = '.venv/bin/python -m pytest --record "$GULP_RECORDS"'
 SWIFT = '"${SWIFT:-swift}"'
-AS_ROOT = "" if os.geteuid() == 0 else "sudo --preserve-env=CI,GULP_RELEASED_PROGRAMS "
+AS_ROOT = ("" if os.geteuid() == 0 else "sudo --preserve-env=CI,GULP_RELEASED_PROGRAMS,GULP_SEED ") + "env PYTHONDONTWRITEBYTECODE=1"
 # Started directly, because `swift test` first loads the whole package, and its lock would keep two runs apart.
 # Tests/SerialDefault explains the variable.
 UNIT_TESTS = 'SWT_EXPERIMENTAL_MAXIMUM_PARALLELIZATION_WIDTH=100000 "$PWD/{folder}/gulpPackageTests.xctest" --testing-library swift-testing'
-# The gate has the same seeds each time. The shards draw theirs by chance.
-FIXED_SEEDS = {"GULP_SEED": "1", "GULP_FUZZ_SEED": "1", "FUZZ_SEED": "1"}
+# The gate has the same seed each time. Each shard draws one by chance.
+GATE_SEED = "1"
+SEED_VARIABLES = ("GULP_SEED", "GULP_FUZZ_SEED", "FUZZ_SEED")
 
 
 @dataclass(frozen=True)
@@ -33,13 +34,24 @@ def computing_targets() -> str:
     return rf"'^({'|'.join(names)})\.'"
 
 
+def swift_tests(name: str, selection: str, folder: str = ".build/release", variables: str = "") -> Part:
+    """A single test is named by its function."""
+    command = f"{variables} {UNIT_TESTS.format(folder=folder)}"
+    return Part(name, f"{command} {selection}", needs="build-unit", single=rf'{command} --filter "[./]$test\("')
+
+
 def unit_tests(folder: str = ".build/release", variables: str = "") -> tuple[Part, Part]:
     """The Swift tests that compute and those that wait. Run together at one priority, the first would starve the second."""
-    command = f"{variables} {UNIT_TESTS.format(folder=folder)}"
     return (
-        Part("unit-computing", f"{command} --filter {computing_targets()}", needs="build-unit"),
-        Part("unit-waiting", f"{command} --skip {computing_targets()}", needs="build-unit"),
+        swift_tests("unit-computing", f"--filter {computing_targets()}", folder, variables),
+        swift_tests("unit-waiting", f"--skip {computing_targets()}", folder, variables),
     )
+
+
+def python_tests(name: str, selection: str, start: str = "", options: str = "") -> Part:
+    """`start` stands before pytest's command. A single test is named `FILE::TEST`, and runs without workers."""
+    command = f"{start} {PYTEST} {options}"
+    return Part(name, f"{command} {selection}", single=f'{command} "$test"')
 
 
 def simulate(seeds: int, further: int, first: int = 1, start: str = "1000") -> Part:
@@ -56,24 +68,23 @@ def tools(level: str) -> Part:
 
 def end_to_end(tier: str, workers: int = 4) -> Part:
     """These tests mostly wait, so several files run side by side."""
-    return Part("end-to-end", f'{PYTEST} Tests/EndToEnd --tier {tier} -n "${{WORKERS:-{workers}}}" --dist loadfile')
+    return python_tests("end-to-end", f'Tests/EndToEnd --tier {tier} -n "${{WORKERS:-{workers}}}" --dist loadfile')
 
 
 def conformance(tier: str) -> Part:
-    return Part("conformance", f"{PYTEST} Tests/Conformance --tier {tier} -n 2 --dist loadfile")
+    return python_tests("conformance", f"Tests/Conformance --tier {tier} -n 2 --dist loadfile")
 
 
 def packages(tier: str, variables: str = "PROGRAMS=.build/release", workers: int = 0) -> Part:
-    return Part("packages", f"""
-        bash cluster/install-deps.sh packages
-        {AS_ROOT}env PYTHONDONTWRITEBYTECODE=1 {variables} {PYTEST} Tests/Packages --tier {tier} -n {workers}""")
+    return python_tests("packages", f"Tests/Packages --tier {tier} -n {workers}", f"bash cluster/install-deps.sh packages; {AS_ROOT} {variables}")
 
 
 BUILD = Part("build", "cluster/quick-swift build --target TestedPrograms")
 BUILD_UNIT = Part("build-unit", "cluster/quick-swift build --product gulpPackageTests")
 BUILD_OPTIMISED = Part("build-optimised", "make deb; cluster/build/swiftpm optimised build --product index-memory")
 BUILD_RELEASED = Part("build-released", "Tests/build-released.sh .build-released")
-BUILD_PREVIOUS = Part("build-released", "Tests/build-released.sh .build-released/0.4 0.4")
+BUILD_OLDER = Part("build-released", "Tests/build-released.sh .build-released/0.4 0.4")
+BUILD_PREVIOUS = Part("build-released", "Tests/build-released.sh .build-released/0.5 0.5")
 # The other wings have their assertions in the quick build, which does not optimise them.
 BUILD_DEBUG = Part("build-debug", f"""
     GULP_TESTED_WINGS=Shared,Core,Wire,Member,API,Proof,Fuzz \\
@@ -81,25 +92,31 @@ BUILD_DEBUG = Part("build-debug", f"""
 # That build has only the tests.
 QUICK_PROGRAMS = 'GULPD="$PWD/.build/release/gulpd" SIMULATE="$PWD/.build/release/simulate"'
 LINT = Part("lint", "make --no-print-directory lint")
-LAYOUT = Part("layout", f"{PYTEST} Tests/Layout Tests/Catalogue Tests/Release Tests/Runner Tests/Planted; python3 Tests/Planted/planted.py --check")
+# These folders have no pytest.ini.
+LAYOUT = python_tests(
+    "layout", "Tests/Layout Tests/Catalogue Tests/Release Tests/Runner Tests/Planted; python3 Tests/Planted/planted.py --check",
+    options='--rootdir . -o "pythonpath=\'$PWD/Tests/Runner\'" -p recorder')
 UNIT_COMPUTING, UNIT_WAITING = unit_tests()
 LONG_COMPUTING, LONG_WAITING = unit_tests(variables="GULP_LONG=1")
 # The engine's simulations take as long as all other long Swift tests together.
 PLANNER_TESTS = r"'^PlanningTests\.'"
-LONG_PLANNER = Part("planner", f"GULP_LONG=1 {UNIT_TESTS.format(folder='.build/release')} --filter {PLANNER_TESTS}")
+LONG_PLANNER = swift_tests("planner", f"--filter {PLANNER_TESTS}", variables="GULP_LONG=1")
 LONG_OTHERS = replace(LONG_COMPUTING, script=f"{LONG_COMPUTING.script} --skip {PLANNER_TESTS}")
-LOOPBACK_CHAOS = Part("chaos", f"{PYTEST} chaos --tier gate")
+LOOPBACK_CHAOS = python_tests("chaos", "chaos --tier gate")
 CHAOS = Part("chaos", """
     .venv/bin/python chaos/run.py --may-skip --seed 1 --rounds 3 --together 3 \\
         --faults kill,freeze,isolate,split,full-disk,power-loss,bystander,replace,restore
     .venv/bin/python chaos/run.py --may-skip --seed 2 --rounds 3 --faults clone,move,remove""")
-SECURE_CHAOS = Part("chaos", ".venv/bin/python chaos/run.py --may-skip --secure --rounds 6")
-COMPARER = Part("comparer", f"{PYTEST} Tests/Oracle --tier gate")
-ORACLE = Part("oracle", f"{AS_ROOT}env PYTHONDONTWRITEBYTECODE=1 {PYTEST} Tests/Oracle --tier oracle")
+SECURE_CHAOS = Part("chaos", ".venv/bin/python chaos/run.py --may-skip --secure --rounds 6 --seed $GULP_SEED")
+COMPARER = python_tests("comparer", "Tests/Oracle --tier gate")
+ORACLE = python_tests("oracle", "Tests/Oracle --tier oracle", AS_ROOT)
 CRASH_POINTS = "python3 Tests/CrashPoints/crash_points.py"
 COUNTS = ".venv/bin/python Tests/Counts/counts.py"
 READY = (tools("test"), BUILD)
 READY_FOR_LONG = (tools("long"), BUILD)
+
+# The steps of `make run` before the cluster starts.
+BUILD_FOR_RUN = Tier(before=[tools("run"), Part("build", "cluster/quick-swift build --target ShippedPrograms")])
 
 CHECK = Tier(before=[*READY, BUILD_UNIT], parts=[UNIT_WAITING, LINT, LAYOUT, simulate(6, 2)], beside=[UNIT_COMPUTING])
 
@@ -144,7 +161,7 @@ SHARDS = {
     "upgrade": Shard([tools("system"), BUILD, BUILD_RELEASED], [end_to_end("upgrade", workers=2)], minutes=10),
     "unit": Shard([*READY, BUILD_UNIT], [LONG_WAITING], [LONG_OTHERS], minutes=22),
     "planner": Shard([*READY, BUILD_UNIT], [LONG_PLANNER], minutes=20),
-    "seeds": Shard(READY, [simulate(500, 100, start="$SRANDOM"), Part("crash-points", CRASH_POINTS)], minutes=14),
+    "seeds": Shard(READY, [simulate(500, 100, start="$GULP_SEED"), Part("crash-points", f"{CRASH_POINTS} --seed $GULP_SEED")], minutes=14),
     "planted": Shard(
         READY, [Part("store", "python3 Tests/Planted/planted.py")], [Part("engine", "python3 Tests/Planted/planted_engine.py")],
         minutes=18),
@@ -168,4 +185,5 @@ SHARDS = {
     "pushes": Shard(READY_FOR_LONG, [end_to_end("pushes", workers=2), packages("pushes")], minutes=22),
     # The builder's image needs debootstrap.
     "previews": Shard([tools("packages"), *READY_FOR_LONG], [end_to_end("previews", workers=2)], minutes=18),
+    "older": Shard([*READY_FOR_LONG, BUILD_OLDER], [end_to_end("older", workers=1)], minutes=25),
 }

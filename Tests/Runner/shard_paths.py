@@ -1,81 +1,52 @@
-"""The files and folders whose change calls for each shard: its subject, its tests, and the modules that those import."""
+#!/usr/bin/env python3
+"""Says which shards a change of a file calls for. subjects.txt has the table for the sources, and the Python tests follow from their marks.
 
+As a program it applies the table to the commits of a range that change Sources, and prints what the median commit costs:
+
+    Tests/Runner/shard_paths.py aaaa965..df5d36f
+"""
+
+import functools
 import re
+import statistics
+import subprocess
+import sys
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 from parts import ROOT
+from plan import SHARDS
 
-CREATION = "Clouds/ClusterBuilding Clouds/ClusterPlanning Clouds/MachineBoot Programs/MegamCommands/Clusters"
-# This leaves out the packages' licences, and the scripts of `make dist`, which only the shard `dist` runs.
-PACKAGING = (
-    "/cluster/debian/*/* /cluster/debian/build.sh /cluster/debian/manual.py /cluster/*.service /cluster/gulp-join /cluster/gulpd-prepare"
-    " /cluster/gulpd-upgrade Clouds/MachineBoot/Files/setup.sh"
-)
-DATABASE = "/cluster/catalogue /docs/guides/postgres.md Scheduling/Planning Node/AgentParts"
-GIT = "Launch/LaunchModel/Git Node/AgentParts/Git Operations/Operations/Git Operations/AssemblySources/Commits Operations/Caretaker/Following"
-# A path is below Sources, unless it begins with a slash. A star is git's: it also matches slashes.
-SUBJECTS = {
-    "shipped": "/Sources /Package.swift /cluster /Tests/Packages /Tests/Counts",
-    "store": "Core Member API Wire Shared Client/EtcdClient Client/Voters Programs/GulpctlCommands Programs/MemberProcess Programs/gulp*"
-             " Programs/bench Proof/BenchKit",
-    "security": "Core/Store/Auth Member/Logins Member/MemberIdentity API/TrustService Wire/TLS Wire/Certificates Client/Trust"
-                " Client/LocalCredentials Launch/SecretHiding Node/Isolation Programs/StoreFlags Programs/judge-history /chaos",
-    "launches": "Launch Scheduling Operations Node/Agent Node/AgentCore Node/AgentParts Node/Guard Node/LifecycleRunner Formats/AssemblyFile"
-                " Formats/TOSCA* Client/Feedback Client/MessageQueues Programs/Megam* Programs/megam Programs/megamd Programs/simulated-nodes"
-                " /cluster/run* /cluster/samples /bench/nodes.py /Tests/EndToEnd/stamper.py",
-    "applications": "Formats Ingress Launch/Bundles Node/AgentParts Node/Containers Node/DoorCore Node/NodeKit Operations/AssemblySources"
-                    " /Tests/EndToEnd/compose_* /Tests/EndToEnd/django_shop",
-    "gateway": "Platform Wire/OpenID Operations Scheduling/Incidents Client/GatewayClient Programs/megam-* Programs/MegamCommands/ClusterAccess",
-    "clouds": "Clouds Launch/CloudModel Scheduling/PoolPlanning Wire/AWSWire Programs/cloud-call Programs/MegamCommands/Clouds",
-    "packages": f"{PACKAGING} /cluster/debian/copyright /cluster/cloud-init.yaml",
-    "machines": "Clouds/Provisioners Clouds/MachineBoot Node/NodeNetwork /cluster/megam-local /Tests/Packages/vm-image.sh",
-    "clusters": f"{CREATION} Clouds/PoolManager Scheduling/PoolPlanning",
-    "address": f"{CREATION} Ingress Node/DoorCore",
-    "rollouts": "Operations/Caretaker Programs/MegamCommands/Upkeep /cluster/gulpd-upgrade",
-    "losses": f"{CREATION} Launch/Offsite Operations/Caretaker",
-    "previous": f"{PACKAGING} Launch/LaunchRecords Operations/Caretaker Platform/Accounts /Tests/build-released.sh",
-    "upgrade": "Core/Replica Member/Transport Member/Snapshots Member/Storage Launch/LaunchRecords /Tests/build-released.sh",
-    "unit": "Core Client Scheduling/PoolPlanning Node/AgentCore /Tests/*.swift",
-    "planner": "Scheduling/Planning Scheduling/Incidents Launch/LaunchModel /Tests/Scheduling/PlanningTests",
-    "seeds": "Core Member/Storage Proof/Simulation Proof/Linearizability Programs/simulate /Tests/CrashPoints",
-    "planted": "Core Proof/Simulation Scheduling/*Planning/* Scheduling/Incidents /Tests/Planted /Tests/Scheduling/*/Simulation/*",
-    "debug": "Shared Core Wire Member API Proof /Package.swift",
-    "walls": "Node Launch/LaunchModel Operations/Notifier",
-    "servers": f"{CREATION} {PACKAGING} Platform/Page Platform/Accounts Wire/OpenID /cluster/samples/guestbook /docs/guides/postgres.md",
-    "upkeep": f"{CREATION} {PACKAGING} Operations/Caretaker",
-    "failover": DATABASE,
-    "handover": f"{DATABASE} Operations/Caretaker",
-    "catalogue": DATABASE,
-    "buckets": "Launch/Offsite Launch/AgentCalls/VolumeTransfer Node/AgentParts/NodeVolumes Node/AgentParts/OffsiteBackups Wire/AWSWire"
-               " Scheduling/Planning/Trials Node/AgentParts/NodeArchives Launch/LaunchModel/Specification/DatabaseCopy.swift Wire/WebClient Programs/MegamCommands/Clusters/ClustersCommand+Restic.swift",
-    "archive": "/cluster/catalogue/postgres",
-    "restore": f"{DATABASE} Launch/Offsite Clouds/CloudOperations/ClusterOperations Operations/Operations/VolumeOperations",
-    "builder": "Node/AgentParts/BuildKit Node/AgentParts/ImageBuilds Node/Containers/Docker Launch/Bundles /cluster/builder-image",
-    "oracle": "Formats Launch/Bundles Node/AgentParts Node/Containers Operations/AssemblySources /Tests/Oracle",
-    "addresses": "Node/AgentParts/Naming Node/AgentParts/Firewall Node/AgentParts/Ways Scheduling/Planning/Ways Node/NodeNetwork Node/Containers/Docker"
-                 " Launch/LaunchRecords/Addresses Operations/Caretaker",
-    "status": "Node/AgentParts/Ways Node/AgentParts/Firewall Node/NodeNetwork Node/Agent/Health Scheduling/Planning/Ways Scheduling/Incidents"
-              " Operations/Notifier",
-    "kernel": "Node/AgentParts/Firewall Node/Containers Clouds/MachineBoot/Files/setup.sh /cluster/*.service /Tests/Packages/vm-image.sh",
-    "rehearsals": "Operations/Deployments Operations/Caretaker Launch/LaunchModel/Trials Scheduling/Planning /cluster/catalogue/postgres",
-    "dist": f"{CREATION} {PACKAGING} Clouds/CloudOperations/Upkeep Programs/MegamCommands/Upkeep /cluster/release /cluster/debian",
-    "pushes": f"{GIT} Operations/Deployments Operations/Caretaker/Deploying Programs/MegamCommands/Git Platform/Page/Files/git"
-              " Platform/LaunchRoutes /docs/guides/git.md",
-    "previews": f"{GIT} Operations/Deployments Operations/Caretaker/Deploying Operations/Caretaker/Trying Launch/LaunchModel/Trials"
-                " Scheduling/Planning/Trials Node/AgentParts/TrialWalls Node/AgentParts/BuildKit Node/AgentParts/ImageBuilds",
-}
+SUITES = ("EndToEnd", "Conformance", "Oracle", "Packages")
 IMPORT = re.compile(r"(?m)^\s*(?:from|import) (\w+)")
+MARK = re.compile(r'mark\.long\("([a-z-]+)"\)')
 
 
-def subject_paths(shard: str) -> list[str]:
-    """The shard's row of SUBJECTS, as paths from the repository's folder."""
-    return [path[1:] if path.startswith("/") else f"Sources/{path}" for path in SUBJECTS[shard].split()]
+@dataclass(frozen=True)
+class Rule:
+    """One path of a row of subjects.txt, from the repository's folder."""
+
+    pattern: str
+    shards: tuple[str, ...]
+
+    def matches(self, file: str) -> bool:
+        return file.startswith(f"{self.pattern}/") or fnmatchcase(file, self.pattern)
 
 
-def paths_by_shard() -> dict[str, list[str]]:
-    """All paths of each shard, in the form that git takes."""
-    suites = ("EndToEnd", "Conformance", "Oracle", "Packages")
-    texts = {path: path.read_text() for folder in suites for path in (ROOT / "Tests" / folder).rglob("*.py")}
+@functools.cache
+def rules() -> list[Rule]:
+    lines = Path(__file__).with_name("subjects.txt").read_text().replace("\n ", " ").splitlines()
+    rows = [line.split(":") for line in lines if line and not line.startswith("#")]
+    return [Rule(path[1:] if path.startswith("/") else f"Sources/{path}", tuple(shards.split())) for shards, paths in rows for path in paths.split()]
+
+
+def rule_for(file: str) -> Rule | None:
+    return next((rule for rule in reversed(rules()) if rule.matches(file)), None)
+
+
+def imports_of_tests(texts: dict[Path, str]) -> dict[Path, list[Path]]:
+    """The files that each Python file of the suites imports. pytest adds the suite's conftest.py to each."""
     modules: dict[str, list[Path]] = {}
     for path in texts:
         modules.setdefault(path.stem, []).append(path)
@@ -86,12 +57,43 @@ def paths_by_shard() -> dict[str, list[str]]:
         choices = [modules.get(name, []) for name in ["conftest", *IMPORT.findall(texts[file])]]
         return [path for paths in choices for path in paths if len(paths) == 1 or path.is_relative_to(suite)]
 
-    imports = {path: imported_by(path) for path in texts}
+    return {path: imported_by(path) for path in texts}
 
-    def test_files(shard: str) -> list[str]:
-        found = {path for path, text in texts.items() if f'mark.long("{shard}")' in text}
-        while more := {module for path in found for module in imports[path]} - found:
-            found |= more
-        return sorted(str(path.relative_to(ROOT)) for path in found)
 
-    return {shard: subject_paths(shard) + test_files(shard) for shard in SUBJECTS}
+@functools.cache
+def shards_of_tests() -> dict[str, tuple[str, ...]]:
+    """A file of tests calls for the shards that it names. A module calls for the quickest of the shards that import it most directly."""
+    texts = {path: path.read_text() for suite in SUITES for path in (ROOT / "Tests" / suite).rglob("*.py")}
+    imports = imports_of_tests(texts)
+    found = {path: tuple(sorted(set(MARK.findall(text)))) for path, text in texts.items() if path.name.startswith("test_")}
+    nearest = found = {path: shards for path, shards in found.items() if shards}
+    while nearest:
+        users: dict[Path, list[str]] = {}
+        for path, shards in nearest.items():
+            for module in imports[path]:
+                users.setdefault(module, []).extend(shards)
+        nearest = {module: (min(shards, key=lambda name: (SHARDS[name].minutes, name)),) for module, shards in users.items() if module not in found}
+        found = found | nearest
+    return {str(path.relative_to(ROOT)): shards for path, shards in found.items()}
+
+
+@functools.cache
+def shards_for(file: str) -> tuple[str, ...]:
+    """The shards that a change of this file calls for. Its path is from the repository's folder."""
+    rule = rule_for(file)
+    return rule.shards if rule else shards_of_tests().get(file, ())
+
+
+def minutes_of_commits(commits: str) -> list[int]:
+    """The minutes of the shards that each commit of a range calls for, if it changes Sources and is no merge."""
+    command = ["git", "-c", f"safe.directory={ROOT}", "log", "--no-merges", "--full-history", "--full-diff", "--no-renames", "--name-only"]
+    log = subprocess.check_output([*command, "--format=%x00", commits, "--", "Sources"], cwd=ROOT, text=True)
+    called = [{shard for file in commit.splitlines() for shard in shards_for(file)} for commit in log.split("\0")[1:]]
+    return [sum(SHARDS[shard].minutes for shard in shards) for shards in called]
+
+
+if __name__ == "__main__":
+    minutes = minutes_of_commits(sys.argv[1]) if len(sys.argv) == 2 else sys.exit(__doc__)
+    if not minutes:
+        sys.exit("no commit of this range changes Sources")
+    print(f"{len(minutes)} commits: the median one calls for {statistics.median(minutes):.0f} minutes of shards, and the worst for {max(minutes)}")

@@ -4,6 +4,7 @@ import subprocess
 from pathlib import Path
 
 import pytest
+import run
 from lanes import Tier
 from parts import Part
 from passes import Passes
@@ -22,8 +23,10 @@ def commit(passes: Passes, file: str) -> None:
 
 
 @pytest.fixture
-def passes(tmp_path: Path) -> Passes:
-    made = Passes(tmp_path, {"store": ["store"], "engine": ["engine"]})
+def passes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Passes:
+    """Each shard's subject is the folder of its name."""
+    monkeypatch.setattr(run, "LOGS", tmp_path / "logs")
+    made = Passes(tmp_path / "clone", ["store", "engine"], lambda file: {"store", "engine"} & {Path(file).parent.name})
     for file in ("Tests/Runner/passed.txt", "store/a", "engine/a"):
         commit(made, file)
     return made
@@ -41,6 +44,21 @@ def test_a_shard_is_due_from_a_change_of_its_paths_until_it_passes(passes: Passe
     assert passes.due() == ["store", "engine"]
     (passes.root / "engine/new").touch()
     assert passes.due() == ["engine", "store"]
+
+
+def test_a_file_that_has_left_a_subject_calls_for_its_shard(passes: Passes) -> None:
+    for name in passes.due():
+        run_shard(name, FINE, passes=passes)
+    (passes.root / "store/a").rename(passes.root / "elsewhere")
+    commit(passes, "README")
+    assert passes.due() == ["store"]
+
+
+def test_a_candidate_needs_a_commit(passes: Passes) -> None:
+    (passes.root / "engine/new").touch()
+    with pytest.raises(SystemExit, match="commit your changes first"):
+        run.name_candidate(passes)
+    assert passes.candidate() is None
 
 
 def test_a_shard_whose_commit_the_clone_lacks_is_due(passes: Passes) -> None:

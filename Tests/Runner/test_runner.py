@@ -2,17 +2,24 @@
 
 import argparse
 import os
+import pty
+import re
 import shutil
 import subprocess
 import sys
 import time
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from lanes import Tier, closing
-from parts import ROOT, Outcome, Part
-from plan import BASIC, SHARDS, Shard
-from run import only, run_gate, run_shards, shard_name
+import run
+from lanes import Tier
+from outcomes import Outcome
+from parts import ROOT, Part, Run
+from plan import BASIC, SHARDS, Shard, python_tests, swift_tests
+from records import read_records
+from report import closing
+from run import conclude, only, run_gate, run_shard, run_shards, shard_name
 
 FINE = Part("fine", 'echo "ERROR is only a word here"; seq 100; echo "5 passed, 0 failed"')
 SEEDS = Part("seeds", """
@@ -21,10 +28,41 @@ SEEDS = Part("seeds", """
     seq 100
     echo "99 passed, 1 failed"
     exit 1""")
+SUITE = """
+import time
+import pytest
+
+@pytest.fixture
+def slow():
+    time.sleep(0.2)
+
+def test_fine(slow): pass
+
+@pytest.mark.parametrize("word", ["it's $HOME", "other"])
+def test_word(word):
+    print("main.c: error: only the program's output")
+    assert word == "other", "the word is wrong"
+
+@pytest.mark.parametrize("number", range(30))
+def test_skipped(number): pytest.skip("no such tool")
+"""
+
+
+@pytest.fixture(autouse=True)
+def own_surroundings(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The run that runs these tests lends them neither its logs nor its settings."""
+    monkeypatch.setattr(run, "LOGS", tmp_path / "logs")
+    for name in ("CI", "GULP_SEED"):
+        monkeypatch.delenv(name, raising=False)
 
 
 def last_lines(tier: Tier) -> list[str]:
-    return closing(tier.run(), 0)
+    return closing(run_gate(tier, "test"), 0)
+
+
+def suite(folder: Path, options: str = "") -> Part:
+    (folder / "test_one.py").write_text(SUITE)
+    return python_tests("suite", f"{folder} {options}", "PYTHONPATH=Tests/Runner", f"--rootdir {folder} -p recorder")
 
 
 def run_pytest(folder: Path, tier: str, ci: str) -> str:
@@ -36,13 +74,69 @@ def run_pytest(folder: Path, tier: str, ci: str) -> str:
 def test_a_failing_seed_is_repeated_at_the_end() -> None:
     end = last_lines(Tier(parts=[SEEDS, FINE]))
     assert end[-1] == "104 passed, 1 failed"
-    assert "seed 77 failed after 3.000 s: term 4 has two leaders" in end and "  replay: simulate --seed 77" in end
-    assert "ERROR is only a word here" not in end
+    assert end[1:5] == [
+        "FAILED: seeds", "  seed 77 failed after 3.000 s: term 4 has two leaders", "    replay: simulate --seed 77", "  repeat: make test PART=seeds"]
+
+
+def test_a_part_prints_one_line_and_keeps_the_rest_in_its_log(capsys: pytest.CaptureFixture[str]) -> None:
+    run_gate(Tier(parts=[FINE]), "test")
+    assert re.fullmatch(r"fine +\d+:\d\d +ok +5 passed, 0 failed\n", capsys.readouterr().out)
+    assert len((run.LOGS / "test/fine.log").read_text().splitlines()) == 102
+
+
+@pytest.mark.parametrize("options", ["", "-n 2"])
+def test_a_failed_test_shows_its_reason_its_log_and_a_command_that_repeats_only_it(tmp_path: Path, options: str) -> None:
+    tier = Tier(parts=[suite(tmp_path, options)])
+    end = last_lines(tier)
+    assert end[1] == "30 skipped: no such tool" and end[-1] == "2 passed, 1 failed, 30 skipped"
+    test, reason, repeat, log = end[4:8]
+    assert test.endswith("test_one.py::test_word[it's $HOME]") and "the word is wrong" in reason
+    assert "only the program's output" in Path(log.removeprefix("  log: ")).read_text()
+
+    # make hands the name to the runner as it was printed.
+    asked = subprocess.check_output(f"{repeat.removeprefix('    repeat: ')} -s -o deps-runner RUNNER='printf %s\\\\n'", shell=True, cwd=ROOT, text=True)
+    assert asked.splitlines() == ["basic", "--part", "suite", "--only", test.strip()]
+    assert last_lines(only(tier, ["suite"], test.strip()))[-1] == "0 passed, 1 failed"
+
+
+def test_the_times_of_set_up_and_body_are_recorded_apart(tmp_path: Path) -> None:
+    last_lines(Tier(parts=[suite(tmp_path)]))
+    records = read_records(run.LOGS / "test/suite.tsv")
+    assert len(records) == 33 and records[0].test.endswith("::test_fine") and records[0].setup_seconds >= 0.2
+
+
+@pytest.mark.parametrize("options", ["", "-n 2"])
+def test_a_file_that_cannot_be_imported_fails_once_with_its_reason(tmp_path: Path, options: str) -> None:
+    (tmp_path / "test_broken.py").write_text("import no_such_module\n")
+    [outcome] = run_gate(Tier(parts=[suite(tmp_path, f"{options} -k nothing")]), "test")
+    assert outcome.failed == 1 and ["no_such_module" in reason for reason in outcome.failed_tests.values()] == [True]
+
+
+def test_a_build_server_gets_the_whole_log_of_a_failed_part(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    monkeypatch.setenv("CI", "true")
+    assert conclude(run_gate(Tier(parts=[SEEDS, FINE]), "test"), 0) == 1
+    assert capsys.readouterr().out.splitlines().count("50") == 1
+
+
+def test_a_terminal_shows_the_progress_and_then_only_the_result(tmp_path: Path) -> None:
+    script = f"echo '[3/9] Compiling Raft Log.swift'; timeout 120 sh -c 'until [ -e {tmp_path}/seen ]; do sleep 0.05; done'"
+    program = f"from parts import *; Part('build', {script!r}).run(Run('make', Path('{tmp_path}')))"
+    screen, terminal = pty.openpty()
+    with subprocess.Popen([sys.executable, "-c", program], cwd=Path(__file__).parent, stdout=terminal, env=os.environ | {"TERM": "xterm"}):
+        os.close(terminal)
+        shown = b""
+        while b"[3/9] Compiling Raft" not in shown:
+            shown += os.read(screen, 1000)
+        (tmp_path / "seen").touch()
+        while b"\n" not in shown:
+            shown += os.read(screen, 1000)
+    os.close(screen)
+    assert re.fullmatch(rb"build +\d+:\d\d +ok\r\n", shown.rpartition(b"\r\x1b[K")[2])
 
 
 def test_a_script_ends_at_its_first_failure_and_is_shown_by_its_last_lines() -> None:
     end = last_lines(Tier(parts=[Part("unknown", "seq 100; echo a tool is missing; false; seq 100"), FINE]))
-    assert end[-1] == "5 passed, 1 failed" and "a tool is missing" in end
+    assert end[-1] == "5 passed, 1 failed" and "  a tool is missing" in end
 
 
 def test_swifts_results_are_read_through_their_colours() -> None:
@@ -50,12 +144,25 @@ def test_swifts_results_are_read_through_their_colours() -> None:
     assert last_lines(Tier(parts=[Part("unit", script)]))[-1] == "7 passed, 2 failed"
 
 
+def test_a_failed_swift_test_is_repeated_by_its_function(tmp_path: Path) -> None:
+    program = tmp_path / "gulpPackageTests.xctest"
+    program.write_text("""#!/bin/sh
+        echo "$*"
+        echo '✘ Test aHostIsStable(_:) recorded an issue with 1 argument text → "a" at HostTests.swift:3:9: Expectation failed: a == b'
+        echo '✘ Test aHostIsStable(_:) failed after 1 s'; exit 1""")
+    program.chmod(0o755)
+    part = replace(swift_tests("unit", "", os.path.relpath(tmp_path, ROOT)), needs=None)
+    end = last_lines(only(Tier(parts=[part]), ["unit"], "aHostIsStable"))
+    assert end[3].endswith("HostTests.swift:3:9: Expectation failed: a == b") and end[4] == "    repeat: make test PART=unit ONLY=aHostIsStable"
+    assert "--filter [./]aHostIsStable\\(" in (run.LOGS / "test/unit.log").read_text()
+
+
 def test_ci_names_a_swift_test_without_the_shared_folder_and_fails_one_without_a_tool(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CI", "true")
     script = "printf '➜ Test %s\\n' 'a() skipped: no etcd' 'b() skipped: make test-long runs it' 'c() skipped: there is no folder ../shared'"
     end = last_lines(Tier(parts=[Part("unit", script)]))
     assert end[-1] == "0 passed, 1 failed, 1 skipped"
-    assert end[1:3] == ["== skipped in unit", "➜ Test c() skipped: there is no folder ../shared"]
+    assert end[1] == "1 skipped: there is no folder ../shared" and "  ➜ Test a() skipped: no etcd" in end
 
 
 def test_a_part_runs_at_low_priority_beside_one_that_waits_for_it(tmp_path: Path) -> None:
@@ -79,15 +186,15 @@ def test_nothing_runs_after_a_failed_build() -> None:
     assert last_lines(Tier([Part("build", "false")], [FINE], [FINE], [FINE]))[-1] == "0 passed, 1 failed"
 
 
-def test_a_part_that_is_cut_off_says_so_and_keeps_its_failures() -> None:
-    outcomes = Tier(parts=[Part("slow", "echo seed 7 failed after 1 s; exec sleep 600"), FINE]).run(time.monotonic() + 10)
+def test_a_part_that_is_cut_off_says_so_and_keeps_its_failures(capsys: pytest.CaptureFixture[str]) -> None:
+    outcomes = Tier(parts=[Part("slow", "echo seed 7 failed after 1 s; exec sleep 600"), FINE]).run(Run("make", run.LOGS, time.monotonic() + 10))
     assert [(outcome.is_cut_off, outcome.failed) for outcome in outcomes] == [(True, 1), (True, 0)]
-    assert "CUT OFF" in closing(outcomes, 0)[-4]
+    assert "CUT OFF" in capsys.readouterr().out.splitlines()[-1]
 
 
 @pytest.mark.parametrize("lane", ["before", "parts", "beside", "after"])
 def test_a_gate_that_is_cut_off_fails(lane: str) -> None:
-    [outcome] = run_gate(Tier(**{lane: [Part("slow", "exec sleep 600")]}), time.monotonic() + 0.1)
+    [outcome] = run_gate(Tier(**{lane: [Part("slow", "exec sleep 600")]}), "test", time.monotonic() + 0.1)
     assert outcome.is_cut_off and outcome.failed
 
 
@@ -105,10 +212,15 @@ def test_a_shard_that_hangs_fails_and_one_that_lacked_time_does_not(minutes: int
     assert outcome.is_cut_off and outcome.failed == failed
 
 
-def test_the_gate_has_fixed_seeds_and_a_shard_has_none(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delenv("GULP_SEED", raising=False)
-    shard = Shard(parts=[Part("seed", 'echo "${GULP_SEED:-none}"')])
-    assert [outcome.last_lines[-1] for outcome in run_shards({"one": shard}, None, None) + run_gate(shard)] == ["none", "1"]
+def test_the_gate_has_a_fixed_seed_and_a_shard_names_the_one_that_it_drew(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("FUZZ_SEED", raising=False)
+    shard = Shard(parts=[Part("seed", 'echo "$GULP_SEED $FUZZ_SEED"')])
+    assert run_gate(shard, "test")[0].last_lines[-1] == "1 1"
+    [drawn] = run_shard("one", shard)
+    seed = drawn.last_lines[-1].split()[0]
+    assert seed != "1" and drawn.command == f"GULP_SEED={seed} make test-long SHARD=one PART=seed"
+    monkeypatch.setenv("GULP_SEED", seed)
+    assert run_shard("one", shard)[0].last_lines[-1] == f"{seed} {seed}"
 
 
 def test_a_shard_is_named_by_its_name_or_number() -> None:

@@ -9,8 +9,10 @@ from collections.abc import Generator
 
 import pytest
 from _pytest.outcomes import Skipped
-from parts import is_ci
+from outcomes import is_ci
 from plan import GATE, SHARDS
+
+pytest_plugins = ["recorder"]
 
 
 class AllowedSkip(Skipped):

@@ -14,10 +14,11 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "Tests/Runner"))
 
 import versions
-from passes import Passes
-from shard_paths import paths_by_shard
+from passes import Passes, version_of
+from plan import SHARDS
+from shard_paths import shards_for
 
-# These would make other packages than those that the shard `shipped` has tested. make passes its arguments on in MAKEFLAGS.
+# These would make packages in another way than the shard `shipped` has tested. make passes its arguments on in MAKEFLAGS.
 ALTERING_VARIABLES = {
     "MAKEFLAGS", "MFLAGS", "KEY", "RELEASE_KEY", "QUICK", "PROGRAMS", "PACKAGES", "PACKAGE_VERSION", "PACKAGE_SUFFIX", "PACKAGE_PACKING",
     "DIST", "BUILD",
@@ -72,9 +73,13 @@ class Shipment:
         return [f"{'; '.join(found)}: {advice}"] if found else []
 
     def _shard_problems(self) -> list[str]:
+        """Every shard must have passed since the candidate was named, and again after each fix in its subject."""
+        candidate, version = self.passes.candidate(), version_of(self.root)
+        if not candidate or candidate.version != version:
+            return [f"{version} has no release candidate; run make candidate test-long, and commit Tests/Runner/passed.txt"]
         due = self.passes.due()
         advice = f"run make test-long SHARD='{' '.join(due)}', and commit Tests/Runner/passed.txt"
-        return [f"shards have not passed since the last change of their paths; {advice}"] if due else []
+        return [f"shards have not passed since the candidate, or since the last change of their subject; {advice}"] if due else []
 
     @property
     def _stamp(self) -> Path:
@@ -137,7 +142,7 @@ def main() -> int:
     if not key:
         parser.error("name your key: make ship KEY=FILE; cluster/release/key new makes one")
     try:
-        print(Shipment(ROOT, Path(key).expanduser(), Passes(ROOT, paths_by_shard())).run())
+        print(Shipment(ROOT, Path(key).expanduser(), Passes(ROOT, SHARDS, shards_for)).run())
     except Refusal as refusal:
         print(*(f"ship: {problem}" for problem in refusal.args), sep="\n", file=sys.stderr)
         return 1
