@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Starts on loopback three gulpd, each a member of the store and an agent, two megamd, analytics and a gateway, with their data under
-# ./.run/; launches the samples, shows where everything listens, prints a link that logs in, shows trouble from the logs, and
+# ./.run/; launches the samples, prints a line for each step, prints a link that logs in, shows trouble from the logs, and
 # stops it all cleanly on Ctrl-C, SIGTERM or SIGHUP (then returns 0). Run again, it finds the data of the time before.
 # Started as root, it also runs containers. Its parts are in cluster/run/, and docs/start/local.md is its manual.
 #
@@ -72,12 +72,13 @@ enter_phase launching
 share_credentials
 start_platform
 permit_containers
-show
+write_usage
 launch_samples
 resume_assemblies
 [ "$gateway" = - ] || check_gateway
 ! is_running 6 || fill_catalogue
 enter_phase running
 show_limits
+show_first_steps
 ! is_running 6 || print_link
 watch_members

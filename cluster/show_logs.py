@@ -3,10 +3,10 @@
     python3 show_logs.py PHASE DIRECTORY NAME…
 
 It reads DIRECTORY/NAME.log from where the last call stopped, which it notes in DIRECTORY/shown.json. Warnings and errors show in every
-phase, except for those that the phase itself explains:
+phase, except for those that the phase itself explains. So a healthy run shows none:
 
     starting    the members come up one after the other, and miss each other meanwhile
-    launching   the samples start; the engine's story of them shows too
+    launching   the samples start, and run.sh says when each serves
     running     only trouble and its end show, so that the login link stays in sight
     stopping    the members go one after the other
 
@@ -25,20 +25,16 @@ Entry = dict[str, str]
 
 # Sentences for the messages that are too terse without their fields, or too long with them.
 SENTENCES = {
-    "registered": "its agent is registered",
     "leading": "leads the engines",
-    "standing by": "is ready to lead the engines",
     "leader elected": "{leader} leads the store",
     "no leader": "the store has no leader",
     "connected to peer": "reaches {peer} again",
     "cannot reach peer": "cannot reach {peer}: {reason}",
-    "serving the page and the API": "serves the page and the API at {url}",
-    "serving searches": "serves searches at {address}",
-    "ready to serve client requests": "ready to serve client requests",
 }
 MISSED_MEMBER = re.compile("cannot reach peer|cannot .*; trying again|no leader|leader elected|connected to peer")
-MILESTONE = re.compile("ready to serve|^registered|^leading|^standing by|^serving ")
-NEWS = re.compile(r"leader|^connected to peer|removed|refus|corrupt|\blost\b|\bbrake\b|(again|is back|answers)$")
+# run.sh names these gaps of the isolation itself, because they follow from loopback and from a run without root.
+EXPECTED_GAPS = {"metadata", "users,metadata"}
+NEWS = re.compile(r"leader|^leading|^connected to peer|removed|refus|corrupt|\blost\b|\bbrake\b|(again|is back|answers)$")
 # The kinds of the engine's causes (docs/reference/causes.md) that begin and end a stretch worth showing.
 TROUBLED_KINDS = {"ended", "failed", "rescued", "rescued-beside", "update-failed", "cannot-move", "destroyed-on-return", "brake-applied"}
 SETTLED_KINDS = {"all-running", "revision-runs", "stopped", "destroyed", "brake-released"}
@@ -60,6 +56,8 @@ def is_shown(entry: Entry, phase: str, troubled: dict[str, bool]) -> bool:
     level, message = entry["level"], entry["msg"]
     if level in ("info", "warn") and phase in ("starting", "stopping") and MISSED_MEMBER.match(message):
         return False
+    if entry.get("gaps") in EXPECTED_GAPS:
+        return False
     if level != "info" or phase == "stopping":
         return level in LABELS
     if "subject" in entry:
@@ -67,8 +65,8 @@ def is_shown(entry: Entry, phase: str, troubled: dict[str, bool]) -> bool:
         is_troubled = troubled.pop(entry["subject"], False) or is_error or entry.get("kind") in TROUBLED_KINDS
         if is_troubled and entry.get("kind") not in SETTLED_KINDS:
             troubled[entry["subject"]] = True
-        return phase == "launching" or is_troubled
-    return bool(MILESTONE.search(message) or (phase == "running" and NEWS.search(message)))
+        return is_troubled
+    return phase == "running" and bool(NEWS.search(message))
 
 
 def sentence(entry: Entry, name: str, members: dict[str, str]) -> str:

@@ -51,6 +51,7 @@ class Computer:
         home = host.directory / "home" / USER
         self.checkout = home / "gulp"
         shutil.copytree(ROOT / "cluster", self.checkout / "cluster")
+        shutil.copytree(ROOT / "Tests/Runner", self.checkout / "Tests/Runner")
         shutil.copy(ROOT / "Makefile", self.checkout)
         for step in ("install-deps.sh", "quick-swift"):
             (self.checkout / "cluster" / step).write_text("#!/bin/sh\n")

@@ -129,7 +129,8 @@ watch_container_engine() {
 # Builds, and images with a user of their own, need this permission. It is granted once, so that a revocation lasts.
 permit_containers() {
     [[ -n $secure && -z $container_obstacle && ! -e $run_dir/containers-permitted ]] || return 0
-    if "$megam" --endpoints "$endpoints" --timeout "${ready_seconds}s" organisations grant default container-engine >/dev/null; then
+    # megam warns of what the permission allows, and show_limits says that in every run.
+    if "$megam" --endpoints "$endpoints" --timeout "${ready_seconds}s" organisations grant default container-engine >/dev/null 2>&1; then
         touch "$run_dir/containers-permitted"
     else
         container_obstacle="the permission is missing; try: $megam organisations grant default container-engine"

@@ -1,9 +1,13 @@
-# Prints where everything listens, and commands to try.
+# Writes where everything listens, and commands to try, into usage.txt. The terminal gets the first steps and the limits.
 # shellcheck shell=bash disable=SC2034,SC2154 # The parts of run.sh share its variables.
 
-show() {
+write_usage() {
+    describe_cluster >"$run_dir/usage.txt"
+    echo "run: three members serve${secure:+ a secure cluster} at $scheme://${endpoints//,/ $scheme://}"
+}
+
+describe_cluster() {
     local i
-    echo
     for i in 0 1 2; do
         echo "  ${names[$i]}  clients $scheme://127.0.0.1:${client_ports[$i]}  peers $scheme://127.0.0.1:${peer_ports[$i]}  pid ${pids[$i]}  log $(log_of "$i")"
     done
@@ -34,13 +38,8 @@ Three members serve a secure cluster, with an agent each, and two engines. From 
   etcdctl get greeting
   curl --cacert $ca https://127.0.0.1:${client_ports[0]}/health
 
+etcdctl is in Debian's package etcd-client.
 END
-    [ $EUID = 0 ] || cat <<END
-Without root the components are not isolated. They run as your own user, so they can read the machines' keys, the
-administrator's credentials and each other's files, and they can reach cloud metadata addresses.
-
-END
-    printf "(etcdctl is in Debian's package etcd-client.) Ctrl-C stops it all; the data stays in %s.\n\n" "$run_dir"
 }
 
 show_usage() {
@@ -62,8 +61,7 @@ Three members serve, with an agent each, and two engines. From another terminal,
   $megam show hello
   $megam logs hello -f
 
-(etcdctl is in Debian's package etcd-client.) Ctrl-C stops it all; the data stays in $run_dir.
-
+etcdctl is in Debian's package etcd-client.
 END
 }
 
@@ -72,8 +70,26 @@ show_limits() {
     if [ -n "$container_obstacle" ]; then
         echo "run: no containers, only processes: $container_obstacle"
     else
-        echo "run: containers work, so megam can launch compose files; docs/start/local.md has an example"
+        echo "run: containers work, so megam can deploy compose files; builds and containers may run as root"
     fi
-    [ -n "$secure" ] ||
-        echo "run: warning: the cluster is open, so every user of this computer can run programs through it as $(id -un 2>/dev/null); SECURE=1 prevents that"
+    if [ -z "$secure" ]; then
+        echo "run: the cluster is open, so every user of this computer can run programs through it as $(id -un 2>/dev/null); SECURE=1 prevents that"
+    elif [ $EUID != 0 ]; then
+        echo "run: without root the components are not isolated: they run as you, and can read the cluster's keys and each other's files"
+    fi
+    [ -z "$secure" ] || echo "run: if this computer is a cloud's VM, applications can reach its metadata service"
+}
+
+show_first_steps() {
+    local access=MEGAM_ENDPOINTS=$endpoints
+    [ -z "$secure" ] || printf -v access GULP_CREDENTIALS=%q "$GULP_CREDENTIALS"
+    cat <<END
+
+From another terminal:
+
+  export $access
+  $megam list
+
+$run_dir/usage.txt has more commands, and each program's port, pid and log. Ctrl-C stops it all; the data stays.
+END
 }

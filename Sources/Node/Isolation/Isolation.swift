@@ -46,9 +46,12 @@ package final class Isolation: Sendable {
     /// Installs the packet filter, and logs the gaps. Call it once, before any run starts.
     package func start() async {
         if changesUsers { try? await DispatchQueue.global().result { self.filter.install() } }
-        guard let all = gaps?.map(\.description).joined(separator: "; ") else { return }
+        guard let gaps else { return }
+        let all: String = gaps.map(\.description).joined(separator: "; ")
         let remedy = changesUsers ? "see docs/reference/components.md" : "run gulpd as root"
-        context.logger.warning("this node cannot isolate its components: \(all); \(remedy)")
+        context.logger.warning(
+            "this node cannot isolate its components: \(all); \(remedy)",
+            metadata: ["gaps": "\(gaps.map(\.rawValue).joined(separator: ","))"])
     }
 
     /// The present gaps; nil without any.

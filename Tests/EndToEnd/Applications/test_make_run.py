@@ -23,7 +23,7 @@ pytestmark = [
 
 HUB = "registry-1.docker.io"
 BARE = "GULP_SAMPLE=- GULP_GATEWAY=- GULP_ANALYTICS=-"
-GUESTBOOK = "http://guestbook.localhost:8000/"
+GUESTBOOK, NOTES = "http://guestbook.localhost:8000/", "http://notes.localhost:8000/"
 
 
 @pytest.fixture
@@ -59,6 +59,10 @@ def readme_commands() -> list[str]:
     return re.findall(r"(?m)^    (?!make (?!run)|etcdctl )(.+)", section) + re.findall(r"(?m)^    (etcdctl .+)", text)
 
 
+def guestbook_commands() -> list[str]:
+    return re.findall(r"(?m)^    (.*guestbook.*)", (ROOT / "docs/start/local.md").read_text())
+
+
 def assert_closed_to(neighbour: Host, computer: Computer) -> None:
     """Everything listens on loopback, and a neighbour with a route to the containers does not reach them."""
     listeners = [line.split()[4] for line in computer.run("ss -Hltun").splitlines()]
@@ -66,26 +70,32 @@ def assert_closed_to(neighbour: Host, computer: Computer) -> None:
     published = [rule for rule in computer.run("iptables -t nat -S", uid=0).splitlines() if "-j DNAT" in rule]
     assert published and all("-d 127.0.0.1/32" in rule for rule in published), published
     (web,) = [rule.split()[-1] for rule in published if rule.endswith(":8000")]
-    assert "Guestbook" in computer.run(f"curl -sS http://{web}/")
+    assert "Notes" in computer.run(f"curl -sS http://{web}/")
     ip(neighbour.holder, f"route add default via {computer.host.address}")
-    assert "Guestbook" not in neighbour.run("curl", "--noproxy", "*", "--max-time", "2", f"http://{web}/").stdout
+    assert "Notes" not in neighbour.run("curl", "--noproxy", "*", "--max-time", "2", f"http://{web}/").stdout
 
 
-def test_the_readme_leads_to_the_guestbook_and_a_stop_leaves_only_data(computer: Computer, hosts: list[Host]) -> None:
-    """The first run ends by Ctrl-C, and the second with its terminal."""
-    serve_images(hosts[1], computer)
+def test_the_readme_needs_no_registry_and_a_stop_leaves_only_data(computer: Computer, hosts: list[Host]) -> None:
+    """The computer has no name server. The first run ends by Ctrl-C, and the second with its terminal."""
     before = computer.state()
     start, export, *commands = readme_commands()
     terminal = Terminal(computer, start)
     terminal.expect("#/login?token=")
     for line in ("containers work", "hello serves", "shop serves", "site serves"):
         assert f"run: {line}" in terminal.text, terminal.text
+    assert "warning" not in terminal.text and len(terminal.text.splitlines()) < 30, terminal.text
     said = {command.split()[0]: computer.run(f"{export}\n{command}") for command in commands}
-    assert said["curl"].endswith("Guestbook\n") and said["etcdctl"] == "OK\n"
-    assert computer.run(f"curl -sS -d 'Ada was here' {GUESTBOOK}") == "Thank you.\n"
-    log = computer.run(f"{export}\nmegam logs guestbook")
-    assert "GET / " in log and "gulp: " not in log, log
-    computer.run(f"{export}\nmegam exec -n guestbook.web -- wget -qO /dev/null http://{hosts[1].address}/hub.json")
+    assert "<li>hello</li>" in said["curl"] and said["etcdctl"] == "OK\n"
+    computer.run(f"{export}\nsed -i s/=Notes/='\"My Notes\"'/ cluster/samples/notes/index.cgi; megam deploy cluster/samples/notes")
+    page = computer.run(f"curl -fsSL --data-urlencode 'note=<b>Ada</b> & $(me)' {NOTES}")
+    assert "<h1>My Notes</h1>" in page and "<li>hello</li>\n<li>&lt;b>Ada&lt;/b> &amp; $(me)</li>" in page, page
+    log = computer.run(f"{export}\nmegam logs notes")
+    assert "url:/" in log and "gulp: " not in log, log
+
+    refusal = computer.run(f"{export}\n" + "\n".join(guestbook_commands()[:2]), code=1).splitlines()[-1]
+    assert re.match(r"megam: deployment 1 of guestbook has failed: the registry docker.io cannot be reached \(", refusal), refusal
+    assert refusal.count("docker.io") == 1, refusal
+
     assert_closed_to(hosts[1], computer)
     assert computer.run("stat -c '%U %a' .run-secure/m1/credentials/admin.pem") == "ada 600\n"
     terminal.interrupt()
@@ -95,12 +105,30 @@ def test_the_readme_leads_to_the_guestbook_and_a_stop_leaves_only_data(computer:
     assert "is root's; add ROOT=1" in computer.run("make run SECURE=1", code=2)
     terminal = Terminal(computer, f"{BARE} {start}")
     terminal.expect("run: containers work")
-    wait_until(lambda: "Ada was here" in computer.run(f"curl -s {GUESTBOOK} || true"), "the entry of the first run", seconds=600)
+    wait_until(lambda: "<li>hello</li>" in computer.run(f"curl -s {NOTES} || true"), "the note of the first run", seconds=600)
     computer.run("nft delete table inet gulp_run", uid=0)
     terminal.expect("the containers are closed again")
     assert "drop" in computer.run("nft list table inet gulp_run", uid=0)
     terminal.close()
     wait_until(lambda: (now := computer.state()) == before or Complaint(set(now) ^ set(before)), "the end of the run")
+
+
+@pytest.mark.long("applications")
+def test_the_manual_leads_to_the_guestbook_where_there_is_a_registry(computer: Computer, hosts: list[Host]) -> None:
+    serve_images(hosts[1], computer)
+    before = computer.state()
+    start, export, *_ = readme_commands()
+    terminal = Terminal(computer, f"GULP_SAMPLE=- {start}")
+    terminal.expect("#/login?token=")
+    computer.run("\n".join([export, *guestbook_commands()]))
+    assert computer.run(f"curl -sS -d 'Ada was here' {GUESTBOOK}") == "Thank you.\n"
+    computer.run(f"{export}\nmegam exec -n guestbook.web -- wget -qO /dev/null http://{hosts[1].address}/hub.json")
+    terminal.interrupt()
+    assert computer.state() == before
+
+    terminal = Terminal(computer, f"{BARE} {start}")
+    wait_until(lambda: "Ada was here" in computer.run(f"curl -s {GUESTBOOK} || true"), "the entry of the first run", seconds=600)
+    terminal.interrupt()
 
 
 def test_without_root_it_runs_processes_as_the_user_and_says_why(computer: Computer) -> None:

@@ -16,7 +16,7 @@ from pathlib import Path
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2, rpc_pb2_grpc
-from harness import READY, ROOT, Server, clean_environment, free_ports, two_ports_in_a_row
+from harness import ROOT, Server, clean_environment, free_ports, two_ports_in_a_row
 from platform_harness import Client, program
 from waiting import wait_until
 
@@ -28,7 +28,7 @@ class Run:
 
     def __init__(self, server, directory, clients, peers, sample, site, output="output", **variables):
         gateway, analytics, self.door, tls = free_ports(4)
-        self.output = directory / output
+        self.output, self.usage = directory / output, directory / "run/usage.txt"
         beside = os.path.dirname(server.binary)
         with open(self.output, "wb") as output:
             self.process = subprocess.Popen(
@@ -75,6 +75,11 @@ class Run:
             self.process.wait(45)
 
 
+def assert_calm(text: str) -> None:
+    """A healthy run fits on a screen, and shows no trouble."""
+    assert len(text.splitlines()) < 30 and not re.search(r'warn|error|cannot|fail|refus|unverified|\{"', LINK.sub("", text)), text
+
+
 def page(port, host=None):
     """Returns the page of an instance of the sample; None while it does not answer."""
     try:
@@ -95,8 +100,8 @@ def test_the_samples_run_until_ctrl_c_and_again_with_the_next_run(server, tmp_pa
         for first in (True, False):
             run = Run(server, tmp_path, clients, peers, sample, site)
             try:
-                run.wait_for("Three members serve", *(f"http://127.0.0.1:{port}" for port in ports))
-                run.wait_for(*(f"[m{number}] " for number in (1, 2, 3)), READY, "all 2 instances are running")
+                run.wait_for("run: three members serve", *(f"http://127.0.0.1:{port}" for port in clients))
+                assert all(f"http://127.0.0.1:{port}" in run.usage.read_text() for port in ports)
                 run.wait_for("run: hello serves")
                 pages = [page(sample), page(sample + 1)]
                 assert [text.split(",")[0].split(" on ")[0] for text in pages] == [
@@ -124,8 +129,8 @@ def test_the_samples_run_until_ctrl_c_and_again_with_the_next_run(server, tmp_pa
                 assert [entry["name"] for entry in admin.items("/v2/catalogue")] == ["hello", "shop", "site"]
                 assert LINK.fullmatch(run.text.split()[-1]), run.text
                 assert run.interrupt() == 0
-                others, warnings = re.subn("run: warning: the cluster is open, so every user.*", "", LINK.sub("", run.text))
-                assert warnings == 1 and not re.search(r'warn|error|cannot|fail|refus|unverified|\{"', others), run.text
+                assert run.text.count("run: the cluster is open, so every user") == 1
+                assert_calm(run.text)
                 logs = list((tmp_path / "run").glob("*.log"))
                 assert len(logs) == 7 and all(json.loads(line)["msg"] for log in logs for line in log.read_text().splitlines())
                 assert "stopped, data kept in" in run.text
@@ -149,7 +154,7 @@ def test_trouble_shows_in_words(server: Server, tmp_path: Path) -> None:
     run = Run(*arguments, GULP_SAMPLE="-", GULP_ANALYTICS="-")
     try:
         run.wait_for("#/login?token=")
-        os.kill(int(re.search(r"m3  clients .* pid (\d+)", run.text)[1]), signal.SIGKILL)
+        os.kill(int(re.search(r"m3  clients .* pid (\d+)", run.usage.read_text())[1]), signal.SIGKILL)
         run.wait_for("run: m3 has ended", "[m1] warning: cannot reach m3")
         assert run.interrupt() == 0
     finally:
@@ -189,7 +194,7 @@ def test_an_open_run_refuses_web_pages_and_a_hangup_ends_even_a_stubborn_compone
         for port in ports[:3]:
             assert_store_refuses_pages(port)
         agents = set(re.findall(r"127\.0\.0\.1:(\d+)", megam("nodes", "--json")))
-        services = re.findall(r"(?:gateway|analytics)  http://127\.0\.0\.1:(\d+)", run.text)
+        services = re.findall(r"(?:gateway|analytics)  http://127\.0\.0\.1:(\d+)", run.usage.read_text())
         assert (len(agents), len(services)) == (3, 2)
         for group, request, refusal in (agents, "GET /events", 421), (services, "GET /metrics", 403):
             for port in map(int, group):
@@ -250,7 +255,8 @@ def test_a_secure_run_serves_the_samples_and_its_printed_commands_work(server: S
             wait_until(lambda door=run.door: "orders" in (page(door, "shop.localhost") or ""), "the shop at the door")
             assert ("the components are not isolated" in run.text) == (os.geteuid() != 0)
             assert_store_refuses_pages(ports[7])
-            printed = run.text.partition("for instance:")[2].partition("/health")[0] + "/health"
+            assert_calm(run.text)
+            printed = run.usage.read_text().partition("for instance:")[2].partition("/health")[0] + "/health"
             script = "\n".join(line for line in printed.splitlines() if not line.endswith(" -f"))
             environment = clean_environment(ETCDCTL_COMMAND_TIMEOUT="60s", ETCDCTL_DIAL_TIMEOUT="30s")
             done = subprocess.run(["bash", "-ec", script], capture_output=True, text=True, timeout=120, env=environment)

@@ -1,4 +1,5 @@
 # A web service, a worker and PostgreSQL, for a cluster whose nodes run containers. .env.example lists its variables.
+# The nodes must reach Docker Hub and PyPI.
 name: guestbook
 x-app: &app
   build: .
