@@ -107,7 +107,7 @@ def test_every_path_of_the_table_decides_for_some_file_and_every_shard_has_a_sub
     ("file", "shards"),
     [
         ("Sources/Node/AgentParts/Telemetry/Ring.swift", ("launches",)),
-        ("Sources/Node/AgentCore/NodePlan.swift", ("failover", "launches")),
+        ("Sources/Node/AgentCore/NodePlan.swift", ("failover", "unit")),
         ("Sources/Node/AgentCore/InstanceMachine+Primary.swift", ("failover", "handover")),
         ("Sources/Scheduling/Planning/Assembly/AssemblyPlanning+Primary.swift", ("failover", "handover")),
         ("Sources/Operations/Caretaker/RolloutKeeper.swift", ("handover", "rollouts")),

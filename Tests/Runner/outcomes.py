@@ -13,7 +13,9 @@ from records import Record
 SWIFT_END = re.compile(r"Test run with (\d+) tests? in .* (?:passed|failed) after")
 SWIFT_PASSED = re.compile(r"✔ Test (?!run |case ).* passed after")
 SWIFT_FAILED = re.compile(r"✘ Test (?!run |case ).* failed after")
-SWIFT_ISSUE = re.compile(r"✘ Test (\w+)\(.*?\) recorded an issue (.*)")
+SWIFT_ISSUE = re.compile(r"✘ Test (\w+)\(.*?\) recorded an issue (?:with \d+ arguments? .*? (?=at \S+\.swift:))?(.*)")
+# The comment of an issue follows it in a line of its own.
+SWIFT_COMMENT = re.compile(r"^\s*↳ (?!//)(.*)")
 SWIFT_SKIPPED = re.compile(r'[➜➔] Test .* skipped(?:: "?(.*?)"?|\.)$')
 # The reason that a Swift test of the shard `unit` gives elsewhere.
 LONG_SWIFT_TEST = "make test-long runs it"
@@ -35,6 +37,13 @@ def is_ci() -> bool:
 
 
 @dataclass
+class FailedTest:
+    reason: str
+    # The value of ONLY that repeats it.
+    only: str
+
+
+@dataclass
 class Outcome:
     """The result of a part, as far as its output has told it."""
 
@@ -47,14 +56,14 @@ class Outcome:
     seconds: float = 0
     is_cut_off: bool = False
     progress: str = ""
-    # The reason of each failed test, by the name that ONLY takes.
-    failed_tests: dict[str, str] = field(default_factory=dict)
+    failed_tests: dict[str, FailedTest] = field(default_factory=dict)
     # The lines that name a failure, but no test.
     failures: list[str] = field(default_factory=list)
     # The number of skipped tests for each reason.
     skips: Counter[str] = field(default_factory=Counter)
     last_lines: deque[str] = field(default_factory=lambda: deque(maxlen=KEPT_LINES))
     _swift_passed: int = 0
+    _last_issue: FailedTest | None = None
 
     @property
     def skipped(self) -> int:
@@ -64,8 +73,14 @@ class Outcome:
         """Counts the tests of which a line of output tells, and keeps the line if it may explain a failure."""
         line = COLOUR.sub("", line)
         self.last_lines.append(line)
+        commented, self._last_issue = self._last_issue, None
         if found := SWIFT_ISSUE.search(line):
-            self.failed_tests.setdefault(found[1], found[2])
+            if found[1] not in self.failed_tests:
+                self.failed_tests[found[1]] = FailedTest(found[2], only=found[1])
+                self._last_issue = self.failed_tests[found[1]]
+        elif commented and line.lstrip().startswith("↳"):
+            self._last_issue = commented
+            commented.reason += f" - {found[1]}" if (found := SWIFT_COMMENT.match(line)) else ""
         elif FAILURE.search(line):
             if len(self.failures) < KEPT_LINES and line not in self.failures:
                 self.failures.append(line)
@@ -104,4 +119,6 @@ class Outcome:
                 self.skips[record.reason] += 1
             elif record.test not in self.failed_tests:
                 self.failed += 1
-                self.failed_tests[record.test] = record.reason
+                self.failed_tests[record.test] = FailedTest(record.reason, record.only or record.test)
+                # pytest's output has what the programs under test have said, which looks like failures too.
+                self.failures.clear()

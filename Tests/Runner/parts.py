@@ -75,8 +75,8 @@ class Part:
 
         run.logs.mkdir(parents=True, exist_ok=True)
         outcome.log, records = run.logs / f"{self.name}.log", run.logs / f"{self.name}.tsv"
-        # A part that calls sudo has left a file of root's.
-        records.unlink(missing_ok=True)
+        # A part that calls sudo would make a file that only root may read.
+        records.write_text("")
         environment = {**run.variables, **os.environ, "GULP_RECORDS": str(records)}
 
         def progress() -> str:
@@ -92,4 +92,6 @@ class Part:
                 log.write(line)
                 outcome.read(line.rstrip("\n"))
         outcome.count(read_records(records))
+        if not records.stat().st_size:
+            records.unlink()
         return process.returncode

@@ -41,6 +41,8 @@ class Recorder:
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         record = self.running.setdefault(report.nodeid, self.new_record(report.nodeid))
+        if "in_order" in report.keywords:
+            record.only = record.test.partition("::")[0]
         if report.when in PHASES:
             setattr(record, PHASES[report.when], report.duration)
         if not report.passed and record.result != "failed":
@@ -55,6 +57,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", "in_order: the tests of this file build on each other, so a failure is repeated by the whole file")
     # The workers of xdist send their reports to the first process.
     if (file := config.getoption("--record")) and not hasattr(config, "workerinput"):
         config.pluginmanager.register(Recorder(config, file))

@@ -26,16 +26,15 @@ def counted(passed: int, failed: int, skipped: int) -> str:
 def explanation(outcome: Outcome) -> Iterator[str]:
     """Each failure with its reason and the command that repeats only it, and the part's log."""
     yield from ("", f"FAILED: {outcome.name}")
-    for test, reason in list(outcome.failed_tests.items())[:SHOWN_TESTS]:
-        yield f"  {test}"
-        yield f"    {reason[:SHOWN_WIDTH]}"
-        yield f"    repeat: {outcome.command} ONLY={shlex.quote(test)}"
+    for name, test in list(outcome.failed_tests.items())[:SHOWN_TESTS]:
+        yield f"  {name}"
+        yield f"    {test.reason[:SHOWN_WIDTH]}"
+        yield f"    repeat: {outcome.command} ONLY={shlex.quote(test.only)}"
     if (more := len(outcome.failed_tests) - SHOWN_TESTS) > 0:
         yield f"  and {more} more"
-    # pytest also prints what the programs under test have said, so its records alone name its failures.
-    if not outcome.failed_tests or outcome.is_cut_off:
-        yield from (f"  {line[:SHOWN_WIDTH]}" for line in outcome.failures or outcome.last_lines)
-    if not outcome.failed_tests or more > 0:
+    others = outcome.failures if outcome.failures or outcome.failed_tests else outcome.last_lines
+    yield from (f"  {line[:SHOWN_WIDTH]}" for line in others)
+    if others or not outcome.failed_tests or more > 0:
         yield f"  repeat: {outcome.command}"
     if outcome.log:
         yield f"  log: {os.path.relpath(outcome.log)}"

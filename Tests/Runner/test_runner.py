@@ -99,6 +99,12 @@ def test_a_failed_test_shows_its_reason_its_log_and_a_command_that_repeats_only_
     assert last_lines(only(tier, ["suite"], test.strip()))[-1] == "0 passed, 1 failed"
 
 
+def test_a_test_that_needs_those_before_it_is_repeated_with_its_file(tmp_path: Path) -> None:
+    part = suite(tmp_path, "-n 2")
+    (tmp_path / "test_one.py").write_text(f"{SUITE}\npytestmark = pytest.mark.in_order\n")
+    assert re.fullmatch(r"    repeat: make test PART=suite ONLY=\S+/test_one.py", last_lines(Tier(parts=[part]))[6])
+
+
 def test_the_times_of_set_up_and_body_are_recorded_apart(tmp_path: Path) -> None:
     last_lines(Tier(parts=[suite(tmp_path)]))
     records = read_records(run.LOGS / "test/suite.tsv")
@@ -109,7 +115,7 @@ def test_the_times_of_set_up_and_body_are_recorded_apart(tmp_path: Path) -> None
 def test_a_file_that_cannot_be_imported_fails_once_with_its_reason(tmp_path: Path, options: str) -> None:
     (tmp_path / "test_broken.py").write_text("import no_such_module\n")
     [outcome] = run_gate(Tier(parts=[suite(tmp_path, f"{options} -k nothing")]), "test")
-    assert outcome.failed == 1 and ["no_such_module" in reason for reason in outcome.failed_tests.values()] == [True]
+    assert outcome.failed == 1 and ["no_such_module" in test.reason for test in outcome.failed_tests.values()] == [True]
 
 
 def test_a_build_server_gets_the_whole_log_of_a_failed_part(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
@@ -148,12 +154,16 @@ def test_a_failed_swift_test_is_repeated_by_its_function(tmp_path: Path) -> None
     program = tmp_path / "gulpPackageTests.xctest"
     program.write_text("""#!/bin/sh
         echo "$*"
-        echo '✘ Test aHostIsStable(_:) recorded an issue with 1 argument text → "a" at HostTests.swift:3:9: Expectation failed: a == b'
+        echo '✘ Test aHostIsStable(_:) recorded an issue with 1 argument text → "a" at HostTests.swift:3:9: Issue recorded'
+        echo '↳ mutation 7: a host is not stable'
+        echo 'Other.swift:5: Fatal error: another test has crashed'
         echo '✘ Test aHostIsStable(_:) failed after 1 s'; exit 1""")
     program.chmod(0o755)
     part = replace(swift_tests("unit", "", os.path.relpath(tmp_path, ROOT)), needs=None)
     end = last_lines(only(Tier(parts=[part]), ["unit"], "aHostIsStable"))
-    assert end[3].endswith("HostTests.swift:3:9: Expectation failed: a == b") and end[4] == "    repeat: make test PART=unit ONLY=aHostIsStable"
+    assert end[3:7] == [
+        "    at HostTests.swift:3:9: Issue recorded - mutation 7: a host is not stable", "    repeat: make test PART=unit ONLY=aHostIsStable",
+        "  Other.swift:5: Fatal error: another test has crashed", "  repeat: make test PART=unit"]
     assert "--filter [./]aHostIsStable\\(" in (run.LOGS / "test/unit.log").read_text()
 
 

@@ -17,6 +17,7 @@ from network_fleet import MARKER, PAGES, NetworkFleet, component, inside
 from waiting import wait_until
 
 pytestmark = [
+    pytest.mark.in_order,
     pytest.mark.long("addresses"),
     pytest.mark.needs_root("the agents change the packet filter"),
     pytest.mark.gulpd_only("etcd has no secure clusters"),

@@ -20,7 +20,7 @@ from harness import Processes, Server
 from launch_harness import Answer, Programs, Site, running_site
 from waiting import wait_until
 
-pytestmark = [pytest.mark.long("applications"), pytest.mark.needs_root("it runs a container engine"), pytest.mark.gulpd_only("it tests updates")]
+pytestmark = [pytest.mark.in_order, pytest.mark.long("applications"), pytest.mark.needs_root("it runs a container engine"), pytest.mark.gulpd_only("it tests updates")]
 
 SOURCE = Path(__file__).parents[1] / "django_shop"
 HEADERS = {"Host": "shop.example", "X-Forwarded-Proto": "https"}

@@ -14,6 +14,7 @@ from network_fleet import INSIDE, MARKER, UNDECLARED, NetworkFleet, inside
 from waiting import wait_until
 
 pytestmark = [
+    pytest.mark.in_order,
     pytest.mark.long("walls"),
     pytest.mark.needs_root("the agents change the packet filter"),
     pytest.mark.gulpd_only("etcd has no secure clusters"),

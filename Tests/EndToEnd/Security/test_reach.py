@@ -19,6 +19,7 @@ from reach_rows import CALLS, CHANNELS, CHECKS, CLIENTS, PORT_CALLS, ROUTES, TRA
 from waiting import holds_for, no_complaint, wait_until
 
 pytestmark = [
+    pytest.mark.in_order,
     pytest.mark.long("walls"),
     pytest.mark.needs_root("the agents change the packet filter"),
     pytest.mark.gulpd_only("etcd has no secure clusters"),

@@ -12,9 +12,11 @@ from generated_values import GENERATED, password_hash, placeholder
 from live_folder import paths_in
 from test_sealing import assert_nowhere, contents
 from test_secure_components import running  # noqa: F401
-from test_walls import CONTAINER, pytestmark, walls  # noqa: F401
+from test_walls import CONTAINER, walls  # noqa: F401
 from waiting import wait_until
 from walls_scene import BACKUP, QUICK, Walls
+
+pytestmark = [pytest.mark.long("walls"), pytest.mark.needs_root("the agents change users"), pytest.mark.gulpd_only("etcd has no secure clusters")]
 
 MARKER = f"marker{secrets.token_hex(8)}"
 S = "${password}"

@@ -21,6 +21,7 @@ from trial_scene import BACKUP, INFIX, DrillScene, container, running_drill_scen
 from waiting import wait_until
 
 pytestmark = [
+    pytest.mark.in_order,
     pytest.mark.long("walls"),
     pytest.mark.needs_root("the agents change the packet filter"),
     pytest.mark.gulpd_only("etcd has no secure clusters"),
