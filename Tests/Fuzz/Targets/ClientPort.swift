@@ -19,6 +19,8 @@ extension FuzzTarget {
         let kind = pieces.byte()
         let input = (kind & 1 == 0 ? preface : []) + pieces.remainder()
         let server = EmbeddedServer()
+        // The loop and its pending timers hold each other, which would fill the memory in a long run.
+        defer { try? server.eventLoop.syncShutdownGracefully() }
         let connection = try server.connect()
         let step = kind < 128 ? max(input.count, 1) : Int(kind & 0x7f) + 1
         for start in stride(from: 0, to: input.count, by: step) {

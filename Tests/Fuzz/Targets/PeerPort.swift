@@ -17,6 +17,11 @@ extension FuzzTarget {
         let transport = PeerTransport(
             identity: .init(clusterID: 7, memberID: MemberID(2)), group: eventLoop,
             logger: Logger(label: "fuzz") { _ in SwiftLogNoOpLogHandler() }, delegate: NoDelegate())
+        // Each transport starts threads, and a long run would use up the machine's.
+        defer {
+            try? transport.snapshotThreads.syncShutdownGracefully()
+            try? eventLoop.syncShutdownGracefully()
+        }
         let channel = EmbeddedChannel(handler: InboundHandler(transport), loop: eventLoop)
         try channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).wait()
         var pieces = Pieces(bytes)
