@@ -125,7 +125,6 @@ final class TLSHandler: ChannelDuplexHandler {
         guard phase == .handshake, case .server = role, error is IOError else {
             return context.fireErrorCaught(error)
         }
-        step?.isReported = true
         giveUpHandshake(context)
     }
 

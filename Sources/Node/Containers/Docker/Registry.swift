@@ -132,16 +132,17 @@ package struct Registry {
             }
             if url.host != first?.host || url.port != first?.port { headers.remove(name: "Authorization") }
             let isOwnHost = url.host.map { host.hasPrefix($0) } == true
-            let reply = try await exchange(method, target, headers, trusting: isOwnHost ? accesses[0].authorities : nil)
+            let reply = try await exchange(method, target, headers, isOwnHost: isOwnHost)
             guard [301, 302, 303, 307, 308].contains(reply.status) else { return reply }
             next = reply.headers.first(name: "Location").flatMap { URL(string: $0, relativeTo: url)?.absoluteURL }
         }
         throw Failure(description: "\(image.registry) redirects too often")
     }
 
-    private func exchange(_ method: HTTPMethod, _ url: WebURL, _ headers: HTTPHeaders, trusting authorities: String?)
+    private func exchange(_ method: HTTPMethod, _ url: WebURL, _ headers: HTTPHeaders, isOwnHost: Bool)
         async throws -> Reply
     {
+        let authorities: String? = isOwnHost ? accesses[0].authorities : nil
         var client = WebClient(connectTimeout: .seconds(3)) { [isInsecure] in
             try TLSClient(authorities: authorities, verifies: !isInsecure)
         }
@@ -159,8 +160,9 @@ package struct Registry {
             try await client.stream(
                 method, url, headers: headers, body: [], patience: .seconds(5), onConnection: {}, receive: receive)
         } catch WebClient.Failure.unreachable(let reason) {
+            let cause: String = isOwnHost ? reason : "a server to which it refers: \(reason)"
             throw Failure(
-                description: UnreachableRegistry(registry: image.registry, cause: reason).reason, isUnreachable: true)
+                description: UnreachableRegistry(registry: image.registry, cause: cause).reason, isUnreachable: true)
         } catch WebClient.Failure.unacceptable(let reason) {
             throw Failure(description: "\(image.registry) cannot be asked: \(reason)")
         } catch WebClient.Failure.timedOut {

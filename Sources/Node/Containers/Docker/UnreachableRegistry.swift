@@ -29,7 +29,10 @@ package struct UnreachableRegistry: Error, CustomStringConvertible {
             Self.connectionFailures.contains(where: { pieces[2].hasPrefix(": \($0)") })
         else { return nil }
         let url = pieces[1].split(separator: "/")
-        guard url.count >= 3, url[2] == "v2" else { return nil }
+        // A Dockerfile's `ADD` may fetch any other path.
+        let isRegistry: Bool = url.count == 3 || url.contains("manifests") || url.contains("blobs")
+        // A mirror may have answered, and then its reason matters more.
+        guard url.count >= 3, url[2] == "v2", isRegistry, !message.contains("Mirrors also failed") else { return nil }
         let cause = String(pieces[2].split(separator: ": ").last ?? "")
         self.init(
             registry: url[1] == Self.dockerHub ? "docker.io" : String(url[1]),

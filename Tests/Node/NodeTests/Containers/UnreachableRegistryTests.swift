@@ -24,8 +24,8 @@ import Testing
     @Test(arguments: [
         "", "\"\"", #"Get "": dial tcp"#, "reading manifest 2 in hub.test/a: manifest unknown",
         #"Get "https://hub.test/v2/": x509: certificate signed by unknown authority"#,
-        #"building at STEP "ADD https://files.test/a /": Get "https://files.test/a": dial tcp: no such host"#,
-        #"(Mirrors also failed: [Get "https://mirror.test/v2/": dial tcp: no such host]): Get "https://hub.test/v2/": unauthorized"#,
+        #"building at STEP "ADD https://files.test/v2/a /": Get "https://files.test/v2/a": dial tcp: no such host"#,
+        #"(Mirrors also failed: [mirror.test/a: unauthorized]): Get "https://hub.test/v2/": dial tcp: no such host"#,
     ])
     func anotherFailureKeepsItsWords(message: String) {
         #expect(UnreachableRegistry(engineMessage: message) == nil)
