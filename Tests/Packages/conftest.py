@@ -63,9 +63,9 @@ def build(tree: Path, target: Path, **variables: str) -> Packages:
 
 
 def released_tree(release: str, target: Path) -> Path:
-    """Unpacks the folder `cluster` of a release, and the docs that its packages hold."""
+    """Unpacks the files of a release, from which its own script makes packages."""
     # The tests run as root, perhaps in somebody else's clone.
-    command = ["git", "-c", f"safe.directory={ROOT}", "archive", RELEASES[release], "cluster", "docs"]
+    command = ["git", "-c", f"safe.directory={ROOT}", "archive", RELEASES[release]]
     archive = subprocess.run(command, cwd=ROOT, capture_output=True)
     if archive.returncode != 0:
         pytest.skip(f"needs the git history with {RELEASES[release]}, which is release {release}")

@@ -89,6 +89,7 @@ def test_the_readme_needs_no_registry_and_a_stop_leaves_only_data(computer: Comp
     computer.run(f"{export}\nsed -i s/=Notes/='\"My Notes\"'/ cluster/samples/notes/index.cgi; megam deploy cluster/samples/notes")
     page = computer.run(f"curl -fsSL --data-urlencode 'note=<b>Ada</b> & $(me)' {NOTES}")
     assert "<h1>My Notes</h1>" in page and "<li>hello</li>\n<li>&lt;b>Ada&lt;/b> &amp; $(me)</li>" in page, page
+    assert "Send a whole form" in computer.run(f"curl -sS -F note=lost {NOTES}")
     log = computer.run(f"{export}\nmegam logs notes")
     assert "url:/" in log and "gulp: " not in log, log
 

@@ -3,17 +3,18 @@
 title=Notes
 notes=/data/notes.txt
 
+refuse() {
+    printf 'Status: %s\r\nContent-Type: text/plain\r\n\r\n%s\n' "$1" "$2"
+    exit
+}
+
 if [ "$REQUEST_METHOD" = POST ]; then
-    if ! [ "${CONTENT_LENGTH:-0}" -le 10000 ]; then
-        printf 'Status: 413 Content Too Large\r\nContent-Type: text/plain\r\n\r\nA form has at most 10000 bytes.\n'
-        exit
-    fi
-    field=$(head -c "${CONTENT_LENGTH:-0}" | tr '&' '\n' | sed -n 's/^note=//p')
-    note=$(httpd -d "$field" | tr '\r\n' '  ')
-    if [ -n "$note" ] && ! { printf '%s\n' "$note" >>$notes && sync $notes; }; then
-        printf 'Status: 507 Insufficient Storage\r\nContent-Type: text/plain\r\n\r\nThe note was not saved.\n'
-        exit
-    fi
+    length=${CONTENT_LENGTH:-0}
+    [ "$length" -le 10000 ] || refuse "413 Content Too Large" "A form has at most 10000 bytes."
+    form=$(head -c "$length" | tr '\n' ' ')
+    note=$(httpd -d "$(printf '%s\n' "$form" | tr '&' '\n' | sed -n 's/^note=//p')" | tr '\r\n' '  ')
+    [ -n "$note" ] && [ "$(printf %s "$form" | wc -c)" = "$length" ] || refuse "400 Bad Request" "Send a whole form, as by curl -d note=TEXT."
+    printf '%s\n' "$note" >>$notes && sync $notes || refuse "507 Insufficient Storage" "The note was not saved."
     printf 'Status: 303 See Other\r\nLocation: /\r\n\r\n'
     exit
 fi
