@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from container_harness import LOGIN
 from database_client import Client
+from database_image import prebuilt_debian
 from debian_mirror import prepare_database
 from internet import ADDRESS, Internet
 from laptop import PATIENCE, Laptop
@@ -150,9 +151,8 @@ def slim_debian() -> tuple[Path, Path]:
 
 @pytest.fixture
 def db(slim_debian: tuple[Path, Path], local_cloud: LocalCloud, laptop: Laptop, tmp_path: Path) -> Iterator[Database]:
-    root, mirror = slim_debian
-    with Internet(tmp_path / "internet").running({"database": mirror}) as internet:
-        internet.serve_debian(root, "database")
+    with Internet(tmp_path / "internet").running({"database": slim_debian[1]}) as internet:
+        internet.serve_debian(prebuilt_debian(), "database")
         laptop.set_cloud({"files": str(internet.machine_files)})
         database = Database(laptop, internet)
         yield database

@@ -1,7 +1,5 @@
 """The programs of the catalogue's PostgreSQL on a lone gulpd and MinIO. Without a cluster around them, an instance starts in seconds."""
 
-import fcntl
-import hashlib
 import itertools
 import os
 import re
@@ -16,7 +14,8 @@ from pathlib import Path
 import pytest
 from certificates import Authority
 from conftest import PROGRAMS
-from debian_mirror import DOCKERFILE, PREPARED, prepare_database
+from database_image import MOUNT, built_layers
+from debian_mirror import DOCKERFILE
 from harness import Processes
 from hosts import Namespace
 from laptop import PATIENCE
@@ -27,10 +26,6 @@ from waiting import wait_until
 HOST = "10.99.0.1"
 IMAGE = DOCKERFILE.parent
 ENVIRONMENT = dict(word.split("=", 1) for word in re.findall(r"(?ms)^ENV (.*?)\nUSER", DOCKERFILE.read_text())[0].replace("\\", "").split())
-MOUNT = """cd "$1"; rm -rf work; mkdir -p work root upper
-    mount -t overlay root -o "volatile,lowerdir=$2,upperdir=upper,workdir=work" root
-    mount -t proc proc root/proc; mkdir -p root/dev/shm; mount -t tmpfs shm root/dev/shm
-"""
 AS_USER = ["setpriv", "--reuid", "postgres", "--regid", "postgres", "--clear-groups", "--pdeathsig", "keep"]
 
 
@@ -40,27 +35,7 @@ def ip(command: str) -> None:
 
 @pytest.fixture(scope="session")
 def image_layers() -> str:
-    """The image up to its COPY, as the Dockerfile's own commands make it. The result is kept for later runs."""
-    with open(PREPARED / "entry.lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        return make_layers()
-
-
-def make_layers() -> str:
-    base, mirror = prepare_database()
-    steps = " && ".join(re.findall(r"(?m)^RUN (.*)", DOCKERFILE.read_text().replace("\\\n", "").partition("\nCOPY")[0]))
-    layer = PREPARED / f"entry-{hashlib.sha256(steps.encode()).hexdigest()[:12]}"
-    if not layer.exists():
-        draft = PREPARED / "entry.part"
-        shutil.rmtree(draft, ignore_errors=True)
-        draft.mkdir()
-        prepare = """echo 'deb [trusted=yes] file:/mnt ./' >/etc/apt/sources.list; echo force-unsafe-io >/etc/dpkg/dpkg.cfg.d/quick
-            printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod +x /usr/sbin/policy-rc.d; """
-        script = MOUNT + 'mount --bind "$3" root/mnt; PATH=/usr/sbin:/usr/bin exec chroot root sh -ec "$4"'
-        subprocess.run(["unshare", "--mount", "--net", "sh", "-ec", script, "sh", draft, base, mirror, prepare + steps], check=True, stdout=subprocess.DEVNULL)
-        (draft / "upper").rename(layer)
-        shutil.rmtree(draft)
-    return f"{layer}:{base}"
+    return ":".join(map(str, built_layers()))
 
 
 class Bucket:

@@ -29,20 +29,16 @@ def hand_leadership_to(leader: LocalMachine, machines: list[LocalMachine]) -> No
     wait_until(lambda: any(machine.succeeds("gulpctl", "move-leader", member) for machine in machines), "the store to change its leader")
 
 
-def test_the_address_leaves_a_dead_door_that_leads(laptop: Laptop, capsys: pytest.CaptureFixture) -> None:
-    visitor = create(laptop, 3)
+def kill_the_door_that_leads(laptop: Laptop, visitor: Visitor) -> None:
+    """Returns when another machine serves at the address."""
     door, machines = holder(laptop, visitor), list(laptop.cloud.machines().values())
     hand_leadership_to(door, machines)
     began = time.monotonic()
     door.kill()
     wait_until(lambda: not visitor.ask(SITE, seconds=1).startswith("200 "), "the dead door to fall silent")
     wait_for_site(visitor)
-    with capsys.disabled():
-        print(f"\nthe address serves {time.monotonic() - began:.0f} s after the death of a door that leads")
-    successor = holder(laptop, visitor)
-    assert successor.name != door.name
-    laptop.megam("clusters", "destroy", "shop", "--yes")
-    laptop.assert_nothing_left()
+    print(f"the address serves {time.monotonic() - began:.0f} s after the death of a door that leads")
+    assert holder(laptop, visitor).name != door.name
 
 
 def test_the_firewall_follows_the_routes_and_the_address_survives_a_stop(laptop: Laptop) -> None:
@@ -69,13 +65,17 @@ def test_the_firewall_follows_the_routes_and_the_address_survives_a_stop(laptop:
     assert laptop.megam("clusters", "ssh", "shop", "--", "hostname").stdout == f"{door.name}\n"
 
 
-def test_the_cluster_outlasts_each_of_its_first_machines(laptop: Laptop, capsys: pytest.CaptureFixture) -> None:
+def test_the_cluster_and_its_address_outlast_each_of_its_first_machines(laptop: Laptop, capsys: pytest.CaptureFixture) -> None:
     visitor = create(laptop, 3)
     key = laptop.megam("keys", "add", "ci").stdout.strip()
-    # The first machine sorts first, and holds the address.
-    for name in laptop.wait_for_machines(3, 0):
+    door = holder(laptop, visitor).name
+    for name in sorted(laptop.wait_for_machines(3, 0), key=lambda name: name != door):
         began = time.monotonic()
-        laptop.cloud.machines()[name].kill()
+        if name == door:
+            with capsys.disabled():
+                kill_the_door_that_leads(laptop, visitor)
+        else:
+            laptop.cloud.machines()[name].kill()
         wait_until(lambda: "site" in laptop.megam("list", "--timeout=2s", code=None).stdout, "the saved login to work", seconds=PATIENCE)
         wait_until(lambda name=name: laptop.megam("keys", "add", f"after-{name}", code=None).returncode == 0, "a change of the accounts", seconds=PATIENCE)
         with capsys.disabled():
