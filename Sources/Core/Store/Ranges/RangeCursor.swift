@@ -7,6 +7,9 @@ public struct RangeCursor: Sendable {
     private var left: Int64
     /// The number of keys in the whole range; nil before the first part.
     private var count: Int64?
+    /// The store's revision at the first part; nil before it. The answer's header must name this one, because a client
+    /// watches from there, and would miss the writes between the parts.
+    package private(set) var headerRevision: Int64?
 
     public init(_ query: RangeQuery) {
         precondition(!query.isFiltered && query.sortOrder != .descend, "only a plain range comes in parts")
@@ -43,6 +46,7 @@ public struct RangeCursor: Sendable {
         counting.countOnly = true
         let extent = try view.visit(counting) { _ in }
         if case .success(let extent) = extent { count = extent.count }
+        headerRevision = view.revision
         if query.revision <= 0 { query.revision = view.revision }
         return extent.map(\.count)
     }

@@ -12,7 +12,9 @@ enum LargeRead {
     private struct AnswerTooLarge: Error {}
 
     static func answer(_ item: ReadItem, _ view: StoreView<StateReader>, _ metrics: Metrics) throws -> LoopAnswer {
-        LoopAnswer(call: item.call, body: try body(item.operation, view, metrics), revision: view.revision)
+        var revision: Int64 = view.revision
+        if case .rangePart(let cursor) = item.operation, let first = cursor.headerRevision { revision = first }
+        return LoopAnswer(call: item.call, body: try body(item.operation, view, metrics), revision: revision)
     }
 
     private static func body(
