@@ -49,8 +49,10 @@ public final class StateFiles: Sendable {
     func installed() throws -> AppliedMark? { try mark(StateFormat.installedKey) }
 
     /// Bytes on disk and in memory that the state takes.
+    ///
+    /// It leaves out replaced files that a backup or a read still holds. They go by themselves, and no user could free them.
     public var size: Int {
-        property("total-sst-files-size") + property("total-blob-file-size") + property("cur-size-all-mem-tables")
+        property("live-sst-files-size") + property("live-blob-file-size") + property("cur-size-all-mem-tables")
     }
 
     /// About how many records the files hold.

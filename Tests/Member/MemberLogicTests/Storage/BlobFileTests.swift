@@ -60,6 +60,19 @@ import Testing
         try expect(state, holds: Array(1...50))
     }
 
+    @Test func theSizeLeavesOutReplacedFilesThatAReaderStillHolds() throws {
+        let state = try makeState(files: 5, of: 10)
+        var backup = state.files.database.cursor(from: [0], to: [0xff], of: nil)
+        _ = try backup.advance()
+        try flush(state, removing: [1, 11, 21, 31, 41])
+        try state.files.compact(all: true)
+        let onDisk: Int = try Files.list(path).filter { $0.hasSuffix(".blob") }
+            .reduce(0) { $0 + (try Files.size(of: "\(path)/\($1)")) }
+        #expect(onDisk > 90 * Self.recordSize, "the cursor holds the replaced files")
+        #expect((45..<50).contains(state.files.size / Self.recordSize))
+        _ = try backup.advance()
+    }
+
     @Test(arguments: 0..<3) func aFileWithoutARecordInUseGoesAndNoOtherIsCopied(file: Int) throws {
         let state = try makeState(files: 3, of: 10)
         var files = try blobFiles()
