@@ -365,6 +365,13 @@ def test_no_page_of_another_site_borrows_a_browsers_certificate(world: World) ->
         assert outcome(world.admin, port, "/etcdserverpb.KV/Range", KEY, [("origin", page)]) == "refused"
 
 
+def test_a_peer_url_without_tls_is_refused_with_the_fix(world: World) -> None:
+    before = world.cluster.control("member", "list")
+    for change in (["add", "m9", "--learner"], ["update", before.partition(",")[0]]):
+        assert "write it with https://" in world.cluster.attempt("member", *change, "--peer-urls=http://127.0.0.1:1").stderr
+    assert world.cluster.control("member", "list") == before
+
+
 def test_logins_stay_on(world: World) -> None:
     assert "cannot be switched off in a secure cluster" in world.cluster.attempt("auth", "disable").stderr
     assert "Status: true" in world.cluster.control("auth", "status")

@@ -88,6 +88,12 @@ final class ClusterService: APIService {
                 url.scheme.isLocalSocket || url.port != 0
             else { throw .invalidMemberURLs }
             if url.scheme.isSecure { try refuseIfAMemberLacksTLS(url) }
+            if calls.access.isClosed, !url.scheme.isSecure {
+                throw GRPCStatus(
+                    .invalidArgument,
+                    "peerURLs: the members of a secure cluster speak only TLS, so none could be at \(url); write it with https://"
+                )
+            }
             urls.insert(url.text)
         }
         return urls.sorted()
