@@ -1,8 +1,11 @@
 import TextForms
 
-/// etcd 3.6's `--feature-gates`. Each gate is another name for a boolean flag.
+/// The `--feature-gates` of etcd 3.6 and 3.7. Most gates are another name for a boolean flag.
 enum FeatureGates {
-    /// The flag of each gate. `AllAlpha` and `AllBeta` are also accepted.
+    /// These gates have no flag. They are accepted with a warning, and change nothing.
+    static let withoutFlag: [String] = ["AllAlpha", "AllBeta", "FastLeaseKeepAlive", "PriorityRequest"]
+
+    /// The flag of each other gate.
     static let flagNames = [
         "InitialCorruptCheck": "initial-corrupt-check",
         "CompactHashCheck": "compact-hash-check-enabled",
@@ -26,7 +29,8 @@ extension Settings {
         for (gate, isOn) in try gates().sorted(by: { $0.key < $1.key }) {
             let spelled = "\(gate) of \(spelling("feature-gates"))"
             guard let name = FeatureGates.flagNames[gate] else {
-                warnings.append("\(spelled) changes nothing: only gates that are named have an effect")
+                warnings.append(
+                    "\(spelled) changes nothing: only InitialCorruptCheck and CompactHashCheck have an effect")
                 continue
             }
             guard self[name] == nil || self.isOn(name) == isOn else {
@@ -43,8 +47,8 @@ extension Settings {
             guard pair.count == 2, let isOn = try? GoSyntax.bool(pair[1]) else {
                 throw refusal(of: "feature-gates", "write \(item) as NAME=true or NAME=false")
             }
-            guard FeatureGates.flagNames[pair[0]] != nil || ["AllAlpha", "AllBeta"].contains(pair[0]) else {
-                let known = FeatureGates.flagNames.keys.sorted().joined(separator: ", ")
+            guard FeatureGates.flagNames[pair[0]] != nil || FeatureGates.withoutFlag.contains(pair[0]) else {
+                let known = (FeatureGates.flagNames.keys + FeatureGates.withoutFlag).sorted().joined(separator: ", ")
                 throw refusal(of: "feature-gates", "unrecognized feature gate: \(pair[0]); the gates are \(known)")
             }
             gates[pair[0]] = isOn

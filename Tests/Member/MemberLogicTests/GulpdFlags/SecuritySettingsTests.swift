@@ -116,6 +116,13 @@ private func start(
                 ])
     }
 
+    @Test(arguments: ["FastLeaseKeepAlive", "PriorityRequest"])
+    func aGateOfEtcd37IsAcceptedWithAWarning(gate: String) throws {
+        let warnings: [String] = try start(["--feature-gates=\(gate)=true"]).warnings
+        #expect(
+            warnings.count == 1 && warnings.allSatisfy { $0.hasPrefix("\(gate) of --feature-gates changes nothing") })
+    }
+
     @Test func theSectionsOfTheFileAreRead() throws {
         let (configuration, warnings) = try start(
             file: """
