@@ -32,6 +32,7 @@ def say(site: Site, name: str, report: Path, **outputs: object) -> None:
     wait_until(lambda: all(site.report(name, f"{name}.db.{index}")["outputs"] == wanted for index in range(2)), "both reports")
 
 
+@pytest.mark.long("buckets")
 def test_all_instances_end_before_any_restores_and_their_data_stays(server: Server, programs: Programs, processes: Processes) -> None:
     journal, report, now = processes.directory / "journal", processes.directory / "report", int(time.time())
     for file in journal, report:

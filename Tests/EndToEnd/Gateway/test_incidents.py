@@ -177,6 +177,7 @@ def test_a_lost_node_is_foreseen_and_is_one_incident_that_outlasts_the_leader(si
     assert site.name("red") not in str(site.keys("/megam/incidents/")) and not site.keys("/megam/incidents/channels/red/")
 
 
+@pytest.mark.long("gateway")
 def test_a_failed_release_and_a_failed_job_are_told_with_their_last_lines(site: Site, web: WebReceiver) -> None:
     secret = add_webhook(site, web, "hook")
     job = site.shell("report", "echo no such table; exit 4", kind="job", schedule="0 0 1 1 *")
@@ -205,6 +206,7 @@ def test_a_failed_release_and_a_failed_job_are_told_with_their_last_lines(site: 
     wait_until(lambda: web.story("/late", late) == ["opened job-failed"], "the new channel to hear of it")
 
 
+@pytest.mark.long("gateway")
 def test_a_component_reports_its_own_backups_and_faults(site: Site, platform: Platform) -> None:
     client = site.shell("web", "exec sleep 1000", ready_after="10ms", binds=["db"])
     name = site.launch("ledger", site.shell("db", "exec sleep 1000", ready_after="10ms", count=2, volumes=["data"], ports=["sql"]), client)

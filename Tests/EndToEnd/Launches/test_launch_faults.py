@@ -146,6 +146,7 @@ def test_a_second_agent_of_one_name_waits_for_the_lease_of_the_first(site):
     assert_no_overlap(site.stamps, f"{name}.stop")
 
 
+@pytest.mark.long("launches")
 def test_guards_and_components_killed_are_run_again_and_frozen_ones_are_left_alone(site):
     escaping = site.stamper("escaping", 2, env={"STAMPER_ESCAPES": "1"}, on_disconnect="stop")
     name = site.launch("guards", site.stamper("keep", 4), site.stamper("stop", 4, on_disconnect="stop"), escaping)

@@ -78,6 +78,7 @@ def test_an_agent_cut_off_ends_what_must_not_run_twice_and_keeps_the_rest(site, 
     assert overlaps(stamped_runs(site.stamps)[kinds["keep"]])
 
 
+@pytest.mark.long("launches")
 def test_an_agent_cut_off_for_less_than_its_lease_keeps_all_that_it_runs(server, programs, processes):
     # On a busy machine a link takes seconds to start, which would make the outage outlast the usual lease.
     lease = 20

@@ -11,6 +11,8 @@ from shared_data import shared_data
 
 pytestmark = [pytest.mark.gulpd_only("it is gulpd's own data"), pytest.mark.needs_root("the checks get namespaces of their own")]
 
+# The gate opens the oldest platform and the newest, and a shard the releases between them.
+BETWEEN = [pytest.param(commit, marks=pytest.mark.long("upgrade")) for commit in ("c0a773d", "aaaa965")]
 # The checks have fixed ports, and nothing that they start may outlast them.
 ISOLATED = ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-c", 'ip link set lo up && "$@"; exit', "-"]
 
@@ -35,13 +37,13 @@ def with_whole_help(server: Server, tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.parametrize("commit", ["fbad3de", "c0a773d", "aaaa965", "df5d36f"])
+@pytest.mark.parametrize("commit", ["fbad3de", *BETWEEN, "df5d36f"])
 def test_a_released_platform_keeps_its_data_flags_and_routes(with_whole_help: Path, commit: str) -> None:
     script, data = shared_data("released", "whole_platform.py"), shared_data("released", commit)
     assert commit in check(sys.executable, script, "check", with_whole_help, data)
 
 
-@pytest.mark.parametrize("commit", ["c0a773d", "aaaa965", "df5d36f"])
+@pytest.mark.parametrize("commit", [*BETWEEN, "df5d36f"])
 def test_a_released_secure_platform_keeps_its_identities_secrets_and_backups(server: Server, commit: str) -> None:
     script, data = shared_data("released", "secure_platform.sh"), shared_data("released", commit)
     assert commit in check("bash", script, "check", data, BIN=str(Path(server.binary).parent))
