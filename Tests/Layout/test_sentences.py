@@ -21,6 +21,7 @@ READERS = {
     "Node/AgentParts/Door/HAProxy.swift",
     "Node/AgentParts/Git/GitFailure.swift",
     "Node/Containers/Docker/ContainerEngine+Storage.swift",
+    "Node/Containers/Docker/UnreachableRegistry.swift",
 }
 
 
