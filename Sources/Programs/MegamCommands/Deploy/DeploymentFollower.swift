@@ -45,6 +45,8 @@ private actor DeploymentFollower {
     /// The lines that seem to be the log's last, with the reason of a bad end.
     private var heldEnding: [DeploymentLogPiece.Line] = []
     private let shownWarnings: Set<String>
+    /// The last line of the log that was printed. An event and the reason of a wait often have the same text.
+    private var lastLine: String?
     /// The reason for which the deployment waits now.
     private(set) var blocker: String?
     /// The id of the request of the deployment's revision; nil until that is written.
@@ -87,12 +89,15 @@ private actor DeploymentFollower {
         }
         news.lines = holdEnding(of: news.lines)
         if progress.isComplete, progress.deployment.failure == nil { news.lines += heldEnding }
-        for text in news.logLines(askedFrom: line) { session.inform(text) }
+        for text in news.logLines(askedFrom: line) {
+            session.inform(text)
+            lastLine = text
+        }
 
         var reason: String? = progress.deployment.reason?.text
         if let earlier = progress.waitsFor { reason = "deployment \(earlier) has not ended" }
         if progress.deployment.hasEnded { reason = nil }
-        if let reason, printable(reason) != blocker { session.inform("waiting, because \(reason)") }
+        if let reason, printable(reason) != blocker, reason != lastLine { session.inform("waiting, because \(reason)") }
         blocker = reason.map(printable)
     }
 
