@@ -222,6 +222,13 @@ def test_a_registry_with_tokens_is_asked_and_its_outage_keeps_the_pin(app: App) 
     assert app.pinned()["digest"] == digest
 
 
+def test_an_unreachable_registry_is_the_first_word_of_a_launchs_fault(app: App) -> None:
+    cause = "the registry 127.0.0.1:1 cannot be reached ("
+    assert app.site.megam("launch", app.file("127.0.0.1:1/a/b:1")).err.count(f"warning: {cause}") == 1
+    reason = wait_until(lambda: "has not started" in (text := (app.site.record(app.name) or {}).get("reason", "")) and text, "the pulls to fail")
+    assert reason.startswith(cause) and reason.count(cause) == 1 and "stay up" not in reason
+
+
 def test_a_refusal_is_shown_while_the_engine_still_tries(app: App) -> None:
     is_over = threading.Event()
 

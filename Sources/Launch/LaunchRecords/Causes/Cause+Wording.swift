@@ -94,6 +94,8 @@ extension Cause {
             "\(subject) names port \(port ?? 0), which a program outside its organisation holds; no route leads there"
         case .failsCheck:
             "\(subject) fails its check" + (count.map { " (threshold \($0), every \(duration))" } ?? "") + details
+        case .crashLoop where total == 0:
+            "\(detail ?? "it cannot start"); \(subject) has not started, and is tried again"
         case .crashLoop:
             "\(subject) does not stay up: \(detail ?? "it ended \(number) times in a row"); it is started again and again"
         case .failing: "\(subject) does not stay up (restarts: \(number))\(details)"

@@ -70,6 +70,9 @@ package struct Holding: PlacedInstance, Sendable {
             return Cause.unhealthy(of: self, detail: answer)
         } else if report.state.isLive, report.isTroubling {
             fault = Cause.crashLoop(of: self, count: report.failures, detail: report.reason ?? report.lastEnd?.text)
+            if report.startedAt == nil, report.lastEnd == nil, let reason = report.reason {
+                fault = Cause.neverStarts(self, count: report.failures, detail: reason)
+            }
         } else {
             return nil
         }

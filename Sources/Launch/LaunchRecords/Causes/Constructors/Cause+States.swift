@@ -131,6 +131,11 @@ extension Cause {
     package static func crashLoop(of run: some PlacedInstance, count: Int?, detail: String?) -> Cause {
         Cause(.crashLoop, instance: run.instance, node: run.node, count: count, detail: detail)
     }
+
+    /// A loop in which each attempt fails before a run starts, as when the image cannot be pulled. `total` counts the runs.
+    package static func neverStarts(_ run: some PlacedInstance, count: Int?, detail: String) -> Cause {
+        Cause(.crashLoop, instance: run.instance, node: run.node, count: count, total: 0, detail: detail)
+    }
     package static func failing(of run: some PlacedInstance, count: Int, detail: String?) -> Cause {
         Cause(.failing, instance: run.instance, node: run.node, count: count, detail: detail)
     }
