@@ -12,7 +12,7 @@ def shared_data(*parts: str) -> Path:
     # pytest then reports the skip at the caller's line.
     __tracebackhide__ = True
     if not SHARED.exists():
-        raise AllowedSkip(f"there is no folder ../shared, which has {parts[0]}")
+        raise AllowedSkip("there is no folder ../shared")
     path = SHARED.joinpath(*parts)
     assert path.exists(), f"{path} is missing; complete the folder {SHARED}, or move the repository away from it"
     return path

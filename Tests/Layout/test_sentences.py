@@ -33,7 +33,7 @@ def test_no_code_searches_a_sentence() -> None:
         for number, line in enumerate(file.read_text().splitlines(), 1)
         if READS_A_SENTENCE.search(line)
     ]
-    assert found == []
+    assert not found, f"read a typed value, or list a reader of another program's text in READERS: {found}"
 
 
 def test_such_a_search_is_found() -> None:

@@ -46,10 +46,12 @@ class Part:
     needs: str | None = None
     # The script that runs only the test `$test`; None if the part cannot select one.
     single: str | None = None
+    # It is added to the log's name, so that a single test does not replace the log of the whole part.
+    log_suffix: str = ""
 
     def only(self, test: str) -> "Part":
         """The part with this test alone."""
-        return Part(self.name, f"test={shlex.quote(test)}\n{self.single}", self.needs)
+        return Part(self.name, f"test={shlex.quote(test)}\n{self.single}", self.needs, log_suffix="-only")
 
     def run(self, run: Run, is_beside: bool = False) -> Outcome:
         outcome, start = Outcome(run.prefix + self.name, f"{run.command} PART={self.name}"), time.monotonic()
@@ -74,7 +76,7 @@ class Part:
         command += ["bash", "-euo", "pipefail", "-c", self.script]
 
         run.logs.mkdir(parents=True, exist_ok=True)
-        outcome.log, records = run.logs / f"{self.name}.log", run.logs / f"{self.name}.tsv"
+        outcome.log, records = (run.logs / f"{self.name}{self.log_suffix}.{kind}" for kind in ("log", "tsv"))
         # A part that calls sudo would make a file that only root may read.
         records.write_text("")
         environment = {**run.variables, **os.environ, "GULP_RECORDS": str(records)}

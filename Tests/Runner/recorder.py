@@ -1,6 +1,7 @@
 """A plugin for pytest: `--record FILE` writes the file of records.py."""
 
 import os
+import re
 from pathlib import Path
 
 import pytest
@@ -13,7 +14,7 @@ LONGEST_REASON = 1000
 def reason_of(report: pytest.TestReport | pytest.CollectReport) -> str:
     """The message of the skip or of the exception, without the traceback."""
     if isinstance(report.longrepr, tuple):
-        return report.longrepr[2].removeprefix("Skipped: ")
+        return re.sub(r"^[\w.]*Skip\w*: ", "", report.longrepr[2])
     if crash := getattr(report.longrepr, "reprcrash", None):
         return str(crash.message)[:LONGEST_REASON]
     return report.longreprtext.strip().rpartition("\n")[2][:LONGEST_REASON]

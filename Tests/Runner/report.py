@@ -16,6 +16,9 @@ SHOWN_WIDTH = 500
 def summary(outcome: Outcome) -> str:
     verdict = "FAILED" if outcome.failed else "CUT OFF" if outcome.is_cut_off else "ok"
     counts = counted(outcome.passed, outcome.failed, outcome.skipped) if outcome.passed or outcome.skipped else ""
+    # The reasons follow at the end of the run, which may be long after this line.
+    if outcome.failed and outcome.log:
+        counts = f"{counts}; see {os.path.relpath(outcome.log)}".removeprefix("; ")
     return f"{outcome.name:<28} {as_minutes(outcome.seconds):>6}  {verdict:<7}  {counts}".rstrip()
 
 

@@ -164,7 +164,7 @@ def test_a_failed_swift_test_is_repeated_by_its_function(tmp_path: Path) -> None
     assert end[3:7] == [
         "    at HostTests.swift:3:9: Issue recorded - mutation 7: a host is not stable", "    repeat: make test PART=unit ONLY=aHostIsStable",
         "  Other.swift:5: Fatal error: another test has crashed", "  repeat: make test PART=unit"]
-    assert "--filter [./]aHostIsStable\\(" in (run.LOGS / "test/unit.log").read_text()
+    assert "--filter [./]aHostIsStable\\(" in (run.LOGS / "test/unit-only.log").read_text()
 
 
 def test_ci_names_a_swift_test_without_the_shared_folder_and_fails_one_without_a_tool(monkeypatch: pytest.MonkeyPatch) -> None:
