@@ -8,7 +8,8 @@ import NIOCore
 final class Farewell {
     /// Whether something came from the client since somebody looked.
     var hasHeard = false
-    private let context: ChannelHandlerContext
+    /// nil after ``cancel()``. The context holds the connection, which holds this object, so keeping it would leak all three.
+    private var context: ChannelHandlerContext?
     /// How long a client may go without reading.
     private let patience: TimeAmount
     private var unsentBytes = Int.max
@@ -30,10 +31,11 @@ final class Farewell {
     }
 
     private func wait() {
-        timer = context.eventLoop.assumeIsolated().scheduleTask(in: pause) { [weak self] in self?.look() }
+        timer = context?.eventLoop.assumeIsolated().scheduleTask(in: pause) { [weak self] in self?.look() }
     }
 
     private func look() {
+        guard let context else { return }
         let unsent = (try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
         silence = unsent < unsentBytes ? .zero : silence + pause
         unsentBytes = unsent
@@ -43,5 +45,8 @@ final class Farewell {
         if goesOn { wait() } else { context.close(promise: nil) }
     }
 
-    func cancel() { timer?.cancel() }
+    func cancel() {
+        timer?.cancel()
+        context = nil
+    }
 }

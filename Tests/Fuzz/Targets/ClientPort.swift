@@ -13,13 +13,21 @@ extension FuzzTarget {
 
     private static let preface = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8) + [0, 0, 0, 4, 0, 0, 0, 0, 0]
 
-    /// The first byte tells whether HTTP/2's preface comes before the rest, and how the rest is cut into reads.
+    /// A connection holds its loop, so the loop stays if a closed connection leaks.
     private static let server = FuzzTarget(name: "server") { bytes in
+        weak var loop: RPCLoop?
+        try serve(bytes) { loop = $0.loop }
+        try expect(loop == nil, "a closed connection is freed")
+    }
+
+    /// The first byte tells whether HTTP/2's preface comes before the rest, and how the rest is cut into reads.
+    private static func serve(_ bytes: [UInt8], onStart: (EmbeddedServer) -> Void) throws {
         var pieces = Pieces(bytes)
         let kind = pieces.byte()
         let input = (kind & 1 == 0 ? preface : []) + pieces.remainder()
         let server = EmbeddedServer()
-        // The loop and its pending timers hold each other, which would fill the memory in a long run.
+        onStart(server)
+        // The event loop and its pending timers hold each other.
         defer { try? server.eventLoop.syncShutdownGracefully() }
         let connection = try server.connect()
         let step = kind < 128 ? max(input.count, 1) : Int(kind & 0x7f) + 1

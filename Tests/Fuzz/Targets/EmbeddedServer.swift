@@ -29,7 +29,7 @@ public final class EmbeddedServer {
     }
 
     public let eventLoop = EmbeddedEventLoop()
-    private let loop: RPCLoop
+    let loop: RPCLoop
     private let service = EmbeddedService()
 
     public init(_ options: RPCServerOptions = RPCServerOptions()) {
