@@ -133,11 +133,19 @@ import Testing
         #expect(world.state("hello") == .running)
     }
 
+    @Test func theFaultOfAnInstanceThatNeverStartedBeginsWithItsCause() {
+        var world = World()
+        world.launch("hello", component())
+        world.report(.waiting, reason: "the registry cannot be reached", failures: 5)
+        let start: String = "the registry cannot be reached; hello.web.0 on n1 has not started, and is tried again"
+        #expect(world.reason("hello").hasPrefix(start))
+    }
+
     @Test func aCrashLoopIsToldOnceAndItsEndToo() {
         var world = World()
         world.launch("hello", component())
         for failures in 5...8 {
-            world.report(.waiting, reason: "ended with exit code 1", failures: failures)
+            world.report(.waiting, reason: "ended with exit code 1", failures: failures, lastEnd: "exit code 1")
             world.pass(milliseconds: 10_000)
             world.report(.starting, failures: failures)
             world.pass(milliseconds: 10_000)

@@ -61,7 +61,7 @@ struct World {
     /// All agents that are there report this of what they are to run, or of one instance alone.
     mutating func report(
         _ state: Report.State, of only: String? = nil, on node: String? = nil, reason: String? = nil,
-        failures: Int? = nil
+        failures: Int? = nil, lastEnd: String? = nil
     ) {
         for (key, assignment) in assignments() {
             guard case .assignment(let place, let instance) = StoreKey(key),
@@ -70,7 +70,9 @@ struct World {
             else { continue }
             let report = Report(
                 token: store.entries[key]?.createRevision ?? 0, generation: assignment.generation, state: state,
-                since: Timestamp(milliseconds: now), reason: reason, failures: failures)
+                since: Timestamp(milliseconds: now),
+                lastEnd: lastEnd.map { .init(time: Timestamp(milliseconds: now), text: $0) }, reason: reason,
+                failures: failures)
             store.put(Keys.report(place, instance), report, lease: report.isFinal ? nil : place)
         }
         pass()
