@@ -8,6 +8,9 @@
  *   room     no byte is written to a file of the state (ENOSPC)
  *   sync     the next sync of a file of the log fails (EIO). The file is removed with that: the disk fails once.
  *   haste    every sync takes 300 ms longer
+ *   crawl    every sync takes 1.5 s longer
+ *   hang     no sync ends
+ *   apply    the thread "apply" stands still at its next look at the clock, which it takes only during a turn
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -18,7 +21,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 static int path_of(const char *name, char *path) {
@@ -76,10 +81,25 @@ ssize_t write(int fd, const void *bytes, size_t count) {
     return refuses("room") && lies_in("/member/state/", fd) ? failed(ENOSPC) : syscall(SYS_write, fd, bytes, count);
 }
 
+static void wait_while(const char *name) {
+    while (refuses(name)) usleep(10000);
+}
+
+int clock_gettime(clockid_t clock, struct timespec *time) {
+    /* A thread has its name by its first few calls. */
+    static __thread int calls, is_apply;
+    char name[16];
+    if (calls < 8 && ++calls && prctl(PR_GET_NAME, name) == 0) is_apply = strcmp(name, "apply") == 0;
+    if (is_apply) wait_while("apply");
+    return syscall(SYS_clock_gettime, clock, time);
+}
+
 static int synced(const char *function, int fd) {
     int (*real)(int) = dlsym(RTLD_NEXT, function);
     char order[PATH_MAX];
     if (refuses("haste")) usleep(300000);
+    if (refuses("crawl")) usleep(1500000);
+    wait_while("hang");
     /* The thread that removes the order carries it out. */
     if (refuses("sync") && lies_in("/log/records/", fd) && path_of("sync", order) && unlink(order) == 0) return failed(EIO);
     return real(fd);

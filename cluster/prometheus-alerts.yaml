@@ -18,6 +18,13 @@ groups:
         annotations:
           summary: "{{ $value }} of the members cannot reach member {{ $labels.Remote }}."
           description: "`gulpctl member list` has its name. Start it, or replace it."
+      - alert: GulpdMemberSick
+        expr: gulpd_member_sick == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} falls behind the other members and serves no clients."
+          description: Its log says why. Check its disk, its CPU and its network.
       - alert: GulpdLeaderChangesOften
         expr: max by (job) (increase(etcd_server_leader_changes_seen_total[15m])) > 4
         for: 5m

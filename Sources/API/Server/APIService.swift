@@ -27,6 +27,8 @@ protocol APIService: AnyObject {
     func refuse(_ call: RPCCall, _ status: GRPCStatus)
     /// Ends all streams, because the member stops.
     func endAll(_ status: GRPCStatus)
+    /// Ends the streams that their clients can resume on another member, because this one is sick.
+    func turnStreamsAway()
 
     /// Runs a few times a second.
     /// - Parameter isLeaderless: true if streams that require a leader are to end now.
@@ -46,6 +48,7 @@ extension APIService {
     func end(_ call: RPCCall, _ status: GRPCStatus?) { if let status { call.finish(status) } }
     func refuse(_ call: RPCCall, _ status: GRPCStatus) { end(call, status) }
     func endAll(_ status: GRPCStatus) {}
+    func turnStreamsAway() {}
     func sweep(now: Int64, isLeaderless: Bool) {}
     func leaderChanged() {}
 

@@ -11,6 +11,7 @@ enum Admission {
         throws(GRPCStatus)
     {
         if calls.member.isLearner, try !learnerServes(message, route.method) { throw .notForLearner }
+        if calls.isSick, !sickMemberServes(route.method, isOfOwnProcess: call.isOfOwnProcess) { throw .memberSick }
         if calls.leadership.leader == .none, call.requiresLeader, !outlastsElection(call, route, calls) {
             throw .noLeader
         }
@@ -38,6 +39,19 @@ enum Admission {
         if route.service.hasStream(call) { return true }
         let resumesWatch = route.service is WatchService || route.service is LoginService
         return resumesWatch && !calls.isLeaderless(now: monotonicNanoseconds())
+    }
+
+    /// A sick member serves only the calls that are about itself. It also renews the leases of its own process, because
+    /// a renewal needs no disk here, and its agent may have no login for the other members.
+    static func sickMemberServes(_ method: APIMethod, isOfOwnProcess: Bool) -> Bool {
+        switch method.path {
+        case "/etcdserverpb.Maintenance/Status", "/etcdserverpb.Maintenance/Snapshot", "/etcdserverpb.Maintenance/Hash",
+            "/etcdserverpb.Maintenance/HashKV", "/etcdserverpb.Maintenance/Defragment", "/grpc.health.v1.Health/Check",
+            "/grpc.health.v1.Health/Watch":
+            true
+        case "/etcdserverpb.Lease/LeaseKeepAlive": isOfOwnProcess
+        default: false
+        }
     }
 
     /// As in etcd, a learner serves only these calls, so that clients turn to a voter.

@@ -93,8 +93,9 @@ final class CallRouter: RPCLoopService {
         if let leadership = batch.leadership {
             calls.setLeader(leadership)
             for service in services { service.leaderChanged() }
-            if leadership.leader == .none { healthPages.failProbesWithoutLeader() }
+            if leadership.leader == .none { healthPages.failLinearizableProbes(.noLeader) }
         }
+        if batch.healthChanged { followHealth() }
         for answer in batch.answers {
             if case .underWay = answer.body {
                 calls.liftTimeout(of: answer.call)
@@ -115,6 +116,27 @@ final class CallRouter: RPCLoopService {
         if !batch.watches.isEmpty { for service in services { service.deliver(batch.watches) } }
         // The answer to a renewal lets the next one of its stream go.
         if hasReleased || calls.hasLeaderReads { calls.submit() }
+    }
+
+    /// Sends the clients to the other members while this one is sick, as if it had died.
+    private func followHealth() {
+        let isSick = calls.member.status.sickness != nil
+        guard isSick != calls.isSick else { return }
+        calls.isSick = isSick
+        guard isSick else {
+            loopCalls?.serveClientsAgain()
+            return
+        }
+        let refuses = { [methods = APITable.methods] (method: Int, isOfOwnProcess: Bool) in
+            !Admission.sickMemberServes(methods[method], isOfOwnProcess: isOfOwnProcess)
+        }
+        loopCalls?.turnClientsAway(refusing: refuses)
+        for service in services { service.turnStreamsAway() }
+        for waiting in calls.withdraw(where: { refuses($0.call.method, false) }) {
+            service(of: waiting.call).giveUp(waiting, .memberSick)
+        }
+        healthPages.failLinearizableProbes(.memberSick)
+        calls.submit()
     }
 
     // MARK: Ends

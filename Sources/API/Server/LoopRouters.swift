@@ -20,6 +20,8 @@ final class LoopRouters: LoopOutlet {
 
     private let slots = NIOLockedValueBox<[Slot]>([])
     let loopCount: Int
+    /// Set while the server runs. It holds the routers, so it must not stay here after that.
+    let server = NIOLockedValueBox<RPCServer?>(nil)
 
     /// - Parameter count: how many loops there are; each gets its router by ``add(on:member:authority:v2:)``
     ///   before the first batch is delivered.
@@ -54,6 +56,8 @@ final class LoopRouters: LoopOutlet {
         }
     }
 
+    func cutConnections(of loop: any EventLoop) { server.withLockedValue { $0 }?.cutConnections(of: loop) }
+
     /// Lets each loop look for calls that have waited too long, a few times a second.
     func startSweeping() {
         for router in slots.withLockedValue({ $0.map(\.router) }) {
@@ -73,6 +77,7 @@ final class LoopRouters: LoopOutlet {
 
     /// Ends whatever still waits for the member.
     func finishAll() async {
+        server.withLockedValue { $0 = nil }
         for router in slots.withLockedValue({ $0.map(\.router) }) {
             try? await router.eventLoop.submit { router.value.finishAll() }.get()
         }

@@ -89,13 +89,15 @@ public final class Member: Sendable {
         do {
             clientAddresses = try await Member.listen(server, for: configuration, tls: tls.clients)
             local = try await LocalMember(
-                starting: start, port: port, outlet: routers, peerLoop: peerLoop, peerOptions: tls.peerOptions,
+                starting: start, port: port, outlet: routers, loops: Array(group.makeIterator()), peerLoop: peerLoop,
+                peerOptions: tls.peerOptions,
                 logger: logger)
         } catch {
             await server.shutdown(deadline: .milliseconds(0))
             throw error
         }
         backups = Backups(of: local, port: port, logger: logger)
+        routers.server.withLockedValue { [server] in $0 = server }
         routers.startSweeping()
         server.serveOwnProcess(at: configuration.ownSocketName)
         loginKeeper = configuration.trust.flatMap { trust in

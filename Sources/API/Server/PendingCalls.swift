@@ -34,6 +34,8 @@ final class PendingCalls {
     let authority: TrustAuthority?
     /// The leader as this loop last heard of it.
     private(set) var leadership: LeaderView
+    /// Whether this loop sends its clients to the other members.
+    var isSick = false
     /// True while this loop runs a write through the stages itself.
     private(set) var isWritingInline = false
 
@@ -219,7 +221,7 @@ final class PendingCalls {
 
     // MARK: The leader
 
-    private var electionNanoseconds: Int64 { Int64(member.configuration.electionTimeoutMilliseconds) * 1_000_000 }
+    var electionNanoseconds: Int64 { Int64(member.configuration.electionTimeoutMilliseconds) * 1_000_000 }
 
     func setLeader(_ new: LeaderView) {
         let now = monotonicNanoseconds()

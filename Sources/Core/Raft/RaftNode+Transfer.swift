@@ -23,8 +23,19 @@ extension RaftNode {
         }
     }
 
-    /// The transferee has all that this leader has: it may campaign, and will win unless others are faster.
-    mutating func askForElection(_ member: MemberID) {
+    /// Asks the transferee once more if it has caught up, because a bad link may have lost the request.
+    package mutating func repeatRequestForElection() {
+        guard role == .leader, membership.progress[transferee]?.match == log.lastIndex else { return }
+        askForElection(transferee)
+    }
+
+    /// Gives up the lead without a successor.
+    package mutating func stepDown() {
+        if role == .leader { becomeFollower(term, leader: .none) }
+    }
+
+    /// Asks a member to campaign at once. If it has all that this member has, it wins unless others are faster.
+    package mutating func askForElection(_ member: MemberID) {
         hasAskedForElection = true
         send(Message(kind: .timeoutNow, to: member))
     }

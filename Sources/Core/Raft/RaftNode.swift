@@ -24,6 +24,8 @@ public struct RaftNode: Sendable {
     package var randomizedElectionTimeoutTicks = 0
     /// Set from the report that the leader is gone until there is a leader again, or the schedule has ended.
     var quickElection: QuickElection?
+    /// While set, this member campaigns two election timeouts later than the others, so that one of them wins.
+    package var isReluctant = false
     var random: SplitMix64
     /// The answers a candidate has, sorted by member.
     var votes: [(member: MemberID, granted: Bool)] = []
@@ -85,7 +87,8 @@ public struct RaftNode: Sendable {
         now += 1
         log.freeDropped()
         if role == .leader { return tickLeader() }
-        if isPromotable, ticksSinceContact >= randomizedElectionTimeoutTicks || isQuickCampaignDue {
+        let timeout = randomizedElectionTimeoutTicks + (isReluctant ? 2 * configuration.electionTimeoutTicks : 0)
+        if isPromotable, ticksSinceContact >= timeout || isQuickCampaignDue && !isReluctant {
             ticksSinceContact = 0
             putOffQuickCampaign()
             // Refused while committed membership changes wait to be applied; the next timeout tries again.

@@ -51,7 +51,7 @@ public struct Answer: Sendable {
 /// Applies committed entries to the store, the watches, the leases and the list of members. The driver uses it on one
 /// thread at a time, and writes the history's batch with ``commit(_:)``.
 public struct ApplyMachine<History: HistoryLog> {
-    public private(set) var store: Store<History>
+    public internal(set) var store: Store<History>
     public private(set) var watches: WatchHub
     /// The last entry applied.
     public private(set) var applied: LogIndex
@@ -64,8 +64,8 @@ public struct ApplyMachine<History: HistoryLog> {
     let spoken: ProtocolVersion
     /// True if another member may have missed this member's version, because it ran an older program at the time.
     private(set) var isForgotten = false
-    /// The time of the last call of ``lookedAtClock(now:)``.
-    private var lastLook: Int64?
+    /// Set while this member leads.
+    var leaseTimer: LeaseTimer?
     public let id: MemberID
 
     /// - Parameters:
@@ -389,68 +389,6 @@ extension ApplyMachine {
 
     /// See `Store.remember`.
     public mutating func remember(_ records: [[UInt8]]) throws { try store.remember(records) }
-
-    // MARK: Leases
-
-    /// Starts or stops the leases' clocks, which run only on the leader.
-    /// - Parameters:
-    ///   - now: the monotonic clock, in nanoseconds; so below.
-    ///   - leaseExtension: added to every lease, since renewals sent during the election went nowhere.
-    public mutating func leadershipChanged(isLeader: Bool, now: Int64, leaseExtension: Int64) {
-        if isLeader { store.leases.promote(now: now, extend: leaseExtension) } else { store.leases.demote() }
-    }
-
-    /// Records the time. The driver calls this at least twice in ``longestUnservedNanoseconds``, and before it renews
-    /// or expires a lease, for which it uses the same `now`.
-    ///
-    /// A longer gap means that the process or the thread stood still and served no renewal. No lease may end for that
-    /// reason, so every lease is extended by the gap.
-    ///
-    /// - Returns: the extension in nanoseconds; 0 if there was none.
-    public mutating func lookedAtClock(now: Int64) -> Int64 {
-        defer { lastLook = now }
-        guard store.leases.isPrimary, let lastLook, now - lastLook > Self.longestUnservedNanoseconds else { return 0 }
-        store.leases.extend(by: now - lastLook)
-        return now - lastLook
-    }
-
-    /// The longest gap between two readings of the clock that extends no lease. It is shorter than any lease.
-    public static var longestUnservedNanoseconds: Int64 { 1_000_000_000 }
-
-    /// Leases that have run out, to be revoked through the log.
-    public mutating func expiredLeases(now: Int64, limit: Int) -> [Int64] {
-        store.leases.isPrimary ? store.leases.expired(now: now, limit: limit) : []
-    }
-
-    /// Starts a lease over. If ``checkpointToClear(of:)`` then has a command, the client is answered only when that is
-    /// applied.
-    public mutating func renewLease(_ id: Int64, now: Int64) -> Result<Int64, StoreError> {
-        store.leases.renew(id, now: now)
-    }
-
-    /// Returns the command that clears a lease's checkpoint, if it has one. Without that command the next leader would
-    /// use the remaining time from before the renewal.
-    public func checkpointToClear(of id: Int64) -> StoreCommand? {
-        store.leases.needsCheckpointCleared(id) ? .leaseCheckpoint([LeaseCheckpoint(id: id, remainingTTL: 0)]) : nil
-    }
-
-    /// The interval at which a long lease's remaining time is written to the log, in nanoseconds; nil for never.
-    public var leaseCheckpointInterval: Int64? {
-        get { store.leases.checkpointInterval }
-        set { store.leases.checkpointInterval = newValue }
-    }
-
-    /// Returns one command with the checkpoints of at most `limit` leases; nil if none is due.
-    public mutating func leaseCheckpoint(now: Int64, limit: Int) -> StoreCommand? {
-        let due = store.leases.checkpointsDue(now: now, limit: limit)
-        return due.isEmpty ? nil : .leaseCheckpoint(due)
-    }
-
-    /// True while ``startLeases()`` has something to do: after a change of leader many leases are started in several
-    /// steps.
-    public var hasLeasesToStart: Bool { store.leases.hasWaiting }
-
-    public mutating func startLeases() { store.leases.startWaiting() }
 
     // MARK: Quota
 

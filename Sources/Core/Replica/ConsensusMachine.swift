@@ -31,6 +31,10 @@ public struct ConsensusEffects: Sendable {
     public var snapshotsToSend: [Message] = []
     /// Reads that may be answered once the index is applied.
     public var confirmedReads: [ConfirmedReads] = []
+    /// A majority has confirmed that this member leads, so a renewal could be answered once this index is applied.
+    public var confirmedLeadership: LogIndex?
+    /// Set when this leader begins to hand the lead over because it is sick.
+    public var resignation: (reason: Sickness, successor: MemberID)?
     /// Reads that must go to the leader, because this member does not lead.
     public var redirectedReads: [(token: ReadToken, leader: MemberID)] = []
     /// Proposals that did not enter the log and never will; their clients hear it now.
@@ -83,7 +87,7 @@ public struct LeaderView: Sendable, Equatable {
 /// Runs consensus for one member: events come in and effects go out. The driver uses it on one thread at a time.
 ///
 /// It wraps the Raft node. It also gathers reads into ReadIndex rounds, holds proposals while there is no leader,
-/// repeats proposals that a leader may have lost, and decides when the log is cut.
+/// repeats proposals that a leader may have lost, decides when the log is cut, and finds sick members.
 public struct ConsensusMachine: Sendable {
     public struct Configuration: Sendable {
         public var raft: RaftConfiguration
@@ -106,6 +110,7 @@ public struct ConsensusMachine: Sendable {
         var context: [UInt8]
         var followerSafe: [ReadToken]
         var leaderOnly: [ReadToken]
+        var confirmsLeadership: Bool
         var ticks = 0
     }
 
@@ -123,6 +128,9 @@ public struct ConsensusMachine: Sendable {
     /// The changes of the members that this leader has not judged yet, oldest first.
     var waitingChanges: [MembershipRequest] = []
     var contacts = ContactBook()
+    var health: HealthState
+    /// The next round is to end in ``ConsensusEffects/confirmedLeadership``.
+    private var needsConfirmation = false
     private var waitingReads: [ReadToken] = []
     private var waitingLeaderReads: [ReadToken] = []
     private var round: ReadRound?
@@ -138,6 +146,7 @@ public struct ConsensusMachine: Sendable {
     public init(_ configuration: Configuration, initial: InitialState, startCount: UInt64) throws {
         self.configuration = configuration
         node = try RaftNode(configuration.raft, initial)
+        health = HealthState(electionTicks: configuration.raft.electionTimeoutTicks)
         nextRound = startCount
         session = ProposalSession(number: startCount)
         usesSession = configuration.clusterVersion >= .sessions
@@ -153,9 +162,20 @@ public struct ConsensusMachine: Sendable {
     // MARK: Events
 
     /// Reports that a heartbeat interval has passed.
-    public mutating func tick() {
+    /// - Parameter missed: the further intervals that have passed since the last tick, because the process stood still.
+    ///   They count against this member's health, and start no election.
+    public mutating func tick(missed: Int = 0) {
         ticks += 1
+        let electionTicks = configuration.raft.electionTimeoutTicks
+        checkHealth(intervals: 1 + min(missed, electionTicks))
+        noteLeadership()
+        if known.isLeader, ticks.isMultiple(of: max(1, electionTicks / 3)) {
+            // A round that begins now needs no messages of its own: it goes with this tick's heartbeats.
+            needsConfirmation = true
+            startReadRound()
+        }
         node.tick()
+        if known.isLeader, node.currentRole != .leader { askForElectionIfDeaf() }
         if var current = round {
             current.ticks += 1
             if current.ticks >= configuration.readRetryTicks {
@@ -184,6 +204,7 @@ public struct ConsensusMachine: Sendable {
             do {
                 try node.step(message)
                 if message.kind == .heartbeatResponse { contacts.recordAnswer(of: message.from, atTick: ticks) }
+                readHealthNote(of: message)
             } catch .proposalDropped {
                 // This member cannot take the forwarded proposal. Its origin will make it again.
             } catch {
@@ -223,6 +244,9 @@ public struct ConsensusMachine: Sendable {
     public mutating func applied(upTo index: LogIndex) {
         node.applied(upTo: index)
     }
+
+    /// The apply stage has taken all confirmations of the leadership.
+    public mutating func applyStageResponded() { health.applyAskedAt = nil }
 
     /// A membership change was applied to the state; the node follows.
     public mutating func applyConfChange(_ change: ConfChangeV2) {
@@ -292,7 +316,8 @@ public struct ConsensusMachine: Sendable {
         if ready.commitMustBeDurableBeforeApply { effects.commitMustBeDurableBeforeApply = true }
         for entry in ready.entriesToAppend { bytesSinceCut += entry.payload.count }
         effects.entriesToAppend.overwriteTail(with: ready.entriesToAppend)
-        for message in ready.messages {
+        for var message in ready.messages {
+            if message.kind == .heartbeat || message.kind == .heartbeatResponse { addHealthNote(to: &message) }
             if message.kind == .snapshot {
                 effects.snapshotsToSend.append(message)
             } else {
@@ -323,13 +348,17 @@ public struct ConsensusMachine: Sendable {
     /// Starts one round for all waiting reads. Later reads wait for the next round, because this round's index may be
     /// older than a write that was acknowledged before they came.
     private mutating func startReadRound() {
-        guard round == nil, known.leader != .none, !(waitingReads.isEmpty && waitingLeaderReads.isEmpty) else { return }
+        guard round == nil, known.leader != .none else { return }
+        guard needsConfirmation || !waitingReads.isEmpty || !waitingLeaderReads.isEmpty else { return }
         nextRound &+= 1
         var context: [UInt8] = []
         context.reserveCapacity(16)
         context.appendLittleEndian(configuration.raft.id.rawValue)
         context.appendLittleEndian(nextRound)
-        round = ReadRound(context: context, followerSafe: waitingReads, leaderOnly: waitingLeaderReads)
+        round = ReadRound(
+            context: context, followerSafe: waitingReads, leaderOnly: waitingLeaderReads,
+            confirmsLeadership: needsConfirmation)
+        needsConfirmation = false
         waitingReads.removeAll(keepingCapacity: true)
         waitingLeaderReads.removeAll(keepingCapacity: true)
         node.readIndex(context: context)
@@ -341,6 +370,10 @@ public struct ConsensusMachine: Sendable {
         var tokens = finished.followerSafe
         if known.isLeader {
             tokens.append(contentsOf: finished.leaderOnly)
+            if finished.confirmsLeadership {
+                effects.confirmedLeadership = state.index
+                health.applyAskedAt = health.applyAskedAt ?? ticks
+            }
         } else {
             for token in finished.leaderOnly { effects.redirectedReads.append((token, known.leader)) }
         }
@@ -362,7 +395,9 @@ public struct ConsensusMachine: Sendable {
         waitingChanges.removeAll()
         contacts = ContactBook()
         contacts.track(followers, fromTick: ticks)
+        restartHealthChecks()
         if !status.isLeader {
+            needsConfirmation = false
             for token in waitingLeaderReads { effects.redirectedReads.append((token, status.leader)) }
             waitingLeaderReads.removeAll()
         }

@@ -13,7 +13,9 @@
 /// - ``ApplyMachine`` decides what a committed entry means: it owns the store, the watches, the leases
 ///   and the list of members.
 ///
-/// Neither reads a clock, opens a socket, starts a task or draws a random number: time, identities and
+/// The folder `Health` finds members that are alive but of no use, and ``LeaseTimer`` decides which time counts for leases.
+///
+/// Neither machine reads a clock, opens a socket, starts a task or draws a random number: time, identities and
 /// randomness are handed in.
 ///
 /// Safety also rests on the order in which effects are performed. The folder `Order` holds that order, and both

@@ -1,9 +1,12 @@
 /// The apply thread.
 extension MemberLife {
     func applyTurn() throws {
+        guard cluster.now >= applyStuckUntil else {
+            if !isApplyAwake { isApplyAwake = wake(.apply) }
+            return
+        }
         var events: [ApplyEvent] = []
         swap(&events, &applyMail)
-        _ = apply.lookedAtClock(now: clock)
         var committed: [Entry] = []
         for event in events {
             if case .committed(let entries) = event {
@@ -16,6 +19,7 @@ extension MemberLife {
         try applyAll(&committed)
         for read in readGate.release(applied: apply.applied) { try answer(read) }
         try catchUpWatches()
+        apply.advanceLeaseClock(to: clock)
         if apply.store.isCompacting { apply.compactStep(budget: 50) }
         if applyMail.isEmpty, apply.watchesNeedCatchUp || apply.store.isCompacting { post(.leaseTurn) }
     }
@@ -38,13 +42,16 @@ extension MemberLife {
             isLeader = leadership.isLeader
             heldRenewals.removeAll()
             apply.leadershipChanged(
-                isLeader: isLeader, now: clock, leaseExtension: cluster.swarm.electionTimeout * 1_000)
+                isLeader: isLeader, now: clock, electionTimeout: cluster.swarm.electionTimeout * 1_000)
+        case .leadershipConfirmed(let index):
+            apply.leadershipConfirmed(at: index)
+            post(.responsive)
         case .sendSnapshot(let message):
             try sendSnapshot(message)
         case .install(let metadata, let state):
             try install(metadata, state)
         case .leaseTurn:
-            if isLeader { tendLeases() }
+            proposeLeaseCommands()
             raiseAlarmIfDue()
             agreeOnVersion()
             try tendLogins()
@@ -152,6 +159,7 @@ extension MemberLife {
             return
         }
         try checkVerdict(on: read.question)
+        apply.advanceLeaseClock(to: clock)
         let reply = ClientReply(content: .read(try answer(to: read.question)), revision: apply.store.revision)
         if case .read(.renewed(.success)) = reply.content, case .renewLease(let lease) = read.question,
             let clearing = apply.checkpointToClear(of: lease)
@@ -189,15 +197,11 @@ extension MemberLife {
 
     // MARK: Leases
 
-    private func tendLeases() {
-        if let checkpoint = apply.leaseCheckpoint(now: clock, limit: 100) {
-            cluster.census.count(.leaseCheckpoints)
-            _ = propose(checkpoint)
-        }
-        for lease in apply.expiredLeases(now: clock, limit: 100) {
-            cluster.census.count(.leaseExpiries)
-            _ = propose(.leaseRevoke(LeaseRevokeCommand(id: lease)))
-        }
+    private func proposeLeaseCommands() {
+        let due = apply.dueLeaseCommands(now: clock)
+        if due.checkpoint != nil { cluster.census.count(.leaseCheckpoints) }
+        cluster.census[.leaseExpiries] += due.revocations.count
+        for command in [due.checkpoint].compactMap(\.self) + due.revocations { _ = propose(command) }
     }
 
     /// Proposes a command that this member has decided on as the leader.
@@ -254,7 +258,7 @@ extension MemberLife {
         hasInstalled = true
         cluster.census.count(.snapshotsInstalled)
         cluster.trace.add(metadata.index.rawValue, metadata.term.rawValue, id.rawValue)
-        apply.leadershipChanged(isLeader: isLeader, now: clock, leaseExtension: cluster.swarm.electionTimeout * 1_000)
+        apply.leadershipChanged(isLeader: isLeader, now: clock, electionTimeout: cluster.swarm.electionTimeout * 1_000)
         try resumeLog()
     }
 }

@@ -4,7 +4,9 @@ extension MemberLife: EffectPerformer {
         // Ticks missed during a stall are not made up, as in production.
         guard cluster.now >= stalledUntil else { return }
         witness.ticks += 1
-        consensus.tick()
+        let intervals = (clock - (lastTick ?? clock)) / (cluster.swarm.tick * 1_000)
+        lastTick = clock
+        consensus.tick(missed: max(0, Int(intervals) - 1))
         performEffects()
         perhapsRestLog()
     }
@@ -96,6 +98,7 @@ extension MemberLife: EffectPerformer {
                 cluster.oracle.checkCommit(of: id, leadership.term, to: commit)
             }
         }
+        if effects.resignation != nil { cluster.census.count(.resignations) }
         cluster.census[.proposalsMadeAgain] += effects.proposedAgain
     }
 
@@ -115,6 +118,8 @@ extension MemberLife: EffectPerformer {
     func enqueueReads(_ reads: ConfirmedReads) {
         post(.reads(after: reads.index, reads.tokens.compactMap { waitingReads.removeValue(forKey: $0.rawValue) }))
     }
+
+    func enqueueConfirmedLeadership(at index: LogIndex) { post(.leadershipConfirmed(at: index)) }
 
     func refuse(_ proposals: [(requestID: RequestID, reason: RefusalReason)]) {
         for (request, reason) in proposals {

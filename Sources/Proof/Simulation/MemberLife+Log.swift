@@ -59,6 +59,7 @@ extension MemberLife {
             time += cluster.slowSyncs.random.below(swarm.slowSyncTime)
             cluster.census.count(.slowSyncs)
         }
+        if cluster.now < cluster.disks[place].crawl.until { time += cluster.disks[place].crawl.delay }
         let stalledFor = cluster.disks[place].stalledUntil - cluster.now
         if stalledFor > 0 {
             time += stalledFor

@@ -20,6 +20,7 @@ enum ApplyEvent {
     /// For watches that are far behind.
     case historyRead(WatchCatchUpPart)
     case leadership(LeaderView)
+    case leadershipConfirmed(at: LogIndex)
     case sendSnapshot(Message)
     case install(SnapshotMetadata, StateImage?)
     case leaseTurn
@@ -64,6 +65,8 @@ final class MemberLife {
     var consensusMail: [ConsensusEvent] = []
     var isConsensusAwake = false
     var stalledUntil: Int64 = 0
+    /// The clock at the last tick.
+    var lastTick: Int64?
     /// Begins where no earlier run has been: an answer to that must not pass for one to this.
     var nextToken: UInt64
     var waitingReads: [UInt64: WaitingRead] = [:]
@@ -91,6 +94,7 @@ final class MemberLife {
     var apply: ApplyMachine<SimulatedHistory>
     var applyMail: [ApplyEvent] = []
     var isApplyAwake = false
+    var applyStuckUntil: Int64 = 0
     var readGate = ReadGate<WaitingRead>()
     var watchers: [WatchID: WatchOwner] = [:]
     var progress = ProgressRequests<WatchID>()
@@ -199,6 +203,7 @@ final class MemberLife {
         let delay = cluster.swarm.wakeDelay
         var time = cluster.now + (delay > 0 ? cluster.random.below(delay) : 0)
         if thread == .consensus { time = max(time, stalledUntil) }
+        if thread == .apply { time = max(time, applyStuckUntil) }
         cluster.agenda.schedule(.turn(place: place, life: number, thread), at: time)
         return true
     }

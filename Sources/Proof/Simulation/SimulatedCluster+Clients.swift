@@ -33,19 +33,27 @@ extension SimulatedCluster {
             census.count(.clientTimeouts)
             lives[clients[number].member]?.post(.withdrawn(address.requestID))
             clients[number].member = pickPlace()
-            if pending.attemptsLeft > 0 {
+            if pending.attemptsLeft > 0, trial == nil {
                 census.count(.clientRetries)
                 return ask(number, pending.request, flaw: pending.flaw, attemptsLeft: pending.attemptsLeft - 1)
             }
             clients[number].pending = nil
         }
         guard clientsBeginAnew else { return }
+        if let trial, trial.isIdle, number != SicknessTrial.keeper {
+            return agenda.schedule(.clientTimer(address), at: now + SicknessTrial.attemptTime)
+        }
+        if let request = trialRequest(of: number) {
+            return ask(number, request, flaw: nil, attemptsLeft: 0, patience: trial?.patience)
+        }
         let situation = Workload.Situation(revision: acknowledged, compactable: compactable)
         let planned = workload.next(for: &clients[number].memory, situation, &census)
         ask(number, planned.request, flaw: planned.flaw, attemptsLeft: 3)
     }
 
-    private func ask(_ number: Int, _ request: ClientRequest, flaw: StoreError?, attemptsLeft: Int) {
+    private func ask(
+        _ number: Int, _ request: ClientRequest, flaw: StoreError?, attemptsLeft: Int, patience: Int64? = nil
+    ) {
         clients[number].attempt += 1
         let place = clients[number].member
         clients[number].pending = .init(
@@ -53,7 +61,7 @@ extension SimulatedCluster {
             shown: shown[place], compacted: history.circumstances.compacted)
         let address = ClientAddress(client: number, attempt: clients[number].attempt)
         agenda.schedule(.request(address, place: place), at: now + 50 + random.below(200))
-        agenda.schedule(.clientTimer(address), at: now + swarm.patience + random.below(swarm.patience))
+        agenda.schedule(.clientTimer(address), at: now + (patience ?? swarm.patience + random.below(swarm.patience)))
     }
 
     /// Nobody forgets what the first client has not seen: it writes the history by which all are judged.
@@ -106,6 +114,7 @@ extension SimulatedCluster {
         clients[number].pending = nil
         trace.add(UInt64(reply.revision), UInt64(number), UInt64(now))
         try check(reply, to: pending, of: number)
+        try recordInTrial(reply, to: pending.request, of: number)
         if isCalm { clients[number].servedInCalm += 1 }
         // All clients together come to the rate that is wanted: who was held up for a while makes up for it.
         let interval = 1_000_000 * Int64(clients.count) / Int64(swarm.operationsPerSecond)

@@ -20,7 +20,11 @@ extension SimulatedCluster {
             crashAll(&random)
         case .crashInSync, .crashInVote, .crashInSnapshot, .crashAtElection:
             prepareAmbush(strike.kind, random)
-        case .stall, .pause, .clockJump, .clockStop:
+        case .stalledSync, .crawlingDisk, .stuckApply, .starvation, .oneWayPartition, .lossyLinks:
+            makeSick(place, by: strike.kind, until: now + 1 + random.below(8 * swarm.electionTimeout), &random)
+        case .pause:
+            makeSick(place, by: .pause, until: now + 1 + random.below(2 * swarm.electionTimeout), &random)
+        case .stall, .clockJump, .clockStop:
             disturbTime(at: place, strike.kind, &random)
         case .transfer:
             guard let leader, ids[place] != leader.id else { return }
@@ -28,9 +32,9 @@ extension SimulatedCluster {
             leader.post(.transferLeadership(ids[place]))
         case .membership:
             planMembershipChange(&random)
-        case .partition, .oneWayPartition, .isolatedLeader, .flappingLinks:
+        case .partition, .isolatedLeader, .flappingLinks:
             disturbNetwork(at: place, strike.kind, &random)
-        case .stalledSync, .fullDisk, .readError, .damagedLog, .damagedState, .damagedMajority:
+        case .fullDisk, .readError, .damagedLog, .damagedState, .damagedMajority:
             disturbDisk(at: place, strike.kind, &random)
         case .loss, .duplication, .lateMessages, .lostSnapshots, .slowSyncs, .clockDrift, .smallQuota:
             break
@@ -96,9 +100,6 @@ extension SimulatedCluster {
         case .stall:
             census.count(.stalls)
             life.stalledUntil = now + time
-        case .pause:
-            census.count(.pauses)
-            life.pausedUntil = now + time
         case .clockJump:
             census.count(.clockJumps)
             clocks[place].leap(by: time)
@@ -120,14 +121,11 @@ extension SimulatedCluster {
         case .partition:
             census.count(.fullPartitions)
             let side = ids.indices.map { _ in random.chance(perMille: 500) }
-            cut(links { side[$0] != side[$1] }, until: end)
-        case .oneWayPartition:
-            census.count(.oneWayPartitions)
-            cut(links { from, _ in from == place }, until: end)
+            network.cut(links { side[$0] != side[$1] }, until: end)
         case .isolatedLeader:
             census.count(.isolations)
             let leader = leader?.place ?? place
-            cut(links { $0 == leader || $1 == leader }, until: end)
+            network.cut(links { $0 == leader || $1 == leader }, until: end)
         default:
             census.count(.flappingLinks)
             let flapping = links { $0 == place || $1 == place }
@@ -147,18 +145,11 @@ extension SimulatedCluster {
         }
     }
 
-    private func cut(_ links: [Link], until end: Int64) {
-        network.cut(links)
-        agenda.schedule(.mend(links), at: end)
-    }
-
     // MARK: Disks
 
     private func disturbDisk(at place: Int, _ kind: FaultKind, _ random: inout SimulationRandom) {
         let end = now + 1 + random.below(4 * swarm.electionTimeout)
         switch kind {
-        case .stalledSync:
-            disks[place].stalledUntil = end
         case .fullDisk:
             disks[place].fullUntil = end
         case .readError:

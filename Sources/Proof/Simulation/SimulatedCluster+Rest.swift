@@ -8,6 +8,7 @@ extension SimulatedCluster {
         for place in ids.indices {
             disks[place].fullUntil = 0
             disks[place].stalledUntil = 0
+            disks[place].crawl = (0, 0)
             disks[place].surface.failsNextRead = false
         }
         if isRuined { return standStill() }
@@ -21,6 +22,7 @@ extension SimulatedCluster {
             start(place)
         }
         serveAll()
+        survivesSickness()
         loseLeaderWithRequests()
         agree()
     }

@@ -18,6 +18,7 @@ enum SimulatedEvent {
     case mend([Link])
     case crash(place: Int, life: Int, Ambush)
     case crashAll
+    case pause(place: Int, life: Int, until: Int64)
     case start(place: Int)
     case operatorTurn
 }
@@ -72,6 +73,8 @@ final class SimulatedCluster {
     var isRuined = false
     /// No more than a majority is healed, and nobody tends to the rest.
     var isBareQuorum = false
+    /// Set while the healed cluster is judged under a sick member.
+    var trial: SicknessTrial?
     private var second: Int64 = 0
     private var eventsInSecond = 0
     private(set) var failure: String?
@@ -242,6 +245,8 @@ final class SimulatedCluster {
             if !isCalm, lives[place]?.number == number { spring(ambush, at: place) }
         case .crashAll:
             if !isCalm { crashAll(&random) }
+        case .pause(let place, let number, let end):
+            if let life = lives[place], life.number == number { life.pausedUntil = max(life.pausedUntil, end) }
         case .start(let place):
             start(place)
         case .operatorTurn:
@@ -375,7 +380,7 @@ final class SimulatedCluster {
 
     private func arrive(_ parcel: Parcel) {
         guard let life = lives[parcel.to], life.id == parcel.recipient ?? life.id,
-            !network.isCut(from: parcel.from, to: parcel.to)
+            !network.isCut(from: parcel.from, to: parcel.to, now: now)
         else {
             if case .snapshot(let message, _) = parcel.content {
                 census.count(.snapshotsFailed)

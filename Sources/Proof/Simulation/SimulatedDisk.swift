@@ -28,6 +28,8 @@ struct SimulatedDisk {
     let surface = DiskSurface()
     var fullUntil: Int64 = 0
     var stalledUntil: Int64 = 0
+    /// Each sync takes this much longer, until that time.
+    var crawl: (delay: Int64, until: Int64) = (0, 0)
 
     /// Whether something that is still there is not what was written.
     var isDamaged: Bool { log.isDamaged || surface.isDamaged(state.history) }

@@ -33,6 +33,10 @@ struct SimulatedNetwork {
     private let places: Int
     /// How many partitions cut a link; row `from`, column `to`.
     private var cuts: [Int]
+    /// The time until which a link is cut in any case.
+    private var cutUntil: [Int64]
+    /// For each place, the chance that its links lose a message, and until when.
+    private var lossyLinks: [(perMille: Int, until: Int64)]
     private var lastArrival: [Int64]
     private var loss: Chance
     private var straggling: Chance
@@ -45,6 +49,8 @@ struct SimulatedNetwork {
         self.swarm = swarm
         self.places = places
         cuts = Array(repeating: 0, count: places * places)
+        cutUntil = Array(repeating: 0, count: places * places)
+        lossyLinks = Array(repeating: (0, 0), count: places)
         lastArrival = Array(repeating: 0, count: places * places)
         loss = Chance(perMille: swarm.loss, &random)
         straggling = Chance(perMille: swarm.straggling, &random)
@@ -52,7 +58,15 @@ struct SimulatedNetwork {
         snapshotLoss = Chance(perMille: swarm.snapshotLoss, &random)
     }
 
-    func isCut(from: Int, to: Int) -> Bool { cuts[from * places + to] > 0 }
+    func isCut(from: Int, to: Int, now: Int64) -> Bool {
+        cuts[from * places + to] > 0 || now < cutUntil[from * places + to]
+    }
+
+    mutating func cut(_ links: [Link], until end: Int64) {
+        for link in links { cutUntil[link.from * places + link.to] = max(cutUntil[link.from * places + link.to], end) }
+    }
+
+    mutating func lose(perMille: Int, at place: Int, until end: Int64) { lossyLinks[place] = (perMille, end) }
 
     mutating func cut(_ links: [Link]) { for link in links { cuts[link.from * places + link.to] += 1 } }
     mutating func mend(_ links: [Link]) { for link in links { cuts[link.from * places + link.to] -= 1 } }
@@ -60,6 +74,8 @@ struct SimulatedNetwork {
     /// The faults are over, and all links whole.
     mutating func calm() {
         isCalm = true
+        cutUntil = Array(repeating: 0, count: places * places)
+        lossyLinks = Array(repeating: (0, 0), count: places)
         cuts = Array(repeating: 0, count: places * places)
     }
 
@@ -67,7 +83,9 @@ struct SimulatedNetwork {
     mutating func arrival(
         from: Int, to: Int, now: Int64, _ random: inout SimulationRandom, _ census: inout Census
     ) -> Int64? {
-        if isCut(from: from, to: to) || (!isCalm && loss.strikes()) {
+        let lossy = lossyLinks[now < lossyLinks[from].until ? from : to]
+        let isLostOnBadLink = now < lossy.until && random.chance(perMille: lossy.perMille)
+        if isCut(from: from, to: to, now: now) || isLostOnBadLink || (!isCalm && loss.strikes()) {
             census.count(.messagesLost)
             return nil
         }

@@ -20,7 +20,7 @@
 /// callers, and every verdict of a member is compared with that of `AccessModel`.
 ///
 /// When the faults are over, the cluster must come to rest (`SimulatedCluster+Rest`): with everything healed, or first with no
-/// more than a quorum.
+/// more than a quorum. The healed cluster must then outlast a sick member (`SimulatedCluster+Sickness`).
 ///
 /// A run depends on its options alone: no clock, no address, no order of a `Set` or `Dictionary` enters it. The trace
 /// digest covers every message, write, applied entry and answer; equal options give equal digests.

@@ -18,12 +18,27 @@ final class ProtocolDetector: ChannelInboundHandler, RemovableChannelHandler {
         return bytes.readableBytes >= preface.count ? .http2 : .undecided
     }
 
+    /// Whether a HEADERS frame begins among the frames behind the preface, or these are too many to wait for one.
+    static func hasRequest(_ bytes: ByteBuffer) -> Bool {
+        var position = bytes.readerIndex + preface.count
+        // A frame begins with 3 bytes of length and 1 of type, and its header has 9. (RFC 9113, 4.1.)
+        while let lengthAndType = bytes.getInteger(at: position, as: UInt32.self) {
+            if lengthAndType & 0xff == 1 { return true }
+            position += 9 + Int(lengthAndType >> 8)
+        }
+        return bytes.readableBytes > 4096
+    }
+
+    /// While clients are turned away, a gRPC client waits this long for the settings. Tools still get a status in time.
+    private static let holdingTime = TimeAmount.seconds(1)
+
     private let loop: RPCLoop
     private var peer: Peer
     private var received = ByteBuffer()
     private var context: ChannelHandlerContext?
     private var timeout: Scheduled<Void>?
     private var isDecided = false
+    private var isHolding = false
     var held = HeldBytes()
 
     init(loop: RPCLoop, remoteAddress: SocketAddress?, role: ListenerRole = .all, isOwnProcess: Bool = false) {
@@ -57,6 +72,23 @@ final class ProtocolDetector: ChannelInboundHandler, RemovableChannelHandler {
         guard !isDecided else { return }
         let verdict = Self.judge(received)
         guard verdict != .undecided else { return }
+        // gRPC clients wait for the settings before their first call. Probes and scrapers send their request at once.
+        if verdict == .http2, loop.refusesCall != nil, !peer.isOwnProcess, !Self.hasRequest(received) {
+            return hold(context)
+        }
+        decide(verdict, in: context)
+    }
+
+    private func hold(_ context: ChannelHandlerContext) {
+        guard !isHolding else { return }
+        isHolding = true
+        timeout?.cancel()
+        timeout = context.eventLoop.assumeIsolated().scheduleTask(in: Self.holdingTime) { [self] in
+            if let context = self.context, !isDecided { decide(.http2, in: context) }
+        }
+    }
+
+    private func decide(_ verdict: Verdict, in context: ChannelHandlerContext) {
         isDecided = true
         do {
             try install(verdict, in: context)

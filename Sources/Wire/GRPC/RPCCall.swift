@@ -234,6 +234,16 @@ public struct RPCLoopCalls {
     public func endSilent(withHeader name: String, _ value: String, code: GRPCStatus.Code, message: String) {
         loop?.endSilentCalls(GRPCStatus(code, message)) { $0.first(name) == value }
     }
+
+    /// Makes gRPC clients use their other endpoints, without an error, until ``serveClientsAgain()``.
+    ///
+    /// Connections get GOAWAY, and the matching calls get REFUSED_STREAM, which clients repeat by themselves. A new
+    /// connection waits a second for the server's settings, and clients give it no call meanwhile.
+    package func turnClientsAway(refusing matches: @escaping (_ method: Int, _ isOfOwnProcess: Bool) -> Bool) {
+        loop?.refusesCall = matches
+    }
+
+    package func serveClientsAgain() { loop?.refusesCall = nil }
 }
 
 /// A connection's other end.

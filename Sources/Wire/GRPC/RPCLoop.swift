@@ -55,6 +55,13 @@ final class RPCLoop {
     private var connections: [ObjectIdentifier: any ServedConnection] = [:]
     private(set) var held = HeldBytes()
     private var isShuttingDown = false
+    /// Set while clients are sent to other servers; see ``RPCLoopCalls/turnClientsAway(refusing:)``.
+    var refusesCall: ((_ method: Int, _ isOfOwnProcess: Bool) -> Bool)? {
+        didSet {
+            guard refusesCall != nil else { return }
+            for case let connection as ServerConnection in Array(connections.values) { connection.turnAway() }
+        }
+    }
     private var emptied: EventLoopPromise<Void>?
 
     init(

@@ -98,6 +98,7 @@ public final class RPCServer: Sendable {
     public let counters: [CallCounters]
     private let listeners = NIOLockedValueBox<[(channel: any Channel, kind: ListenerKind)]>([])
     private let connections = ConnectionCount()
+    private let sockets = OpenSockets()
 
     /// - Parameters:
     ///   - methods: what is served; `RPCCall.method` is an index into it.
@@ -197,6 +198,7 @@ public final class RPCServer: Sendable {
         let loops = loops
         let options = options
         let connections = connections
+        let sockets = sockets
         return ServerBootstrap(group: group)
             .serverChannelOption(.backlog, value: 4096)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -211,6 +213,7 @@ public final class RPCServer: Sendable {
                     guard let loop = loops[ObjectIdentifier(channel.eventLoop)] else {
                         preconditionFailure("a connection on a loop that is not of the group")
                     }
+                    try sockets.add(channel)
                     try options.prepareTransport?(channel)
                     try kind.security.prepare(channel)
                     try channel.pipeline.syncOperations.addHandler(
@@ -228,13 +231,17 @@ public final class RPCServer: Sendable {
         guard let loop = loops[ObjectIdentifier(group.next())] else {
             preconditionFailure("a loop that is not of the group")
         }
-        _ = ClientBootstrap(group: loop.eventLoop).channelInitializer { channel in
+        _ = ClientBootstrap(group: loop.eventLoop).channelInitializer { [sockets] channel in
             channel.eventLoop.makeCompletedFuture {
+                try sockets.add(channel)
                 try channel.pipeline.syncOperations.addHandler(
                     ProtocolDetector(loop: loop.value, remoteAddress: nil, isOwnProcess: true))
             }
         }.withConnectedSocket(socket)
     }
+
+    /// Breaks the connections of a loop that hangs and so cannot end them itself. Any thread may call this.
+    package func cutConnections(of loop: any EventLoop) { sockets.shutDown(of: loop) }
 
     /// Stops listening and sends GOAWAY. Open calls go on, and clients take their next ones elsewhere.
     package func stopAccepting() async {

@@ -116,6 +116,12 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         case .call where unsentBytes > loop.options.maxUnsentBytes:
             let status = GRPCStatus(.resourceExhausted, "too many answers of the connection wait for its client")
             refuse(stream, httpStatus: 200, status)
+        case .call(let method, _) where loop.refusesCall?(method, peer.isOwnProcess) == true:
+            // GOAWAY goes first, so that the client does not repeat the call on this connection.
+            turnAway()
+            settle(stream, .unavailable)
+            session?.reset(stream.id, code: HTTP2Session.refusedStream)
+            loop.markDirty(self)
         case .call(let method, let timeout):
             stream.method = method
             loop.counters.noteStart(method, version: head.clientVersion)
@@ -490,6 +496,9 @@ extension ServerConnection: ServedConnection {
         session.submitPing()
         loop.markDirty(self)
     }
+
+    /// The process's own clients keep their connection, because some of their calls are still served.
+    func turnAway() { if !peer.isOwnProcess { beginShutdown() } }
 
     func abort() { context?.close(promise: nil) }
 

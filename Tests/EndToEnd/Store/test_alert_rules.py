@@ -35,6 +35,7 @@ def cases(healthy: bool) -> dict[str, dict[str, str]]:
     return {
         "GulpdNoLeader": {"etcd_server_has_leader": either("1x29 0", "1x25 0x4")},
         "GulpdMemberUnreachable": {'etcd_network_active_peers{Remote="a"}': either("1x28 0 0", "1x25 0x4")},
+        "GulpdMemberSick": {"gulpd_member_sick": either("0x29 1", "0x25 1x4")},
         "GulpdLeaderChangesOften": {"etcd_server_leader_changes_seen_total": either("1x20 4x9", "0+1x30")},
         "GulpdRequestsFail": {
             f'grpc_server_handled_total{{{UNARY},grpc_code="OK"}}': "0+90x30",

@@ -32,7 +32,8 @@ extension CallRouter {
         case "/metrics":
             calls.member.measureSize()
             let text = calls.member.metrics.page(
-                calls.member.status, memberID: calls.member.memberID.hexText, quota: calls.member.quota)
+                calls.member.status, calls.member.overview, memberID: calls.member.memberID.hexText,
+                quota: calls.member.quota)
             exchange.respond(200, MetricsPage.contentType, text)
         default:
             let query = QueryItems(parts.count > 1 ? parts[1] : "")

@@ -109,6 +109,9 @@ final class HealthPages {
         while let check = waiting.probe.next {
             let status = calls.member.status
             switch check {
+            // With a stuck apply stage this read would hold the whole page up. `/livez` must still wait for it.
+            case .serializableRead where calls.isSick && waiting.probe.waiting.contains(.linearizableRead):
+                waiting.probe.finishCheck(GRPCStatus.memberSick.message)
             case .dataCorruption:
                 let isCorrupt = status.alarms.contains { $0.kind == .corrupt }
                 waiting.probe.finishCheck(isCorrupt ? "alarm activated: CORRUPT" : nil)
@@ -116,6 +119,8 @@ final class HealthPages {
                 waiting.probe.finishCheck(status.isLearner ? "not supported for learner" : nil)
             case .linearizableRead where calls.leadership.leader == .none:
                 waiting.probe.finishCheck(GRPCStatus.noLeader.message)
+            case .linearizableRead where calls.isSick:
+                waiting.probe.finishCheck(GRPCStatus.memberSick.message)
             case .serializableRead, .linearizableRead:
                 // A member is healthy if it answers a read.
                 probes[calls.readWithoutCall(.health, check == .serializableRead ? .serializable : .linearizable)] =
@@ -148,11 +153,12 @@ final class HealthPages {
         proceed(waiting)
     }
 
-    /// Fails the checks that wait for a linearizable read, because there is no leader.
-    func failProbesWithoutLeader() {
+    /// Fails the checks that wait for a linearizable read, because there is no leader or this member is sick.
+    func failLinearizableProbes(_ status: GRPCStatus) {
         for (id, var waiting) in probes where waiting.probe.next == .linearizableRead {
             probes[id] = nil
-            waiting.probe.finishCheck(waiting.probe.page == .health ? "RAFT NO LEADER" : GRPCStatus.noLeader.message)
+            let hasOwnWords = waiting.probe.page == .health && status == .noLeader
+            waiting.probe.finishCheck(hasOwnWords ? "RAFT NO LEADER" : status.message)
             proceed(waiting)
         }
     }

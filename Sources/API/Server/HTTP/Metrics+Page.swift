@@ -3,9 +3,10 @@ import Replica
 
 extension Metrics {
     /// Returns the `/metrics` page, with etcd's names and help texts.
-    func page(_ status: MemberStatus, memberID: String, quota: SpaceQuota) -> String {
+    func page(_ status: MemberStatus, _ overview: MemberOverview, memberID: String, quota: SpaceQuota) -> String {
         var page = MetricsPage()
         addServer(to: &page, status, memberID: memberID, quota: quota)
+        addHealth(to: &page, status, overview)
         addStore(to: &page, status)
         addInternals(to: &page)
         addCorruptionChecks(to: &page)
@@ -19,6 +20,19 @@ extension Metrics {
         addition.withLock { $0 }?(&page)
         page.addProcess()
         return page.text
+    }
+
+    private func addHealth(to page: inout MetricsPage, _ status: MemberStatus, _ overview: MemberOverview) {
+        page.add(
+            "gulpd_member_sick", .gauge, "1 while this member is sick and sends its clients to the others.",
+            status.sickness == nil ? 0 : 1)
+        page.add(
+            "gulpd_peer_sick", .gauge, "On the leader: 1 for each voter that it finds sick.",
+            overview.members.compactMap { member in
+                overview.sickVoters[member.id].map {
+                    ([("id", member.id.hexText), ("name", member.name), ("reason", $0.sickness.rawValue)], 1)
+                }
+            })
     }
 
     private func addServer(to page: inout MetricsPage, _ status: MemberStatus, memberID: String, quota: SpaceQuota) {

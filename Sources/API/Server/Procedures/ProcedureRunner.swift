@@ -144,9 +144,13 @@ final class ProcedureRunner {
         if let status { call.finish(status) }
     }
 
-    /// Ends all calls and undoes nothing, because a member that stops cannot propose any more.
+    /// Ends all calls and undoes nothing. A member that stops cannot propose any more. A sick member's proposal could
+    /// come so late that it deletes the key of a lock that the client has taken through another member.
     func endAll(_ status: GRPCStatus) {
-        for call in procedures.keys { call.finish(status) }
+        for call in procedures.keys {
+            stopWatch(of: call)
+            call.finish(status)
+        }
         procedures.removeAll()
     }
 

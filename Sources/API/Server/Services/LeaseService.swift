@@ -13,7 +13,10 @@ private final class KeepAliveStream {
     let wantsBackground: Bool
     /// The leases that wait behind the renewal in progress.
     var queue = CircularBuffer<Int64>()
-    var isAsking = false
+    /// When the renewal in progress was begun; nil if there is none.
+    var askedAt: Int64?
+    /// The shortest TTL among the stream's answers, in seconds.
+    var shortestTTL: Int64?
     /// The client will send no more; the stream ends after the last answer.
     var requestsEnded = false
     /// Set at the first answer if the client has sent ``RenewalNote/header``. Its later renewals are gathered.
@@ -171,12 +174,12 @@ final class LeaseService: APIService {
     }
 
     private func askNext(of stream: KeepAliveStream, _ call: RPCCall) {
-        guard !stream.isAsking else { return }
+        guard stream.askedAt == nil else { return }
         guard let lease = stream.queue.popFirst() else {
             if stream.requestsEnded { end(call, .ok) }
             return
         }
-        stream.isAsking = true
+        stream.askedAt = monotonicNanoseconds()
         if stream.isInBackground, stream.queue.isEmpty { return gather(lease, for: call) }
         calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
     }
@@ -208,7 +211,8 @@ final class LeaseService: APIService {
             let crowd = calls.member.metrics.watchStreams.load(ordering: .relaxed)
             RenewalNote.write(membersDigest: digest, crowd: crowd, into: &response)
         }
-        stream.isAsking = false
+        stream.askedAt = nil
+        if let ttl { stream.shortestTTL = min(ttl, stream.shortestTTL ?? ttl) }
         askNext(of: stream, call)
     }
 
@@ -230,8 +234,22 @@ final class LeaseService: APIService {
 
     func endAll(_ status: GRPCStatus) { for call in keepAliveStreams.values.map(\.call) { end(call, status) } }
 
+    func turnStreamsAway() { endAll(.memberSick) }
+
     func sweep(now: Int64, isLeaderless: Bool) {
-        guard isLeaderless else { return }
-        for call in keepAliveStreams.values.map(\.call) where call.requiresLeader { end(call, .noLeader) }
+        for stream in keepAliveStreams.values {
+            if isLeaderless, stream.call.requiresLeader {
+                end(stream.call, .noLeader)
+            } else if let askedAt = stream.askedAt, now - askedAt > patience(of: stream, isLeaderless: isLeaderless) {
+                end(stream.call, .timedOut)
+            }
+        }
+    }
+
+    /// The nanoseconds after which a renewal fails early, so that its client has the time to try another member.
+    /// Clients renew after a third of the TTL. The wait always outlasts an ordinary election.
+    private func patience(of stream: KeepAliveStream, isLeaderless: Bool) -> Int64 {
+        if isLeaderless { return calls.electionNanoseconds }
+        return stream.shortestTTL.map { max(2 * calls.electionNanoseconds, $0 * (1_000_000_000 / 3)) } ?? .max
     }
 }

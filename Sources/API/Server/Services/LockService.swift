@@ -97,6 +97,7 @@ final class LockService: APIService {
     func end(_ call: RPCCall, _ status: GRPCStatus?) { runner.end(call, status) }
     func refuse(_ call: RPCCall, _ status: GRPCStatus) { runner.end(call, GRPCStatus(.unknown, status.message)) }
     func endAll(_ status: GRPCStatus) { runner.endAll(status) }
+    func turnStreamsAway() { runner.endAll(.memberSick) }
     func sweep(now: Int64, isLeaderless: Bool) { runner.sweep(now: now, isLeaderless: isLeaderless) }
 }
 

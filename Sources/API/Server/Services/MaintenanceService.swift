@@ -57,6 +57,7 @@ final class MaintenanceService: APIService {
         response.raftAppliedIndex = status.applied.rawValue
         response.isLearner = status.isLearner
         if status.leadership.leader == .none { response.errors = [GRPCStatus.noLeader.message] }
+        if status.sickness != nil { response.errors.append(GRPCStatus.memberSick.message) }
         // Use the text form of an `AlarmMember`, because operators' tools look for it.
         response.errors += status.alarms.map { alarm in
             (alarm.member == 0 ? "" : "memberID:\(alarm.member) ") + "alarm:\(alarm.kind.etcdName) "

@@ -182,6 +182,8 @@ final class WatchService: APIService {
 
     func endAll(_ status: GRPCStatus) { for call in watchStreams.keys { end(call, status) } }
 
+    func turnStreamsAway() { endAll(.memberSick) }
+
     func sweep(now: Int64, isLeaderless: Bool) {
         guard isLeaderless else { return }
         for call in watchStreams.keys where call.requiresLeader { end(call, .noLeader) }

@@ -50,7 +50,9 @@ extension ConsensusMachine {
         let status = node.status
         let hearing = request.hearing ?? (tick: ticks, commit: status.commit)
         waitingChanges[0].hearing = hearing
-        let active = [status.id] + contacts.members(heardAfter: hearing.tick)
+        // A member whose disk hangs answers heartbeats, but cannot be part of a quorum.
+        let lagging = sickVoters.filter { health.voters?[$0.id]?.symptom == .lagging }.map(\.id)
+        let active = [status.id] + contacts.members(heardAfter: hearing.tick).filter { !lagging.contains($0) }
         let inSync = status.progress.filter { $0.match >= hearing.commit }.map(\.id)
         let refusal = configuration.membershipRules.refusal(
             of: request.changes, to: status.configuration, active: active, inSync: inSync)

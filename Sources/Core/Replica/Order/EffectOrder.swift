@@ -17,6 +17,8 @@ public protocol EffectPerformer {
     func enqueueAppend(_ append: LogAppend<Snapshot>)
     /// Gives confirmed reads to the apply stage.
     func enqueueReads(_ reads: ConfirmedReads)
+    /// Gives the apply stage ``ConsensusEffects/confirmedLeadership``.
+    func enqueueConfirmedLeadership(at index: LogIndex)
     /// Passes a read on to the leader, or keeps it until there is a leader.
     func redirect(_ token: ReadToken, to leader: MemberID)
     /// Tells clients that their proposals will never enter the log.
@@ -66,6 +68,7 @@ public struct EffectOrder: Sendable {
         }
 
         for reads in effects.confirmedReads { performer.enqueueReads(reads) }
+        if let index = effects.confirmedLeadership { performer.enqueueConfirmedLeadership(at: index) }
         for (token, leader) in effects.redirectedReads { performer.redirect(token, to: leader) }
         if !effects.refusedProposals.isEmpty { performer.refuse(effects.refusedProposals) }
     }
@@ -84,6 +87,7 @@ public struct EffectOrder: Sendable {
         case .clusterVersion(let version): machine.clusterSpeaks(version)
         case .outdated(let proposals): machine.proposalsOutdated(proposals)
         case .applied(let index): machine.applied(upTo: index)
+        case .responsive: machine.applyStageResponded()
         case .stateReplaced(let record): machine.stateReplaced(ownSession: record)
         case .flushed(let index, let configuration): machine.stateFlushed(upTo: index, configuration: configuration)
         }

@@ -21,4 +21,11 @@ public struct ReadGate<Read> {
         waiting.removeAll { $0.index <= applied }
         return released
     }
+
+    /// Removes and returns the matching reads, although they cannot be answered yet.
+    public mutating func withdraw(where matches: (Read) -> Bool) -> [Read] {
+        let withdrawn = waiting.flatMap { $0.reads.filter(matches) }
+        for position in waiting.indices { waiting[position].reads.removeAll(where: matches) }
+        return withdrawn
+    }
 }

@@ -14,6 +14,8 @@ public enum StageReceipt: Sendable {
     case outdated([OutdatedProposal])
     /// The state holds all entries up to this index.
     case applied(LogIndex)
+    /// The apply stage has taken a confirmation of the leadership, so it is not stuck.
+    case responsive
     /// A snapshot replaced the state. It holds this record of the member's own proposals.
     case stateReplaced(ownSession: SessionRecord?)
     /// The state up to this index survives a crash.

@@ -2,15 +2,17 @@ import Replica
 
 /// Times the leases while this member leads.
 extension ApplyDriver {
-    /// Reads the monotonic clock for all work on leases. If the stage stood still, it first extends the leases by the
-    /// lost time.
+    /// A shorter stop of the leases' clock is not logged.
+    private static let notableStopNanoseconds: Int64 = 500_000_000
+
+    /// Reads the monotonic clock for all work on leases, and brings their clock up to date.
     func now() -> Int64 {
         let now = monotonicNanoseconds()
-        let lost = machine.lookedAtClock(now: now)
-        if lost > 0 {
+        let stop = machine.advanceLeaseClock(to: now)
+        if stop >= Self.notableStopNanoseconds, machine.store.leases.count > 0 {
             logger.warning(
                 "no lease could be renewed for a while; all run longer by as much",
-                metadata: ["milliseconds": "\(lost / 1_000_000)", "leases": "\(machine.store.leases.count)"])
+                metadata: ["milliseconds": "\(stop / 1_000_000)", "leases": "\(machine.store.leases.count)"])
         }
         return now
     }
@@ -19,24 +21,27 @@ extension ApplyDriver {
         term = leadership.term
         guard leadership.isLeader != isLeader else { return }
         isLeader = leadership.isLeader
-        machine.leadershipChanged(
-            isLeader: isLeader, now: now(), leaseExtension: electionTimeoutNanoseconds)
+        machine.leadershipChanged(isLeader: isLeader, now: now(), electionTimeout: electionTimeoutNanoseconds)
         if isLeader { return }
         // The proposals that these renewals wait for may be lost, so the next leader must answer them.
         for renewal in heldRenewals.values { handBack(renewal.item, from: renewal.origin) }
         heldRenewals.removeAll()
+        // These would wait for this member's disk, which may be the reason why it has lost the lead.
+        for batch in readGate.withdraw(where: { $0.items.allSatisfy(\.operation.needsLeader) }) {
+            for item in batch.items { handBack(item, from: batch.origin) }
+        }
     }
 
     /// Proposes the revocation of expired leases and the checkpoints that are due.
     /// - Returns: whether there is more to do at once.
-    func tendLeases(now: Int64) -> Bool {
-        if let checkpoint = machine.leaseCheckpoint(now: now, limit: 1_000) { proposeAsLeader([.store(checkpoint)]) }
-        let expired = machine.expiredLeases(now: now, limit: ApplyDriver.revokesPerTurn)
-        if !expired.isEmpty {
-            metrics.leasesExpired.add(UInt64(expired.count), ordering: .relaxed)
-            proposeAsLeader(expired.map { .store(.leaseRevoke(LeaseRevokeCommand(id: $0))) })
+    func proposeLeaseCommands(now: Int64) -> Bool {
+        let due = machine.dueLeaseCommands(now: now)
+        if let checkpoint = due.checkpoint { proposeAsLeader([.store(checkpoint)]) }
+        if !due.revocations.isEmpty {
+            metrics.leasesExpired.add(UInt64(due.revocations.count), ordering: .relaxed)
+            proposeAsLeader(due.revocations.map { .store($0) })
         }
-        return expired.count == ApplyDriver.revokesPerTurn
+        return due.hasMore
     }
 
     /// Proposes commands that may enter the log only while this member leads the current term.

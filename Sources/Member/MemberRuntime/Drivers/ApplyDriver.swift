@@ -27,6 +27,7 @@ enum ApplyEvent: Sendable {
     /// An event loop has worked off its backlog of watch events.
     case trafficEased
     case leadership(LeaderView)
+    case leadershipConfirmed(at: LogIndex)
     /// A peer says that this member was removed.
     case removed
     case sendSnapshot(Message)
@@ -112,9 +113,8 @@ final class ApplyDriver: TurnWorker {
 
     /// The interval between checks for expired leases, as in etcd.
     private static let leaseInterval: Int64 = 500_000_000
-    /// The interval while many leases expire. It allows ten thousand revocations a second, in short steps.
+    /// The interval while many leases expire.
     private static let busyLeaseInterval: Int64 = 50_000_000
-    static let revokesPerTurn = 500
     /// The interval at which a lease's remaining time is saved for the next leader. This is etcd's default.
     private static let leaseCheckpointInterval: Int64 = 300_000_000_000
     /// The interval of progress notices to quiet watches, in nanoseconds. Set it before the thread starts.
@@ -210,7 +210,6 @@ final class ApplyDriver: TurnWorker {
     }
 
     private func work(_ events: [ApplyEvent]) throws -> Int64? {
-        _ = self.now()
         var committed: [Entry] = []
         for event in events {
             if case .committed(let entries) = event {
@@ -238,7 +237,7 @@ final class ApplyDriver: TurnWorker {
         }
         if now >= compactions.nextTurn { compactAutomatically(now: now) }
         if now >= nextLeaseTurn {
-            let hasMore = isLeader && tendLeases(now: now)
+            let hasMore = proposeLeaseCommands(now: now)
             nextLeaseTurn = now + (hasMore ? ApplyDriver.busyLeaseInterval : ApplyDriver.leaseInterval)
             measureSize()
             let revision = machine.store.hasRepairKeys ? machine.store.revision : nil
@@ -301,6 +300,9 @@ final class ApplyDriver: TurnWorker {
         case .leadership(let leadership):
             stateSender.cancelAll()
             leaderChanged(leadership)
+        case .leadershipConfirmed(let index):
+            machine.leadershipConfirmed(at: index)
+            consensus.report(.responsive)
         case .removed:
             // That peer knows of the removal, so only answers that are under way need time.
             leave(afterElectionTimeouts: 1)
@@ -522,7 +524,6 @@ final class ApplyDriver: TurnWorker {
         consensus.report(.stateReplaced(ownSession: machine.session(of: id)))
         publishContents()
         publishProgress()
-        machine.leadershipChanged(
-            isLeader: isLeader, now: now(), leaseExtension: electionTimeoutNanoseconds)
+        machine.leadershipChanged(isLeader: isLeader, now: now(), electionTimeout: electionTimeoutNanoseconds)
     }
 }

@@ -1,6 +1,7 @@
 import GRPC
 import Logging
 import MemberIdentity
+import NIOCore
 import Replica
 import Storage
 import Transport
@@ -57,6 +58,9 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
 
     private var machine: ConsensusMachine
     private var order = EffectOrder()
+    private var health: HealthReporter
+    private var watchdog: LoopWatchdog
+    private let peerLoop: any EventLoop
     private var ticks = 0
     /// The tick at which a follower last forwarded a request whose answer needs the new commit index.
     private var lastWaitingTick = 0
@@ -83,7 +87,8 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
 
     init(
         machine: ConsensusMachine, id: MemberID, tickMilliseconds: Int, requestTimeoutMilliseconds: Int,
-        pipeline: Pipeline, transport: PeerTransport, outlet: any LoopOutlet, board: StatusBoard, metrics: Metrics,
+        pipeline: Pipeline, transport: PeerTransport, peerLoop: any EventLoop, loops: [any EventLoop],
+        outlet: any LoopOutlet, board: StatusBoard, metrics: Metrics,
         logger: Logger, fail: @escaping @Sendable (any Error) -> Void
     ) {
         patienceTicks = requestTimeoutMilliseconds / tickMilliseconds + 10
@@ -94,6 +99,9 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
         logging = pipeline.log
         applying = pipeline.apply
         self.transport = transport
+        self.peerLoop = peerLoop
+        health = HealthReporter(outlet: outlet, board: board, logger: logger)
+        watchdog = LoopWatchdog(pipeline, loops: loops)
         self.outlet = outlet
         self.board = board
         self.metrics = metrics
@@ -121,7 +129,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
         }
         let now = monotonicNanoseconds()
         if now >= nextTick {
-            machine.tick()
+            tickMachine(missed: Int((now - nextTick) / tickNanoseconds))
             countLateHeartbeats(now: now)
             ticks += 1
             publishOverview()
@@ -129,7 +137,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
             if ticks.isMultiple(of: ConsensusDriver.askAgainTicks) { forgetOldReads() }
             // After a pause of the process the missed ticks are not made up: they would only
             // start elections that nobody needs.
-            nextTick = max(nextTick + tickNanoseconds, now)
+            nextTick = (now - nextTick >= tickNanoseconds ? now : nextTick) + tickNanoseconds
         }
         performEffects()
         if !retriedReads.isEmpty {
@@ -138,6 +146,17 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
             performEffects()
         }
         return nextTick
+    }
+
+    private func tickMachine(missed: Int) {
+        let stall = watchdog.tick()
+        let isLongStall = stall.map { $0.ticks >= machine.ticksUntilSick } ?? false
+        // While the peers' loop hangs, their silence means nothing. A slow disk everywhere must not start an election.
+        if stall?.loop !== peerLoop || isLongStall { machine.tick(missed: missed) }
+        // With fewer than three voters no majority can do without this member, so its clients may as well wait.
+        let isDispensable = isLongStall && machine.status.configuration.voters.count > 2
+        health.report(own: machine.sickness, stall: isDispensable ? stall : nil)
+        health.report(followers: machine.sickVoters, isLeader: machine.leadership.isLeader)
     }
 
     /// A leader sends a heartbeat to each follower at every tick. As in etcd, one is late after more than two
@@ -187,7 +206,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
         case .status(let answer):
             answer(machine.status)
         case .handOver(let answer):
-            let heir = successor()
+            let heir = machine.successor
             if let heir { machine.transferLeadership(to: heir) }
             answer(heir != nil)
         case .moveLeader(let member, let call):
@@ -214,11 +233,14 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
 
     private func publishOverview() {
         let leadership = machine.leadership
-        let silence = machine.silentTicks.mapValues { Duration.nanoseconds(Int64($0) * tickNanoseconds) }
+        let tick = Duration.nanoseconds(tickNanoseconds)
+        let silence = machine.silentTicks.mapValues { tick * $0 }
+        let sick = machine.sickVoters.map { ($0.id, (sickness: $0.sickness, duration: tick * $0.ticks)) }
         board.overview.withLock {
             $0.isLeader = leadership.isLeader
             $0.term = leadership.term.rawValue
             $0.silence = silence
+            $0.sickVoters = Dictionary(uniqueKeysWithValues: sick)
         }
     }
 
@@ -234,6 +256,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
         if let index = effects.snapshotToInstall?.index ?? effects.committed.last?.index {
             board.update { $0.committed = index }
         }
+        if let (reason, successor) = effects.resignation { health.reportResignation(reason, successor: successor) }
         if effects.proposedAgain > 0 {
             logger.info(
                 "proposed again what a leader may have lost", metadata: ["proposals": "\(effects.proposedAgain)"])
@@ -264,15 +287,7 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
         applying.enqueue(.reads(after: reads.index, batches))
     }
 
-    /// Returns the reachable voter with the longest log; nil if there is none or this member does not lead.
-    private func successor() -> MemberID? {
-        let status = machine.status
-        let inReach = status.progress.filter {
-            $0.id != id && $0.isRecentlyActive && $0.replication == .replicate
-                && status.configuration.voters.contains($0.id)
-        }
-        return inReach.max { $0.match < $1.match }?.id
-    }
+    func enqueueConfirmedLeadership(at index: LogIndex) { applying.enqueue(.leadershipConfirmed(at: index)) }
 
     private func leaderChanged(_ leadership: LeaderView) {
         let before = board.update { status -> LeaderView in

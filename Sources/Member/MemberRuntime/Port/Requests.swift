@@ -1,4 +1,5 @@
 import GRPC
+import NIOCore
 import Replica
 import Transport
 
@@ -128,12 +129,16 @@ package struct LoopBatch: Sendable {
     var load: Backlog.Load?
     /// The new view of the leader, if the leader, the term or this member's role changed.
     package var leadership: LeaderView?
-    var isEmpty: Bool { answers.isEmpty && watches.isEmpty && leadership == nil }
+    /// True if ``MemberStatus/sickness`` has changed.
+    package var healthChanged = false
+    var isEmpty: Bool { answers.isEmpty && watches.isEmpty && leadership == nil && !healthChanged }
 }
 
 /// Carries batches from the stages to the event loops. The API implements it.
 package protocol LoopOutlet: Sendable {
     func deliver(_ batch: LoopBatch, toLoop loop: Int)
+    /// Breaks the connections of a loop that hangs, from another thread, so that their clients turn elsewhere.
+    func cutConnections(of loop: any EventLoop)
     var loopCount: Int { get }
 }
 

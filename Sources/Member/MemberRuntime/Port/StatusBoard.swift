@@ -14,6 +14,8 @@ package struct MemberStatus: Sendable {
     package var databaseBytesInUse: Int64 = 0
     package var alarms: [Alarm] = []
     package var isLearner = false
+    /// Set while this member sends its clients to the others.
+    package var sickness: Sickness?
     /// The etcd version that every member serves.
     package var etcdClusterVersion = VersionText.cluster
 

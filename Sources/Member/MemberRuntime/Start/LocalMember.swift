@@ -26,7 +26,7 @@ package final class LocalMember: Sendable {
     /// - Parameter outlet: gets the answers to all requests that come through `port`.
     package init(
         starting start: sending Bootstrap, port: MemberPort, outlet: any LoopOutlet,
-        peerLoop: any EventLoop, peerOptions: PeerTransport.Options, logger: Logger
+        loops: [any EventLoop], peerLoop: any EventLoop, peerOptions: PeerTransport.Options, logger: Logger
     ) async throws {
         self.port = port
         failure = EndBox(logger: logger)
@@ -57,7 +57,8 @@ package final class LocalMember: Sendable {
                 initial: start.initial, startCount: start.run),
             id: id, tickMilliseconds: configuration.heartbeatIntervalMilliseconds,
             requestTimeoutMilliseconds: configuration.requestTimeoutMilliseconds, pipeline: pipeline,
-            transport: transport, outlet: outlet, board: port.board, metrics: port.metrics, logger: logger,
+            transport: transport, peerLoop: peerLoop, loops: loops, outlet: outlet, board: port.board,
+            metrics: port.metrics, logger: logger,
             fail: failure.fail)
         let log = LogDriver(
             log: start.storage.log, hardState: start.initial.hardState, id: id, pipeline: pipeline,

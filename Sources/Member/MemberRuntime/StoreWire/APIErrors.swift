@@ -20,6 +20,8 @@ extension GRPCStatus {
     /// etcd's own messages, and tries again after any other `unavailable`.
     package static let loginInterrupted = GRPCStatus(
         .unavailable, "the member is stopping or has lost its leader; log in again")
+    /// Not one of etcd's messages, for the same reason.
+    package static let memberSick = GRPCStatus(.unavailable, "gulpd: this member is sick; use another")
     package static let leaseNotFound = GRPCStatus(.notFound, "etcdserver: requested lease not found")
     package static let leaseTTLTooLarge = GRPCStatus(.outOfRange, "etcdserver: too large lease TTL")
     package static let emptyKey = GRPCStatus(.invalidArgument, "etcdserver: key is not provided")

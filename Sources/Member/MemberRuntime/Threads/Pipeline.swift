@@ -33,10 +33,10 @@ struct Pipeline: StageRunner, Sendable {
 }
 
 extension Workplace<ConsensusDriver> {
-    /// Gives consensus a receipt. The caller runs the turn itself for the two receipts that every write causes.
+    /// Gives consensus a receipt. The caller runs the turn itself for the frequent ones.
     func report(_ receipt: StageReceipt) {
         switch receipt {
-        case .appended, .applied: runOrEnqueue(.receipt(receipt))
+        case .appended, .applied, .responsive: runOrEnqueue(.receipt(receipt))
         default: enqueue(.receipt(receipt))
         }
     }

@@ -1,4 +1,5 @@
 import NIOPosix
+import Synchronization
 
 #if canImport(Glibc)
     import Glibc
@@ -19,6 +20,14 @@ protocol TurnWorker: AnyObject {
 
 extension TurnWorker {
     func isLong(_ events: [Event]) -> Bool { false }
+}
+
+/// A turn that an event loop runs for a stage.
+struct BorrowedTurn: Equatable {
+    /// Counts the stage's borrowed turns.
+    let number: UInt64
+    /// The bit pattern of the loop's `ObjectIdentifier`.
+    let loop: Int
 }
 
 /// A worker and its mailbox.
@@ -46,6 +55,9 @@ final class Workplace<Worker: TurnWorker>: @unchecked Sendable {
     private var due: Int64?
     /// The time until which the worker's thread sleeps unless it is woken.
     private var sleepsUntil: Int64 = 0
+    private let borrowedTurns = Atomic<UInt64>(0)
+    /// See ``BorrowedTurn/loop``; 0 while no event loop runs a turn.
+    private let borrower = Atomic<Int>(0)
 
     init() {
         turn = .allocate(capacity: 1)
@@ -65,6 +77,12 @@ final class Workplace<Worker: TurnWorker>: @unchecked Sendable {
 
     /// Whether this thread is between ``claim()`` and ``runClaimed()``.
     var isClaimedByCaller: Bool { mailbox.isClaimedByCaller }
+
+    /// The turn that an event loop is running now, if any. Any thread may ask.
+    var borrowedTurn: BorrowedTurn? {
+        let loop = borrower.load(ordering: .acquiring)
+        return loop == 0 ? nil : BorrowedTurn(number: borrowedTurns.load(ordering: .relaxed), loop: loop)
+    }
 
     /// Removes and returns the waiting events, for tests.
     func drainMail() -> [Worker.Event] {
@@ -132,11 +150,16 @@ final class Workplace<Worker: TurnWorker>: @unchecked Sendable {
     private func runTurn() -> Bool {
         guard due != nil, let worker else { return false }
         mailbox.drain(into: &events)
-        if MultiThreadedEventLoopGroup.currentEventLoop != nil, worker.isLong(events) {
-            mailbox.giveBack(&events)
-            return false
+        if let loop = MultiThreadedEventLoopGroup.currentEventLoop {
+            guard !worker.isLong(events) else {
+                mailbox.giveBack(&events)
+                return false
+            }
+            borrowedTurns.store(borrowedTurns.load(ordering: .relaxed) &+ 1, ordering: .relaxed)
+            borrower.store(Int(bitPattern: ObjectIdentifier(loop)), ordering: .releasing)
         }
         due = worker.turn(&events)
+        borrower.store(0, ordering: .relaxed)
         events.removeAll(keepingCapacity: events.capacity <= 4096)
         return true
     }

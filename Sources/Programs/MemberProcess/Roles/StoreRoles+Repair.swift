@@ -11,7 +11,10 @@ extension StoreRoles {
             var runner = RepairRunner(client: client, deadAfter: deadAfter, metrics: metrics, logger: logger) {
                 let view = member.overview
                 guard view.isLeader else { return nil }
-                let silence = view.silence.map { (HexID($0.key.rawValue), $0.value) }
+                // A sick voter counts as a dead one, although it may answer heartbeats.
+                let silence = view.silence.map { id, silence in
+                    (HexID(id.rawValue), max(silence, view.sickVoters[id]?.duration ?? .zero))
+                }
                 return RepairRunner.Leadership(
                     term: view.term, voters: view.members.filter { !$0.isLearner }.map { HexID($0.id.rawValue) },
                     revision: view.revisionWithRepairKeys, silence: Dictionary(uniqueKeysWithValues: silence))

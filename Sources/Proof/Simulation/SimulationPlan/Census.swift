@@ -10,10 +10,11 @@ public struct Census: Sendable {
             crashesBetweenInstallAndReset
         case restarts, writesLost, tornWritesDropped, stateRollbacks, interruptedInstallsFinished, catchUpsFromLog
         case messagesLost, messagesDuplicated, messagesReordered
-        case fullPartitions, oneWayPartitions, isolations, flappingLinks
-        case slowSyncs, stalledSyncs, fullDisks, readErrors
+        case fullPartitions, oneWayPartitions, isolations, flappingLinks, lossyLinks
+        case slowSyncs, stalledSyncs, crawlingDisks, fullDisks, readErrors
         case logsDamaged, statesDamaged, damagedMembersStopped, majoritiesDamaged
-        case stalls, pauses, driftingClocks, clockJumps, clockStops
+        case stalls, pauses, starvations, stuckApplies, driftingClocks, clockJumps, clockStops
+        case resignations, sickMembersOutlasted, slowClustersOutlasted
         case votersAdded, learnersAdded, learnersPromoted, votersDemoted, membersRemoved, leadersRemoved,
             jointChanges, membersReplaced, removedMembersStopped, membershipChangesRefused
         case spaceAlarmsRaised, spaceAlarmsDisarmed
@@ -48,8 +49,9 @@ public struct Census: Sendable {
             return switch self {
             case .leadershipTransfers, .fullPartitions, .oneWayPartitions, .isolations, .flappingLinks,
                 .majoritiesDamaged, .damagedMembersStopped, .membersReplaced, .restsOfQuorum, .logsDamaged,
-                .statesDamaged:
+                .statesDamaged, .lossyLinks, .resignations:
                 members > 2
+            case .sickMembersOutlasted, .slowClustersOutlasted: members > 2 && !logins
             case .snapshotsSent, .snapshotsFailed, .snapshotsInstalled, .crashesDuringVoteSync, .crashesAfterVote,
                 .crashesBetweenInstallAndReset, .interruptedInstallsFinished, .catchUpsFromLog, .messagesLost,
                 .messagesDuplicated, .messagesReordered, .leaderReadsForwarded, .leadersRemoved, .proposalsMadeAgain,
@@ -66,7 +68,8 @@ public struct Census: Sendable {
         private var isRare: Bool {
             switch self {
             case .membershipChangesRefused, .majoritiesDamaged, .leadersRemoved, .removedMembersStopped, .votersDemoted,
-                .learnersAdded, .learnersPromoted, .interruptedInstallsFinished, .spaceAlarmsRaised:
+                .learnersAdded, .learnersPromoted, .interruptedInstallsFinished, .spaceAlarmsRaised,
+                .slowClustersOutlasted:
                 true
             default: false
             }
@@ -115,6 +118,12 @@ public struct Census: Sendable {
             case .majoritiesDamaged: [.damagedMajority]
             case .stalls: [.stall]
             case .pauses: [.pause]
+            case .starvations: [.starvation]
+            case .stuckApplies: [.stuckApply]
+            case .lossyLinks: [.lossyLinks]
+            case .crawlingDisks, .slowClustersOutlasted: [.crawlingDisk]
+            case .resignations: [.stalledSync, .crawlingDisk, .stuckApply]
+            case .sickMembersOutlasted: FaultKind.sicknesses
             case .driftingClocks: [.clockDrift]
             case .clockJumps: [.clockJump]
             case .clockStops: [.clockStop]

@@ -19,6 +19,8 @@ public enum FaultKind: String, CaseIterable, Sendable {
     case crashAtElection = "crash-at-election"
     case stall
     case pause
+    case starvation
+    case stuckApply = "stuck-apply"
     case transfer
     case membership
     // The network.
@@ -26,16 +28,23 @@ public enum FaultKind: String, CaseIterable, Sendable {
     case oneWayPartition = "one-way-partition"
     case isolatedLeader = "isolated-leader"
     case flappingLinks = "flapping-links"
+    case lossyLinks = "lossy-links"
     // Clocks.
     case clockJump = "clock-jump"
     case clockStop = "clock-stop"
     // Disks.
     case stalledSync = "stalled-sync"
+    case crawlingDisk = "crawling-disk"
     case fullDisk = "full-disk"
     case readError = "read-error"
     case damagedLog = "damaged-log"
     case damagedState = "damaged-state"
     case damagedMajority = "damaged-majority"
+
+    /// The faults that leave a member alive, but of no use.
+    package static let sicknesses: [FaultKind] = [
+        .stalledSync, .crawlingDisk, .stuckApply, .pause, .starvation, .oneWayPartition, .lossyLinks,
+    ]
 
     /// For the help of the command line.
     public var explanation: String {
@@ -56,15 +65,19 @@ public enum FaultKind: String, CaseIterable, Sendable {
         case .crashAtElection: "all members crash when a leader was elected"
         case .stall: "a member's consensus thread stands still"
         case .pause: "a member's process stands still, while its clock goes on"
+        case .starvation: "a member's process runs only for moments"
+        case .stuckApply: "a member's apply thread stands still"
         case .transfer: "leadership is handed over"
         case .membership: "the operator changes the members"
         case .partition: "the network falls into two"
-        case .oneWayPartition: "a member is heard by nobody, but hears the others"
+        case .oneWayPartition: "a member is heard by nobody, or hears nobody"
         case .isolatedLeader: "the leader is cut off"
         case .flappingLinks: "a member's links go and come"
+        case .lossyLinks: "a member's links lose most messages"
         case .clockJump: "a clock leaps ahead"
         case .clockStop: "a clock stands still"
         case .stalledSync: "a disk takes no syncs for a while"
+        case .crawlingDisk: "each sync of a disk takes seconds for a while"
         case .fullDisk: "a disk is full for a while"
         case .readError: "a disk fails to read once"
         case .damagedLog: "a bit flips in a record of a log"

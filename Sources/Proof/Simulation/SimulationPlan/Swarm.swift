@@ -138,7 +138,8 @@ extension FaultKind {
     /// Whether it means anything in a cluster that begins with so many members.
     package func isPossible(members: Int) -> Bool {
         switch self {
-        case .partition, .oneWayPartition, .isolatedLeader, .flappingLinks, .crashMost, .transfer, .damagedMajority:
+        case .partition, .oneWayPartition, .isolatedLeader, .flappingLinks, .lossyLinks, .crashMost, .transfer,
+            .damagedMajority:
             members > 2
         default: true
         }

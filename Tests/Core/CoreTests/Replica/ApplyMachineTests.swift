@@ -49,25 +49,46 @@ import Testing
         }
     }
 
-    @Test func aLeaderThatStoodStillGivesLeasesBackTheTimeThatWasLost() throws {
-        let second: Int64 = 1_000_000_000
+    private let second: Int64 = 1_000_000_000
+
+    /// A leader at time 0, with lease 7 of 5 seconds.
+    private func leaderWithLease() throws -> ApplyMachine<MemoryHistory> {
         var machine = try machine()
-        machine.leadershipChanged(isLeader: true, now: 0, leaseExtension: 0)
+        machine.leadershipChanged(isLeader: true, now: 0, electionTimeout: second)
         let proposal = Proposal(
             origin: us, requestID: RequestID(1),
             command: .store(.leaseGrant(LeaseGrantCommand(id: 7, ttl: 5))))
         _ = try machine.apply([Entry(term: Term(1), index: LogIndex(1), payload: proposal.encoded())])
-        func expires(at now: Int64) -> Bool {
-            let lost = machine.lookedAtClock(now: now)
-            #expect(lost == 0 || lost > second)
-            return !machine.expiredLeases(now: now, limit: 9).isEmpty
-        }
-        // Two looks a second, as the driver has them; then the process is stopped for two minutes.
-        for turn: Int64 in 0...4 { #expect(!expires(at: turn * second / 2)) }
-        #expect(!expires(at: 122 * second))
+        return machine
+    }
+
+    @Test func aLeaderThatStoodStillGivesLeasesBackTheTimeThatWasLost() throws {
+        var machine = try leaderWithLease()
+        // Two confirmations a second; then the process is stopped for two minutes.
+        for turn: Int64 in 0...4 { #expect(machine.revocations(at: turn * second / 2) == 0) }
+        #expect(machine.revocations(at: 122 * second) == 0)
         #expect(try machine.renewLease(7, now: 122 * second).get() == 5)
-        for turn: Int64 in 0...9 { #expect(!expires(at: 122 * second + turn * second / 2)) }
-        #expect(expires(at: 127 * second))
+        for turn: Int64 in 0...9 { #expect(machine.revocations(at: 122 * second + turn * second / 2) == 0) }
+        #expect(machine.revocations(at: 127 * second) == 1)
+    }
+
+    @Test func noLeaseEndsWhileTheLeaderCannotApplyWhatARenewalWouldWaitFor() throws {
+        var machine = try leaderWithLease()
+        #expect(machine.revocations(at: 0) == 0)
+        for turn: Int64 in 1...200 {
+            #expect(machine.revocations(at: turn * second / 2, confirmedAt: LogIndex(2)) == 0)
+        }
+        _ = try machine.apply([Entry(term: Term(1), index: LogIndex(2), payload: [])])
+        // The clock ran for two thirds of a second before it stopped.
+        #expect(machine.advanceLeaseClock(to: 100 * second) / 1_000_000 == 99_333)
+        for turn: Int64 in 1...8 { #expect(machine.revocations(at: 100 * second + turn * second / 2) == 0) }
+        #expect(machine.revocations(at: 104 * second + second / 2) == 1)
+    }
+
+    @Test func leasesEndAlsoIfEveryConfirmationIsLate() throws {
+        var machine = try leaderWithLease()
+        let endedAt = (0..<20).first { machine.revocations(at: Int64($0) * 2 * second) == 1 }
+        #expect(endedAt == 8)
     }
 
     @Test func membersAreFoundAgainInTheHistory() throws {
@@ -121,15 +142,16 @@ import Testing
         let grant = Proposal(
             origin: us, requestID: RequestID(1), command: .store(.leaseGrant(LeaseGrantCommand(id: 5, ttl: 2))))
         _ = try machine.apply([Entry(term: Term(1), index: LogIndex(1), payload: grant.encoded())])
-        let second: Int64 = 1_000_000_000
-        #expect(machine.expiredLeases(now: 100 * second, limit: 10).isEmpty)
+        #expect(machine.revocations(at: 100 * second) == 0)
         #expect(machine.renewLease(5, now: 100 * second) == .failure(.notPrimary))
-        machine.leadershipChanged(isLeader: true, now: 100 * second, leaseExtension: second)
-        #expect(machine.expiredLeases(now: 102 * second + 1, limit: 10).isEmpty, "an election timeout is added")
-        #expect(machine.renewLease(5, now: 102 * second) == .success(2))
-        #expect(machine.expiredLeases(now: 105 * second, limit: 10) == [5])
-        machine.leadershipChanged(isLeader: false, now: 105 * second, leaseExtension: 0)
-        #expect(machine.expiredLeases(now: 200 * second, limit: 10).isEmpty)
+        machine.leadershipChanged(isLeader: true, now: 100 * second, electionTimeout: second)
+        for turn: Int64 in 1...5 {
+            #expect(machine.revocations(at: 100 * second + turn * second / 2) == 0, "an election timeout is added")
+        }
+        #expect(machine.renewLease(5, now: 102 * second + second / 2) == .success(2))
+        #expect((6...9).map { machine.revocations(at: 100 * second + $0 * second / 2) } == [0, 0, 0, 1])
+        machine.leadershipChanged(isLeader: false, now: 105 * second, electionTimeout: 0)
+        #expect(machine.revocations(at: 200 * second) == 0)
     }
 
     @Test func aStatePastItsQuotaRaisesTheAlarmOnce() throws {
@@ -145,5 +167,13 @@ import Testing
             Issue.record("a put was accepted")
             return
         }
+    }
+}
+
+extension ApplyMachine {
+    /// Confirms the leadership, and returns the number of leases that are then to be revoked.
+    fileprivate mutating func revocations(at now: Int64, confirmedAt index: LogIndex = .zero) -> Int {
+        leadershipConfirmed(at: index)
+        return dueLeaseCommands(now: now).revocations.count
     }
 }

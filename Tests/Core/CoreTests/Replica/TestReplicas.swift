@@ -15,6 +15,10 @@ struct TestReplica {
     var repeated = 0
     /// Every entry applied, for tests that look into the log.
     var entries: [Entry] = []
+    /// While it is set, the apply stage is stuck, and committed entries gather here.
+    var stuckEntries: [Entry]?
+    /// Its messages have no notes on health, like those of release 0.5.
+    var sendsNoHealthNotes = false
 
     mutating func settle() throws {
         while true {
@@ -22,7 +26,13 @@ struct TestReplica {
             let isIdle = !effects.needsAppend && effects.committed.isEmpty && effects.leadership == nil
             refused += effects.refusedProposals
             proposedAgain += effects.proposedAgain
-            sent += effects.messages.map { ($0, nil) }
+            for var message in effects.messages {
+                if sendsNoHealthNotes, message.kind == .heartbeat || message.kind == .heartbeatResponse {
+                    (message.healthNote, message.index) = ([], .zero)
+                }
+                sent.append((message, nil))
+            }
+            if effects.confirmedLeadership != nil, stuckEntries == nil { consensus.applyStageResponded() }
             for request in effects.snapshotsToSend {
                 var message = request
                 message.snapshot = SnapshotMetadata(
@@ -37,7 +47,13 @@ struct TestReplica {
         }
     }
 
+    mutating func resumeApplying() throws { try applyCommitted(stuckEntries.take() ?? []) }
+
     private mutating func applyCommitted(_ committed: [Entry]) throws {
+        guard stuckEntries == nil else {
+            stuckEntries?.append(contentsOf: committed)
+            return
+        }
         guard let last = committed.last else { return }
         entries += committed
         let batch = try apply.apply(committed)
@@ -191,7 +207,7 @@ struct TestReplicas {
         }
         for number in numbers {
             let leadership = self[number].consensus.leadership
-            self[number].apply.leadershipChanged(isLeader: leadership.isLeader, now: 0, leaseExtension: 0)
+            self[number].apply.leadershipChanged(isLeader: leadership.isLeader, now: 0, electionTimeout: 0)
             if let version = self[number].apply.versionToRaise {
                 try propose(0, on: number, .protocolVersion(version))
             }

@@ -2,6 +2,7 @@ import Foundation
 import Logging
 import MemberIdentity
 import NIOConcurrencyHelpers
+import NIOCore
 import NIOPosix
 import Replica
 import Storage
@@ -20,6 +21,8 @@ import Transport
         let onDelivery: @Sendable (LoopBatch, _ total: Int) -> Void
 
         init(onDelivery: @escaping @Sendable (LoopBatch, _ total: Int) -> Void) { self.onDelivery = onDelivery }
+
+        func cutConnections(of loop: any EventLoop) {}
 
         func deliver(_ batch: LoopBatch, toLoop loop: Int) {
             answers.withLockedValue { $0 += batch.answers }

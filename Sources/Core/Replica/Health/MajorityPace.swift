@@ -1,0 +1,30 @@
+/// Remembers when a majority had applied each index, and from that tells how late a member is.
+struct MajorityPace: Sendable {
+    /// The log's end at each tick at which it had grown, as far as the majority has not applied it.
+    private var appends: [(index: LogIndex, tick: Int)] = []
+    /// The indexes that the majority has applied, each with the tick by which every member should have followed.
+    private var milestones: [(index: LogIndex, dueTick: Int)] = []
+    private let capacity: Int
+
+    /// The reports of applied indexes are up to this many ticks old, so the majority seems that slow on any disk.
+    private static let reportTicks = 2
+
+    init(_ limits: HealthLimits) { capacity = limits.quietPeriod }
+
+    mutating func record(lastIndex: LogIndex, appliedByMajority applied: LogIndex, atTick tick: Int) {
+        let reached = milestones.last?.index ?? .zero
+        if lastIndex > appends.last?.index ?? reached, appends.count < capacity { appends.append((lastIndex, tick)) }
+        guard applied > reached else { return }
+        // With equally slow disks, a member whose sync had just begun needs twice as long as the others.
+        let majorityTicks = max(0, tick - (appends.first?.tick ?? tick) - Self.reportTicks)
+        milestones.append((applied, tick + 2 * majorityTicks))
+        appends.removeAll { $0.index <= applied }
+        if milestones.count > capacity { milestones.removeFirst() }
+    }
+
+    /// The ticks by which a member with this applied index is overdue; 0 or less if it keeps pace.
+    func lag(ofApplied applied: LogIndex, atTick tick: Int) -> Int {
+        guard let newest = milestones.last, newest.index > applied else { return 0 }
+        return milestones.first { $0.index > applied }.map { tick - $0.dueTick } ?? 0
+    }
+}

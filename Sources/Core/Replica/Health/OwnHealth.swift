@@ -1,0 +1,33 @@
+/// A follower's verdict on itself, from the observations that its leader's heartbeats bring.
+///
+/// The leader's own verdict would not do: it also holds for a while after a restart or a partition, when the member
+/// serves well again.
+struct OwnHealth: Sendable {
+    private let limits: HealthLimits
+    private var gauge: SicknessGauge
+    /// The newest observation. It stands for the heartbeats that a bad link loses.
+    private var newest: Sickness?
+    /// The late observations since the last tick. A starved process reads many at once.
+    private var late: (symptom: Sickness, count: Int)?
+
+    init(_ limits: HealthLimits) {
+        self.limits = limits
+        gauge = SicknessGauge(limits)
+    }
+
+    var sickness: Sickness? { gauge.sickness }
+
+    mutating func record(_ note: HealthNote) {
+        guard note.contains(.present) else { return }
+        newest = note.symptom
+        if let newest { late = (newest, (late?.count ?? 0) + 1) }
+    }
+
+    /// - Parameter hasLeader: without a leader nobody knows whether the other members do better.
+    mutating func tick(hasLeader: Bool) {
+        if !hasLeader { newest = nil }
+        guard let late = late.take() else { return gauge.record(newest) }
+        // The heartbeats that have queued up during a single pause must not fill the gauge.
+        gauge.record(late.symptom, ticks: min(late.count, limits.sickAfter / 4))
+    }
+}

@@ -1,0 +1,73 @@
+import Logging
+import MemberIdentity
+import Replica
+
+/// Makes the verdicts on the members' health known: to the event loops, to the metrics and in the log.
+struct HealthReporter {
+    private let outlet: any LoopOutlet
+    private let board: StatusBoard
+    private let logger: Logger
+    /// The followers that the log has named as sick.
+    private var named: [MemberID] = []
+    private var own: Sickness?
+    private var hasCutConnections = false
+
+    init(outlet: any LoopOutlet, board: StatusBoard, logger: Logger) {
+        self.outlet = outlet
+        self.board = board
+        self.logger = logger
+    }
+
+    /// - Parameter stall: set if an event loop has hung for so long that this alone makes the member sick.
+    mutating func report(own verdict: Sickness?, stall: LoopWatchdog.Stall?) {
+        let sickness = stall == nil ? verdict : .lagging
+        if sickness != own { announce(sickness) }
+        if let stall, !hasCutConnections { outlet.cutConnections(of: stall.loop) }
+        hasCutConnections = stall != nil
+    }
+
+    private mutating func announce(_ sickness: Sickness?) {
+        own = sickness
+        board.update { $0.sickness = sickness }
+        for loop in 0..<outlet.loopCount { outlet.deliver(LoopBatch(healthChanged: true), toLoop: loop) }
+        guard let sickness else { return logger.info("this member is healthy again, and serves clients") }
+        logger.warning(
+            "this member is sick, and sends its clients to the others", metadata: ["reason": "\(sickness.explanation)"])
+    }
+
+    /// - Parameter isLeader: only a leader knows; the next one names the sick followers anew.
+    mutating func report(followers sick: [SickVoter], isLeader: Bool) {
+        for voter in sick where !named.contains(voter.id) {
+            logger.warning(
+                "a member is sick",
+                metadata: metadata(of: voter.id).merging(["reason": "\(voter.sickness.explanation)"]) { $1 })
+        }
+        for id in named where isLeader && !sick.contains(where: { $0.id == id }) && name(of: id) != nil {
+            logger.info("a member is healthy again", metadata: metadata(of: id))
+        }
+        named = sick.map(\.id)
+    }
+
+    func reportResignation(_ reason: Sickness, successor: MemberID) {
+        logger.warning(
+            "this member hands the lead over",
+            metadata: ["reason": "\(reason.explanation)", "successor": "\(successor.hexText)"])
+    }
+
+    private func metadata(of id: MemberID) -> Logger.Metadata {
+        ["member": "\(id.hexText)", "name": "\(name(of: id) ?? "")"]
+    }
+
+    private func name(of id: MemberID) -> String? {
+        board.overview.withLock { $0.members.first { $0.id == id }?.name }
+    }
+}
+
+extension Sickness {
+    package var explanation: String {
+        switch self {
+        case .lagging: "it applies writes much later than the majority; check its disk"
+        case .unresponsive: "its messages are late or lost; check its process, its CPU and its network"
+        }
+    }
+}
