@@ -120,3 +120,8 @@ extension RPCError {
     /// Whether the store has answered with an error of its own, and not gRPC, a proxy or this client.
     package var isFromStore: Bool { EtcdError(self).isFromStore }
 }
+
+extension MemberStatus {
+    /// Whether the member is a gulpd that has fallen behind the majority, and sends its clients to the others.
+    package var isSick: Bool { errors.contains("gulpd: this member is sick; use another") }
+}

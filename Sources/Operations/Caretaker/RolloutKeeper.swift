@@ -53,7 +53,7 @@ struct RolloutKeeper {
     private func addVoters(to facts: inout RolloutPlanner.Facts) async throws {
         for member in try await leading.client.members() where !member.isLearner {
             facts.voters.insert(member.name)
-            if await leading.client.status(of: member) == nil { facts.missingVoters.append(member.name) }
+            if await leading.client.status(of: member)?.isSick ?? true { facts.missingVoters.append(member.name) }
         }
         facts.missingVoters.sort()
     }

@@ -26,6 +26,11 @@ struct StoreSurvey: Sendable {
                 store.silent.append(voter.label)
                 continue
             }
+            if status.isSick {
+                store.sick.append(voter.label)
+            } else if status.leader == 0 {
+                store.cutOff.append(voter.label)
+            }
             guard status.quotaBytes > 0,
                 store.quotaBytes == 0 || status.quotaBytes - status.databaseBytes < store.quotaBytes - store.usedBytes
             else { continue }
@@ -33,6 +38,8 @@ struct StoreSurvey: Sendable {
             store.quotaBytes = status.quotaBytes
         }
         store.silent.sort()
+        store.sick.sort()
+        store.cutOff.sort()
         isWritable = (try? await client.alarms())?.contains { $0.kind == .noSpace } != true
     }
 }

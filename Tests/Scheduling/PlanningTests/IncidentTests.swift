@@ -221,10 +221,29 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         (around.store.usedBytes, around.store.quotaBytes) = (79, 100)
         #expect(symptoms() == [])
         (around.store.silent, around.store.usedBytes) = (["n1"], 80)
-        #expect(symptoms() == ["no-spare-voter - slow", "store-near-quota - brief"])
+        #expect(symptoms() == ["member-sick n1 brief", "no-spare-voter - endless", "store-near-quota - brief"])
         around.store.usedBytes = 0
         cluster.store.delete([Keys.alive("n1")])
         #expect(symptoms() == ["no-spare-voter - endless", "node-lost n1 brief"])
+    }
+
+    @Test mutating func aSickVoterIsOneIncident() {
+        cluster.run(atMost: 500)
+        (around.store.wantedVoters, around.store.voters) = (3, ["n1", "n2", "n3"])
+        around.store.sick = ["n1"]
+        #expect(symptoms() == ["member-sick n1 brief", "no-spare-voter - endless"])
+        (around.store.sick, around.store.cutOff) = ([], ["n1"])
+        #expect(symptoms() == ["member-sick n1 brief", "no-spare-voter - endless"])
+        cluster.store.delete([Keys.alive("n1")])
+        #expect(symptoms() == ["member-sick n1 endless", "no-spare-voter - endless", "node-lost n1 brief"])
+    }
+
+    @Test mutating func aSilentVoterWithoutAnAgentIsNamedOnce() {
+        cluster.run(atMost: 500)
+        (around.store.wantedVoters, around.store.voters, around.store.silent) = (3, ["v1", "v2", "v3"], ["v1"])
+        #expect(symptoms() == ["no-spare-voter - slow"])
+        (around.store.wantedVoters, around.store.voters) = (5, ["v1", "v2", "v3", "v4", "v5"])
+        #expect(symptoms() == ["member-sick v1 slow"])
     }
 
     @Test mutating func aRebootIsPlannedWork() throws {

@@ -333,6 +333,9 @@ extension Cause {
         case diskFilling = "disk-filling"
         case storeNearQuota = "store-near-quota"
         case noSpareVoter = "no-spare-voter"
+        case memberSick = "member-sick"
+        case memberCutOff = "member-cut-off"
+        case memberSilent = "member-silent"
         case quorumLost = "quorum-lost"
         case cloudRefuses = "cloud-refuses"
 

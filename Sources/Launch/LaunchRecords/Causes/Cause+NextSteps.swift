@@ -125,6 +125,7 @@ extension Cause {
         case .gitFailed: [NextStep(.checkGit, assembly: name)]
         case .diskFilling: [NextStep(.freeDisk, node: node), NextStep(.limitRevisions)]
         case .storeNearQuota: [NextStep(.reclaimStore)]
+        case .memberSick, .memberCutOff, .memberSilent: [NextStep(.readAgentLog, node: node)]
         case .noSpareVoter: [NextStep(.listNodes)]
         case .cloudRefuses: [NextStep(.checkCloud, name: name)]
         case .unreadableRules: [NextStep(.resetRules, organisation: organisation)]

@@ -392,6 +392,10 @@ extension Cause {
         case .noSpareVoter:
             "\(number) of \(whole) voters answer, so the store stops if another fails"
                 + (names?.isEmpty == false ? " (silent: \(list))" : "")
+        case .memberSick:
+            "the store's member on \(place) falls behind the others and serves no clients; check its disk, CPU and network"
+        case .memberCutOff: "the store's member on \(place) hears no leader; check the network between the members"
+        case .memberSilent: "the store's member on \(place) does not answer; check its process and its disk"
         case .quorumLost: "only \(number) of \(whole) voters remain, so the store stops and nothing moves"
         case .cloudRefuses: "the cloud \(named) refuses\(details)"
 

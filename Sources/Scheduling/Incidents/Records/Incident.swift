@@ -28,6 +28,7 @@ package struct Incident: Record {
         case wayBroken = "way-broken"
         case storeNearQuota = "store-near-quota"
         case noSpareVoter = "no-spare-voter"
+        case memberSick = "member-sick"
         case poolBlocked = "pool-blocked"
         case cloudCredentials = "cloud-credentials"
         case controllerFailing = "controller-failing"

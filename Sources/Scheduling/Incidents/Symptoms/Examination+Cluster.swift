@@ -67,18 +67,37 @@ extension Examination {
             let cause = Cause.storeNearQuota(used: store.usedBytes, capacity: store.quotaBytes)
             add("store/quota", Incident.Finding(.storeNearQuota, nil, cause), .brief)
         }
+        let unfit = (store.silent + store.sick + store.cutOff).sorted()
+        let working = store.voters.count - unfit.count
         // A cluster that wants fewer than three voters has chosen to have none to spare.
-        let answering = store.voters.count - store.silent.count
-        guard store.wantedVoters >= 3, answering <= store.voters.count / 2 + 1 else { return }
+        let lacksSpare = store.wantedVoters >= 3 && working <= store.voters.count / 2 + 1
+        for voter in store.sick { addSickMember(voter, Cause.memberSick(node: voter), .brief) }
+        for voter in store.cutOff { addSickMember(voter, Cause.memberCutOff(node: voter), .brief) }
+        // Without a living agent beside it, a silent voter is most likely dead.
+        for voter in store.silent where isAlive(voter) || !lacksSpare && view.nodes[voter] == nil {
+            addSickMember(voter, Cause.memberSilent(node: voter), isAlive(voter) ? .brief : .slow)
+        }
+        guard lacksSpare else { return }
         let cause = Cause.noSpareVoter(
-            silent: store.silent, count: answering, total: max(store.voters.count, store.wantedVoters))
-        let isOfLostNode = store.silent.contains { found[Self.subject(ofNode: $0)]?.patience ?? .endless <= .brief }
-        let isPlanned = maintainedNode != nil || store.silent.contains(where: view.drains.contains)
+            silent: unfit, count: working, total: max(store.voters.count, store.wantedVoters))
+        let isExplained = unfit.contains {
+            hasIncidentSoon(Self.subject(ofNode: $0)) || hasIncidentSoon("member/\($0)")
+        }
+        let isPlanned = maintainedNode != nil || unfit.contains(where: view.drains.contains)
         // Self-repair needs minutes to replace a voter.
         add(
             "store/voters", Incident.Finding(.noSpareVoter, nil, cause),
-            isOfLostNode ? .endless : isPlanned ? .planned : .slow)
+            isExplained ? .endless : isPlanned ? .planned : .slow)
     }
+
+    private mutating func addSickMember(_ voter: String, _ cause: Cause, _ patience: Symptom.Patience) {
+        let isOfLostNode = found[Self.subject(ofNode: voter)] != nil
+        add(
+            "member/\(voter)", Incident.Finding(.memberSick, voter, cause),
+            isOfLostNode ? .endless : voter == maintainedNode ? .planned : patience)
+    }
+
+    private func hasIncidentSoon(_ subject: String) -> Bool { (found[subject]?.patience ?? .endless) <= .brief }
 
     private mutating func examineOffsite() {
         guard let status = around.offsite else { return }

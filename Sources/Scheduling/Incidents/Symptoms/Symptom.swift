@@ -35,6 +35,10 @@ package struct Surroundings: Sendable {
         package var voters: [String] = []
         /// The voters that do not answer.
         package var silent: [String] = []
+        /// The voters that answer that they are sick.
+        package var sick: [String] = []
+        /// The voters that know no leader, although the store has one.
+        package var cutOff: [String] = []
         /// Of the member that is nearest to its quota; both 0 if no member names one.
         package var usedBytes: Int64 = 0
         package var quotaBytes: Int64 = 0

@@ -71,6 +71,12 @@ extension Cause {
         Cause(.noSpareVoter, names: names, count: count, total: total)
     }
 
+    package static func memberSick(node: String) -> Cause { Cause(.memberSick, node: node) }
+
+    package static func memberCutOff(node: String) -> Cause { Cause(.memberCutOff, node: node) }
+
+    package static func memberSilent(node: String) -> Cause { Cause(.memberSilent, node: node) }
+
     package static func quorumLost(count: Int, total: Int) -> Cause { Cause(.quorumLost, count: count, total: total) }
 
     package static func cloudRefuses(name: String, detail: String) -> Cause {
