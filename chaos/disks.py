@@ -1,9 +1,11 @@
 """A member's disk: a file system of its own in memory, which can be full, slow, or without power."""
 
+import contextlib
 import os
 import random
 import shutil
 import subprocess
+from collections.abc import Iterator
 from pathlib import Path
 
 from identity import give_to_user
@@ -61,6 +63,16 @@ class Disk:
 
     def speed_up(self) -> None:
         self._slowness.unlink(missing_ok=True)
+
+    @contextlib.contextmanager
+    def ordered(self, order: str) -> Iterator[None]:
+        """Gives one of the orders that refusing.c lists."""
+        path = self._slowness.with_name(order)
+        path.touch()
+        try:
+            yield
+        finally:
+            path.unlink()
 
     def lose_unsynced(self, rng: random.Random) -> None:
         """The member must be dead."""

@@ -66,6 +66,16 @@ class Machine:
             self.process.wait()
         self.process = None
 
+    @property
+    def log_size(self) -> int:
+        return self._log.stat().st_size
+
+    def lines_since(self, offset: int) -> list[str]:
+        """The whole lines behind an earlier `log_size`."""
+        with open(self._log, "rb") as file:
+            file.seek(offset)
+            return file.read().decode(errors="replace").split("\n")[:-1]
+
     def new_lines(self) -> list[str]:
         """The whole lines that the program has logged since the last call."""
         if self._log.stat().st_size == self._read_bytes:
@@ -124,6 +134,7 @@ class Server(Machine):
             channel = grpc.insecure_channel(self.endpoint, CHANNEL_OPTIONS)
         self.kv = rpc_pb2_grpc.KVStub(channel)
         self.watch = rpc_pb2_grpc.WatchStub(channel)
+        self.lease = rpc_pb2_grpc.LeaseStub(channel)
         self.maintenance = rpc_pb2_grpc.MaintenanceStub(channel)
 
 

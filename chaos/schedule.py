@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import faults
 import fleet
 import repairs
+import sickness
 
 
 @dataclass(frozen=True)
@@ -36,6 +37,14 @@ FAULTS = {
     "bystander": Fault(faults.bystander),
     "full-disk": Fault(faults.full_disk),
     "slow-disk": Fault(faults.slow_disk, needs_gulpd=True),
+    "hanging-disk": Fault(sickness.hanging_disk, needs_gulpd=True, is_alone=True),
+    "crawling-disk": Fault(sickness.crawling_disk, needs_gulpd=True, is_alone=True),
+    "stuck-apply": Fault(sickness.stuck_apply, needs_gulpd=True, is_alone=True),
+    "pause": Fault(sickness.pause, needs_gulpd=True, is_alone=True),
+    "starve": Fault(sickness.starve, needs_gulpd=True, is_alone=True),
+    "one-way": Fault(sickness.one_way, needs_gulpd=True, is_alone=True),
+    "lossy-link": Fault(sickness.lossy_link, needs_gulpd=True, is_alone=True),
+    "slow-disks": Fault(sickness.slow_disks, needs_gulpd=True, is_alone=True),
     "power-loss": Fault(faults.power_loss, needs_gulpd=True),
     "blackout": Fault(faults.blackout, needs_gulpd=True, is_alone=True),
     "election": Fault(faults.election, needs_gulpd=True, is_alone=True),

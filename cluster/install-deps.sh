@@ -63,6 +63,8 @@ needs containers podman runc catatonit containernetworking-plugins iptables nfta
 # The keyring has the keys of Debian 13's archive, which has a newer etcd.
 needs test make xz-utils python3-venv protobuf-compiler debian-archive-keyring shellcheck eslint node-typescript
 needs system sudo jq valgrind etcd-client etcd-discovery nghttp2-client zsh fish sqlite3
+# Chaos drops packets with it.
+needs system nftables
 # A registry, and the content of an image.
 needs system docker-registry busybox-static
 needs system chromium chromium-driver fonts-dejavu-core ganglia-monitor gmetad
