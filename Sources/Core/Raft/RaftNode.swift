@@ -26,6 +26,9 @@ public struct RaftNode: Sendable {
     var quickElection: QuickElection?
     /// While set, this member campaigns two election timeouts later than the others, so that one of them wins.
     package var isReluctant = false
+    /// While set, a member without a leader does not count the time towards its next campaign. If syncs took longer than
+    /// the election timeout, each campaign would otherwise interrupt the one before, and nobody would ever win.
+    package var isSavingVote = false
     var random: SplitMix64
     /// The answers a candidate has, sorted by member.
     var votes: [(member: MemberID, granted: Bool)] = []
@@ -82,11 +85,13 @@ public struct RaftNode: Sendable {
 
     /// One tick of the driver's clock has passed.
     public mutating func tick() {
-        ticksSinceContact += 1
+        let waitsForVote = isSavingVote && leader == .none
+        if !waitsForVote { ticksSinceContact += 1 }
         ticksSinceLeaderHeard += 1
         now += 1
         log.freeDropped()
         if role == .leader { return tickLeader() }
+        if waitsForVote { return }
         let timeout = randomizedElectionTimeoutTicks + (isReluctant ? 2 * configuration.electionTimeoutTicks : 0)
         if isPromotable, ticksSinceContact >= timeout || isQuickCampaignDue && !isReluctant {
             ticksSinceContact = 0

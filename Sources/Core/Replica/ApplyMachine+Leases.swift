@@ -26,7 +26,7 @@ extension ApplyMachine {
 
     /// Brings the leases' clock up to date; see ``LeaseTimer``. The driver calls this at the end of each turn, and
     /// before it renews or times a lease, for which it uses the same `now`.
-    /// - Returns: for how long the clock had stood, if it has just begun to run again; otherwise 0.
+    /// - Returns: the length of a stop of the clock that has just ended; otherwise 0.
     @discardableResult
     public mutating func advanceLeaseClock(to now: Int64) -> Int64 {
         let applied = applied

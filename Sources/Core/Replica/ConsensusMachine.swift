@@ -131,6 +131,8 @@ public struct ConsensusMachine: Sendable {
     var health: HealthState
     /// The next round is to end in ``ConsensusEffects/confirmedLeadership``.
     private var needsConfirmation = false
+    /// The votes that this member has granted, also to itself, and that are not durable yet.
+    private var unsavedVotes = 0
     private var waitingReads: [ReadToken] = []
     private var waitingLeaderReads: [ReadToken] = []
     private var round: ReadRound?
@@ -169,11 +171,12 @@ public struct ConsensusMachine: Sendable {
         let electionTicks = configuration.raft.electionTimeoutTicks
         checkHealth(intervals: 1 + min(missed, electionTicks))
         noteLeadership()
-        if known.isLeader, ticks.isMultiple(of: max(1, electionTicks / 3)) {
+        if known.isLeader, health.applyAskedAt == nil, ticks.isMultiple(of: max(1, electionTicks / 3)) {
             // A round that begins now needs no messages of its own: it goes with this tick's heartbeats.
             needsConfirmation = true
             startReadRound()
         }
+        node.isSavingVote = unsavedVotes > 0
         node.tick()
         if known.isLeader, node.currentRole != .leader { askForElectionIfDeaf() }
         if var current = round {
@@ -235,6 +238,8 @@ public struct ConsensusMachine: Sendable {
         node.appended(term: term, index: index)
     }
 
+    public mutating func votesSaved(_ count: Int) { unsavedVotes -= count }
+
     public mutating func snapshotInstalled(index: LogIndex) {
         node.snapshotInstalled(index: index)
         logBase = max(logBase, index)
@@ -245,7 +250,7 @@ public struct ConsensusMachine: Sendable {
         node.applied(upTo: index)
     }
 
-    /// The apply stage has taken all confirmations of the leadership.
+    /// The apply stage has taken the last confirmation of the leadership.
     public mutating func applyStageResponded() { health.applyAskedAt = nil }
 
     /// A membership change was applied to the state; the node follows.
@@ -325,6 +330,7 @@ public struct ConsensusMachine: Sendable {
             }
         }
         effects.messagesAfterAppend.append(contentsOf: ready.messagesAfterAppend)
+        unsavedVotes += ready.messagesAfterAppend.count(where: \.grantsVote)
         if let last = ready.committed.last {
             lastCommitted = last.index
             session.remove(standingIn: ready.committed, of: configuration.raft.id)

@@ -2,13 +2,14 @@
 ///
 /// A renewal is answered when a majority has confirmed the leader and the leader has applied the confirmed index.
 /// Consensus sends such a confirmation to the apply stage three times in each election timeout, also without renewals.
-/// The leases' clock runs at most ``allowance`` past the last one that was applied, and then stands until the next.
+/// The leases' clock runs at most ``allowance`` past the last one that was applied, and then stops until the next.
+/// Only one is under way at a time, like a client's renewals. So the clock also slows down when each takes long.
 /// Times are nanoseconds of the monotonic clock.
 struct LeaseTimer: Sendable {
     /// Two intervals between confirmations. A client that renews after a third of the shortest TTL has more time left.
     private let allowance: Int64
-    /// The indexes of the confirmations that wait for their entries, oldest first.
-    private var confirmations: [LogIndex] = []
+    /// The index of the confirmation that waits for its entries.
+    private var awaited: LogIndex?
     /// The time at which the leases' clock stops unless a confirmation is applied before.
     private var runsUntil: Int64
     /// The time that the leases have been given back since their clock stopped.
@@ -20,7 +21,7 @@ struct LeaseTimer: Sendable {
     }
 
     mutating func confirm(at index: LogIndex) {
-        if confirmations.last != index { confirmations.append(index) }
+        awaited = awaited ?? index
     }
 
     /// - Returns: the time to give back to all leases now, and the length of the stop that has just ended, or 0.
@@ -28,8 +29,8 @@ struct LeaseTimer: Sendable {
         let stop = max(0, now - runsUntil)
         let extra = stop - givenBack
         givenBack = stop
-        guard let oldest = confirmations.first, oldest <= applied else { return (extra, 0) }
-        confirmations.removeAll { $0 <= applied }
+        guard let index = awaited, index <= applied else { return (extra, 0) }
+        awaited = nil
         runsUntil = now + allowance
         givenBack = 0
         return (extra, stop)

@@ -145,6 +145,9 @@ extension MemberLife: EffectPerformer {
         guard leadership.leader != .none else { return }
         retriedReads += parked
         parked = []
+        // The former leader may never answer.
+        for (_, read) in askedOfLeader.sorted(by: { $0.key < $1.key }) { post(.read(read)) }
+        askedOfLeader = [:]
     }
 
     // MARK: Reads that only the leader answers
@@ -166,9 +169,9 @@ extension MemberLife: EffectPerformer {
         }
     }
 
-    /// An answer of the leader. Without one the client asks again.
+    /// An answer of the leader. Without one, the question waits for the next leader.
     func leaderAnswered(_ token: UInt64, _ reply: ClientReply?) {
-        guard let read = askedOfLeader.removeValue(forKey: token), case .client(let address) = read.asker, let reply
+        guard let reply, let read = askedOfLeader.removeValue(forKey: token), case .client(let address) = read.asker
         else { return }
         cluster.reply(reply, to: address)
     }

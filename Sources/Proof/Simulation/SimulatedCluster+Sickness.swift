@@ -16,6 +16,8 @@ struct SicknessTrial {
     var renewedAt: Int64
     var wroteAt: Int64
     var patience = attemptTime
+    /// Describes the fault.
+    var subject = "all members are healthy"
 }
 
 /// A sick member must cost no more than a dead one. Other faults are over by now, so each demand has a deadline.
@@ -67,7 +69,9 @@ extension SimulatedCluster {
         // The members' verdicts on the earlier faults fade.
         advance(until: now + 6 * swarm.electionTimeout) { false }
         guard failure == nil, trial?.lease != nil, isWhole, let leader else { return }
-        if allowed.contains(.crawlingDisk), random.chance(perMille: 150) { return keepsLeaderOnSlowDisks(places) }
+        // With small windows, slow disks cannot keep up with the clients.
+        let hasRoom = swarm.maxInflightMessages >= 256 && swarm.maxUncommittedBytes > 1 << 20
+        if allowed.contains(.crawlingDisk), hasRoom, random.chance(perMille: 350) { return survivesSlowDisks(leader) }
         let victim = random.chance(perMille: 700) ? leader.place : random.pick(places)
         survives(random.pick(allowed), at: victim, leads: victim == leader.place)
     }
@@ -103,16 +107,21 @@ extension SimulatedCluster {
         if !hasKnown, kind != .pause { fail("\(subject), and goes on serving clients; \(situation)") }
     }
 
-    private func keepsLeaderOnSlowDisks(_ places: [Int]) {
+    private func survivesSlowDisks(_ leader: MemberLife) {
         census.count(.slowClustersOutlasted)
-        let delay = swarm.tick + random.below(2 * swarm.electionTimeout)
-        let end = now + 20 * swarm.electionTimeout
+        trial?.places.removeAll { $0 == leader.place }
+        advance(until: now + 2 * SicknessTrial.attemptTime) { false }
+        // Members checkpoint only leases of minutes. Here the renewal of a short one may wait for such a write.
+        let delay = swarm.tick + random.below((swarm.leaseCheckpointInterval == nil ? 4 : 1) * swarm.electionTimeout)
+        let end = now + 10 * swarm.electionTimeout + 12 * delay + 2_000_000
         for place in ids.indices { disks[place].crawl = (delay, end) }
-        // A write waits for two syncs, and the windows of some runs hold only one message.
-        trial?.patience = SicknessTrial.attemptTime + 8 * delay
+        // A write may wait for several syncs in a row.
+        trial?.patience = SicknessTrial.attemptTime + 5 * delay
+        // The members must also be able to elect a leader with such disks.
+        if random.chance(perMille: 500) { crash(leader.place, &random, longestDown: 1_000) }
         let elections = census[.elections]
         let subject = "all disks take \(delay / 1_000) ms"
-        demandService(until: end, longestGap: 2 * SicknessTrial.attemptTime + 16 * delay + 1_000_000, subject) {
+        demandService(until: end, longestGap: 4 * swarm.electionTimeout + 10 * delay + 2_000_000, subject) {
             if let sick = lives.compactMap({ $0 }).first(where: { $0.consensus.sickness != nil }) {
                 fail("\(subject), and member \(sick.id) counts as sick")
             }
@@ -121,7 +130,7 @@ extension SimulatedCluster {
     }
 
     private func demandService(until end: Int64, longestGap: Int64, _ subject: String, observe: () -> Void) {
-        trial?.renewedAt = now
+        trial?.subject = subject
         trial?.wroteAt = now
         advance(until: end) {
             guard let trial else { return true }
@@ -153,13 +162,15 @@ extension SimulatedCluster {
                 grant.ttl == trial?.leaseSeconds, case .written(.success) = reply.content
             {
                 trial?.lease = grant.id
+                trial?.renewedAt = now
             }
             return
         }
         switch (request, reply.content) {
         case (.read(.renewLease(lease), _), .read(.renewed(.success))): trial?.renewedAt = now
         case (.read(.renewLease(lease), _), .read(.renewed(.failure))):
-            throw Violation("lease \(lease) has ended, although a client kept renewing it through healthy members")
+            let age = (now - (trial?.renewedAt ?? now)) / 1_000
+            throw Violation("\(trial?.subject ?? ""), and a lease has ended \(age) ms after its last renewal")
         case (_, .written): trial?.wroteAt = now
         default: break
         }

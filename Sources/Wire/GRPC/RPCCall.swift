@@ -235,10 +235,11 @@ public struct RPCLoopCalls {
         loop?.endSilentCalls(GRPCStatus(code, message)) { $0.first(name) == value }
     }
 
-    /// Makes gRPC clients use their other endpoints, without an error, until ``serveClientsAgain()``.
+    /// Makes gRPC clients use their other endpoints, until ``serveClientsAgain()``.
     ///
-    /// Connections get GOAWAY, and the matching calls get REFUSED_STREAM, which clients repeat by themselves. A new
-    /// connection waits a second for the server's settings, and clients give it no call meanwhile.
+    /// Connections get GOAWAY, and the matching calls get REFUSED_STREAM, which most clients repeat by themselves. A new
+    /// connection waits a second for the server's settings, and clients give it no call meanwhile. An HTTP/1.1
+    /// connection ends after its next answer, so that a load balancer can choose again.
     package func turnClientsAway(refusing matches: @escaping (_ method: Int, _ isOfOwnProcess: Bool) -> Bool) {
         loop?.refusesCall = matches
     }

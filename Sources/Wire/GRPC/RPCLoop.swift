@@ -60,6 +60,7 @@ final class RPCLoop {
         didSet {
             guard refusesCall != nil else { return }
             for case let connection as ServerConnection in Array(connections.values) { connection.turnAway() }
+            endKeepAlive()
         }
     }
     private var emptied: EventLoopPromise<Void>?
@@ -173,6 +174,7 @@ final class RPCLoop {
     func add(_ connection: any ServedConnection) {
         connections[ObjectIdentifier(connection)] = connection
         if isShuttingDown { connection.beginShutdown() }
+        if refusesCall != nil { (connection as? HTTP1Connection)?.endAfterNextAnswer() }
     }
 
     func remove(_ connection: any ServedConnection) {

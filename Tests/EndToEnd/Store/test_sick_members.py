@@ -1,6 +1,7 @@
 """A member that is alive but of no use gives up the lead, says so, and sends its clients away. chaos/refusing.c makes it sick."""
 
 import contextlib
+import http.client
 import json
 import subprocess
 import threading
@@ -100,6 +101,10 @@ def test_a_sick_leader_is_replaced_and_costs_no_lease(cluster: Cluster, fault: s
         assert status == 503 and SICK in text
         assert "\ngulpd_member_sick 1\n" in sick.http("/metrics")[1]
         assert "this member is sick" in sick.log
+        with contextlib.closing(http.client.HTTPConnection(sick.endpoint, timeout=60)) as connection:
+            connection.request("POST", "/v3/kv/range", '{"key": "YQ=="}')
+            refusal = connection.getresponse()
+            assert (refusal.status, refusal.will_close) == (503, True)
         named = wait_until(lambda: named_as_sick(cluster.leader()), "the leader to name it")
         assert named == [f'gulpd_peer_sick{{id="{sick_id:x}",name="{sick.name}",reason="lagging"}} 1']
 

@@ -199,6 +199,11 @@ final class Upstream {
             if error.code == .unavailable { doubtMember(for: call) }
             return complete(call, .failure(status))
         }
+        if error.origin == .refusedStream, !isRefusing {
+            // The member has not begun the call, so even a write may wait for the next one.
+            endAttempt(of: call)
+            return link === monitor.link ? monitor.lose(link) : send(call)
+        }
         monitor.lose(link)
         if !call.isRepeatable || isRefusing || .now() - call.startedAt > patience {
             let isLogin = call.method.audience == .peopleLoggingIn

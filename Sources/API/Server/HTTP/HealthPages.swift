@@ -157,8 +157,8 @@ final class HealthPages {
     func failLinearizableProbes(_ status: GRPCStatus) {
         for (id, var waiting) in probes where waiting.probe.next == .linearizableRead {
             probes[id] = nil
-            let hasOwnWords = waiting.probe.page == .health && status == .noLeader
-            waiting.probe.finishCheck(hasOwnWords ? "RAFT NO LEADER" : status.message)
+            let usesEtcdHealthText = waiting.probe.page == .health && status == .noLeader
+            waiting.probe.finishCheck(usesEtcdHealthText ? "RAFT NO LEADER" : status.message)
             proceed(waiting)
         }
     }

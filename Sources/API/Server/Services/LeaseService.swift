@@ -247,7 +247,7 @@ final class LeaseService: APIService {
     }
 
     /// The nanoseconds after which a renewal fails early, so that its client has the time to try another member.
-    /// Clients renew after a third of the TTL. The wait always outlasts an ordinary election.
+    /// Clients renew after a third of the TTL. The wait outlasts most elections.
     private func patience(of stream: KeepAliveStream, isLeaderless: Bool) -> Int64 {
         if isLeaderless { return calls.electionNanoseconds }
         return stream.shortestTTL.map { max(2 * calls.electionNanoseconds, $0 * (1_000_000_000 / 3)) } ?? .max

@@ -6,16 +6,16 @@ struct HealthState: Sendable {
     var voters: VoterHealth?
     /// The tick at which this leader began to resign.
     var resigningSince: Int?
-    /// The tick until which the last resignation of any member counts as recent.
-    var quietUntil = 0
+    var quietPeriod: QuietPeriod
     /// The tick until which this member lets the others campaign first.
     var reluctantUntil = 0
-    /// The tick at which the apply stage got the oldest confirmation of the leadership that it has not acknowledged.
+    /// The tick at which the apply stage got a confirmation of the leadership; nil once it has acknowledged that.
     var applyAskedAt: Int?
 
     init(electionTicks: Int) {
         limits = HealthLimits(election: electionTicks)
         own = OwnHealth(limits)
+        quietPeriod = QuietPeriod(limits)
     }
 }
 
@@ -61,7 +61,7 @@ extension ConsensusMachine {
 
     /// Runs before Raft's tick, so that its heartbeats carry the observations.
     mutating func checkHealth(intervals: Int) {
-        health.own.tick(hasLeader: known.leader != .none && !known.isLeader)
+        health.own.tick()
         if sickness != nil { health.reluctantUntil = ticks + health.limits.reluctance }
         node.isReluctant = ticks < health.reluctantUntil
         guard known.isLeader else { return }
@@ -73,7 +73,7 @@ extension ConsensusMachine {
         } else if let reason = reasonToResign, let successor {
             effects.resignation = (reason, successor)
             health.resigningSince = ticks
-            health.quietUntil = ticks + health.limits.quietPeriod
+            health.quietPeriod.recordResignation(in: known.term, atTick: ticks)
             health.reluctantUntil = ticks + health.limits.reluctance
             node.transferLeadership(to: successor)
         }
@@ -82,9 +82,10 @@ extension ConsensusMachine {
     private var reasonToResign: Sickness? {
         guard let voters = health.voters, let own = voters[configuration.raft.id] else { return nil }
         // A recent resignation has not helped if the next leader is late too. Then all members share the fault.
-        let isQuietPeriod = ticks < health.quietUntil
+        let isQuietPeriod = health.quietPeriod.contains(ticks)
         if own.symptom == .lagging, !isQuietPeriod || own.gauge.sickness != nil { return .lagging }
-        guard own.gauge.sickness == .unresponsive, !isQuietPeriod || voters.wasResponsive else { return nil }
+        let hasHelped = voters.longestResponsiveTicks >= health.quietPeriod.length / 15
+        guard own.gauge.sickness == .unresponsive, !isQuietPeriod || hasHelped else { return nil }
         let heard = voters.heardFollowers
         return node.clusterConfiguration.voters.result { heard.contains($0) } == .won ? .unresponsive : nil
     }
@@ -113,8 +114,10 @@ extension ConsensusMachine {
         if message.kind == .heartbeatResponse, message.term == known.term {
             health.voters?.record(answer: message)
         } else if message.kind == .heartbeat {
-            if message.term >= known.term { health.own.record(message.healthNote) }
-            if message.healthNote.contains(.resigning) { health.quietUntil = ticks + health.limits.quietPeriod }
+            if message.term == known.term, message.from == known.leader { health.own.record(message.healthNote) }
+            if message.healthNote.contains(.resigning) {
+                health.quietPeriod.recordResignation(in: message.term, atTick: ticks)
+            }
         }
     }
 
@@ -130,6 +133,7 @@ extension ConsensusMachine {
 
     mutating func restartHealthChecks() {
         health.voters = known.isLeader ? VoterHealth(leader: configuration.raft.id, health.limits) : nil
+        health.own.leaderChanged()
         health.resigningSince = nil
         health.applyAskedAt = nil
     }

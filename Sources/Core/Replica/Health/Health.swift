@@ -33,6 +33,8 @@ struct HealthLimits: Sendable {
     var sickAfter: Int { 2 * election }
     /// A member that was sick or has resigned lets the others campaign first for this long.
     var reluctance: Int { 4 * election }
-    /// After a resignation, the next one needs stronger evidence for this long, so that the lead does not go round.
-    var quietPeriod: Int { 30 * election }
+    /// The most time that the majority is taken to need for an entry. More than that was an outage, and no slow disk.
+    var slowestMajority: Int { 5 * election }
+    /// A member that answers after this many silent ticks was away, and its time of sickness begins anew.
+    var absence: Int { 10 * election }
 }

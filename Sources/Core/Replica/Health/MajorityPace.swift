@@ -4,27 +4,30 @@ struct MajorityPace: Sendable {
     private var appends: [(index: LogIndex, tick: Int)] = []
     /// The indexes that the majority has applied, each with the tick by which every member should have followed.
     private var milestones: [(index: LogIndex, dueTick: Int)] = []
-    private let capacity: Int
+    private let limits: HealthLimits
 
+    private static let capacity = 512
     /// The reports of applied indexes are up to this many ticks old, so the majority seems that slow on any disk.
     private static let reportTicks = 2
 
-    init(_ limits: HealthLimits) { capacity = limits.quietPeriod }
+    init(_ limits: HealthLimits) { self.limits = limits }
 
     mutating func record(lastIndex: LogIndex, appliedByMajority applied: LogIndex, atTick tick: Int) {
         let reached = milestones.last?.index ?? .zero
-        if lastIndex > appends.last?.index ?? reached, appends.count < capacity { appends.append((lastIndex, tick)) }
+        if lastIndex > appends.last?.index ?? reached, appends.count < Self.capacity {
+            appends.append((lastIndex, tick))
+        }
         guard applied > reached else { return }
         // With equally slow disks, a member whose sync had just begun needs twice as long as the others.
-        let majorityTicks = max(0, tick - (appends.first?.tick ?? tick) - Self.reportTicks)
+        let majorityTicks = min(max(0, tick - (appends.first?.tick ?? tick) - Self.reportTicks), limits.slowestMajority)
         milestones.append((applied, tick + 2 * majorityTicks))
         appends.removeAll { $0.index <= applied }
-        if milestones.count > capacity { milestones.removeFirst() }
+        if milestones.count > Self.capacity { milestones.removeFirst() }
     }
 
-    /// The ticks by which a member with this applied index is overdue; 0 or less if it keeps pace.
+    /// The ticks by which a member with this applied index is overdue; 0 if it keeps pace.
     func lag(ofApplied applied: LogIndex, atTick tick: Int) -> Int {
         guard let newest = milestones.last, newest.index > applied else { return 0 }
-        return milestones.first { $0.index > applied }.map { tick - $0.dueTick } ?? 0
+        return milestones.reduce(0) { $1.index > applied ? max($0, tick - $1.dueTick) : $0 }
     }
 }

@@ -5,7 +5,7 @@
 struct OwnHealth: Sendable {
     private let limits: HealthLimits
     private var gauge: SicknessGauge
-    /// The newest observation. It stands for the heartbeats that a bad link loses.
+    /// The newest observation. It also counts for the ticks whose heartbeats a bad link has lost.
     private var newest: Sickness?
     /// The late observations since the last tick. A starved process reads many at once.
     private var late: (symptom: Sickness, count: Int)?
@@ -23,9 +23,11 @@ struct OwnHealth: Sendable {
         if let newest { late = (newest, (late?.count ?? 0) + 1) }
     }
 
-    /// - Parameter hasLeader: without a leader nobody knows whether the other members do better.
-    mutating func tick(hasLeader: Bool) {
-        if !hasLeader { newest = nil }
+    /// The next leader may be of an earlier release, and never correct the last observation. Without a leader, nobody
+    /// knows whether the other members do better.
+    mutating func leaderChanged() { newest = nil }
+
+    mutating func tick() {
         guard let late = late.take() else { return gauge.record(newest) }
         // The heartbeats that have queued up during a single pause must not fill the gauge.
         gauge.record(late.symptom, ticks: min(late.count, limits.sickAfter / 4))

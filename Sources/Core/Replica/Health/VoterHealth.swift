@@ -25,8 +25,8 @@ struct VoterHealth: Sendable {
     private(set) var voters: [Voter] = []
     /// The time at which the leader was last unresponsive.
     private var unansweredAt = 0
-    /// Whether a majority has answered this leader without a break for a while.
-    private(set) var wasResponsive = false
+    /// The longest time in this leadership for which the leader was responsive without a break.
+    private(set) var longestResponsiveTicks = 0
 
     init(leader: MemberID, _ limits: HealthLimits) {
         self.leader = leader
@@ -38,13 +38,16 @@ struct VoterHealth: Sendable {
 
     mutating func record(answer: Message) {
         guard let position = voters.firstIndex(where: { $0.id == answer.from }) else { return }
+        if now - voters[position].heardAt > limits.absence { voters[position].sickTicks = 0 }
         voters[position].heardAt = now
         voters[position].reportedApplied = answer.healthNote.contains(.present) ? answer.index : nil
     }
 
     /// Returns the note for a heartbeat. Each observation is told once, although reads cause further heartbeats.
+    /// A learner is never late.
     mutating func takeNote(for id: MemberID) -> HealthNote {
-        guard let position = voters.firstIndex(where: { $0.id == id }), voters[position].hasNews else { return [] }
+        guard let position = voters.firstIndex(where: { $0.id == id }) else { return HealthNote(observing: nil) }
+        guard voters[position].hasNews else { return [] }
         voters[position].hasNews = false
         return HealthNote(observing: voters[position].symptom)
     }
@@ -60,7 +63,7 @@ struct VoterHealth: Sendable {
         // The leader is unresponsive while its process stands still, and while no majority answers it.
         let unansweredIntervals = max(intervals - 1, min(intervals, majoritySilence - limits.silence))
         if unansweredIntervals > 0 { unansweredAt = now }
-        wasResponsive = wasResponsive || now - unansweredAt >= limits.sickAfter
+        longestResponsiveTicks = max(longestResponsiveTicks, now - unansweredAt)
         for position in voters.indices {
             var voter = voters[position]
             let lag = pace.lag(ofApplied: voter.applied, atTick: now)

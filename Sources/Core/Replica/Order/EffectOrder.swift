@@ -81,6 +81,7 @@ public struct EffectOrder: Sendable {
         case .appended(let term, let index, let messagesToSelf):
             if index > .zero { machine.appended(term: term, index: index) }
             return machine.receive(messagesToSelf)
+        case .votesSaved(let count): machine.votesSaved(count)
         case .commitsReleased(let count): commitsBehindSync -= count
         case .snapshotInstalled(let index): machine.snapshotInstalled(index: index)
         case .membershipChanged(let change): machine.applyConfChange(change)

@@ -151,6 +151,8 @@ public struct LogMachine<Snapshot> {
     private mutating func planAcknowledgements(of group: LogAppend<Snapshot>) {
         let toPeers = group.messages.filter { $0.to != id }
         if !toPeers.isEmpty { steps.append(.send(toPeers)) }
+        let votes = group.messages.count(where: \.grantsVote)
+        if votes > 0 { steps.append(.report(.votesSaved(votes))) }
         let toSelf = group.messages.filter { $0.to == id }
         let last = group.entries.last
         if last != nil || !toSelf.isEmpty {
@@ -158,4 +160,8 @@ public struct LogMachine<Snapshot> {
                 .report(.appended(term: last?.term ?? .zero, index: last?.index ?? .zero, messagesToSelf: toSelf)))
         }
     }
+}
+
+extension Message {
+    var grantsVote: Bool { kind == .voteResponse && !reject }
 }

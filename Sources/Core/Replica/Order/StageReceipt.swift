@@ -2,6 +2,8 @@
 public enum StageReceipt: Sendable {
     /// The log is durable up to this entry. The index is zero if the write held no entries.
     case appended(term: Term, index: LogIndex, messagesToSelf: [Message])
+    /// This many of the member's votes are durable.
+    case votesSaved(Int)
     /// This many committed batches went on to the apply stage after the sync that they waited for.
     case commitsReleased(Int)
     /// Both the state and the log now begin at this snapshot.

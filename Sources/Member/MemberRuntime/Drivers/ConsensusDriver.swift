@@ -150,12 +150,17 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
 
     private func tickMachine(missed: Int) {
         let stall = watchdog.tick()
-        let isLongStall = stall.map { $0.ticks >= machine.ticksUntilSick } ?? false
-        // While the peers' loop hangs, their silence means nothing. A slow disk everywhere must not start an election.
-        if stall?.loop !== peerLoop || isLongStall { machine.tick(missed: missed) }
-        // With fewer than three voters no majority can do without this member, so its clients may as well wait.
-        let isDispensable = isLongStall && machine.status.configuration.voters.count > 2
-        health.report(own: machine.sickness, stall: isDispensable ? stall : nil)
+        var sickness = machine.sickness
+        if let stall, stall.loop === peerLoop {
+            // The peers' silence means nothing now, and must start no election. No leader's verdict arrives either.
+            // With fewer than three voters no majority can do without this member, so its clients may as well wait.
+            if stall.ticks >= machine.ticksUntilSick, machine.status.configuration.voters.count > 2 {
+                sickness = .lagging
+            }
+        } else {
+            machine.tick(missed: missed)
+        }
+        health.report(own: sickness, hungLoop: (stall?.ticks ?? 0) >= machine.ticksUntilSick ? stall?.loop : nil)
         health.report(followers: machine.sickVoters, isLeader: machine.leadership.isLeader)
     }
 

@@ -1,5 +1,6 @@
 import Logging
 import MemberIdentity
+import NIOCore
 import Replica
 
 /// Makes the verdicts on the members' health known: to the event loops, to the metrics and in the log.
@@ -18,12 +19,12 @@ struct HealthReporter {
         self.logger = logger
     }
 
-    /// - Parameter stall: set if an event loop has hung for so long that this alone makes the member sick.
-    mutating func report(own verdict: Sickness?, stall: LoopWatchdog.Stall?) {
-        let sickness = stall == nil ? verdict : .lagging
+    /// - Parameter hungLoop: an event loop that cannot send its clients away, because it waits for the disk.
+    mutating func report(own sickness: Sickness?, hungLoop: (any EventLoop)?) {
         if sickness != own { announce(sickness) }
-        if let stall, !hasCutConnections { outlet.cutConnections(of: stall.loop) }
-        hasCutConnections = stall != nil
+        let loopToCut = sickness == nil ? nil : hungLoop
+        if let loopToCut, !hasCutConnections { outlet.cutConnections(of: loopToCut) }
+        hasCutConnections = loopToCut != nil
     }
 
     private mutating func announce(_ sickness: Sickness?) {

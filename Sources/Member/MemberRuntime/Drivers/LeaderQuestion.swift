@@ -111,7 +111,9 @@ enum LeaderAnswer: Sendable {
         switch kind {
         case 1: self = .notLeader
         case 2:
-            guard let revision = reader.littleEndian(Int64.self), let ttl = reader.littleEndian(Int64.self) else {
+            guard let revision = reader.littleEndian(Int64.self), let ttl = reader.littleEndian(Int64.self),
+                ttl <= LeaseTable.maximumTTL
+            else {
                 return nil
             }
             self = .answer(.keepAlive(ttl < 0 ? nil : ttl), revision: revision)

@@ -73,7 +73,7 @@ extension Examination {
         let lacksSpare = store.wantedVoters >= 3 && working <= store.voters.count / 2 + 1
         for voter in store.sick { addSickMember(voter, Cause.memberSick(node: voter), .brief) }
         for voter in store.cutOff { addSickMember(voter, Cause.memberCutOff(node: voter), .brief) }
-        // Without a living agent beside it, a silent voter is most likely dead.
+        // A silent voter is sick if the agent of its machine is alive. Otherwise it is most likely dead.
         for voter in store.silent where isAlive(voter) || !lacksSpare && view.nodes[voter] == nil {
             addSickMember(voter, Cause.memberSilent(node: voter), isAlive(voter) ? .brief : .slow)
         }

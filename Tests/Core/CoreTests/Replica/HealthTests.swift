@@ -62,6 +62,47 @@ import Testing
         #expect(leaders == [1])
     }
 
+    @Test mutating func hiccupsInTurnMoveTheLeadEverMoreSeldom() throws {
+        // For 300 election timeouts, each member is stuck for 7 ticks in 30.
+        for turn: UInt64 in 0..<300 {
+            cluster[turn % 3 + 1].stuckEntries = []
+            try write(forTicks: 7)
+            try cluster[turn % 3 + 1].resumeApplying()
+            try write(forTicks: 3)
+        }
+        // After 0, 30, 90 and 210 election timeouts.
+        #expect(cluster[1].consensus.leadership.term == Term(5))
+    }
+
+    @Test mutating func anOutageGivesAStuckLeaderNoExtraTime() throws {
+        cluster.isolated = [3]
+        cluster[1].stuckEntries = []
+        try write(forTicks: 200)
+        #expect(leaders == [1])
+        cluster.isolated = []
+        try write(forTicks: 10)
+        #expect(leaders != [1])
+    }
+
+    @Test mutating func aVoterThatWasAwayBeginsItsTimeOfSicknessAnew() throws {
+        cluster.isolated = [3]
+        cluster[3].stuckEntries = []
+        try write(forTicks: 200)
+        cluster.isolated = []
+        try write(forTicks: 5)
+        #expect(try #require(cluster[1].consensus.sickVoters.first).ticks <= 5)
+    }
+
+    @Test mutating func aLeaderOfAnEarlierReleaseEndsAFollowersSickness() throws {
+        cluster[3].stuckEntries = []
+        try write(forTicks: 40)
+        cluster[2].sendsNoHealthNotes = true
+        cluster[1].consensus.transferLeadership(to: MemberID(2))
+        try cluster[3].resumeApplying()
+        try write(forTicks: 12)
+        #expect(leaders == [2] && sickMembers == [])
+    }
+
     @Test mutating func aMemberThatReturnsFromAPartitionServesAtOnce() throws {
         cluster.isolated = [3]
         try write(forTicks: 50)

@@ -41,6 +41,7 @@ struct TestReplica {
             }
             if let last = effects.entriesToAppend.last { consensus.appended(term: last.term, index: last.index) }
             sent += effects.messagesAfterAppend.filter { $0.to != id }.map { ($0, nil) }
+            consensus.votesSaved(effects.messagesAfterAppend.count(where: \.grantsVote))
             consensus.receive(effects.messagesAfterAppend.filter { $0.to == id })
             try applyCommitted(effects.committed)
             if isIdle { return }
