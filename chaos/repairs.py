@@ -4,6 +4,7 @@ import asyncio
 import json
 import shutil
 from collections.abc import Coroutine
+from pathlib import Path
 
 from checks import current_revision, wait_serving
 from faults import Strike
@@ -115,11 +116,17 @@ def make_spare_a_proxy(bed: Testbed, note: dict) -> None:
     (disk.data / NOTE).write_text(json.dumps({"role": "proxy", "cluster": note["cluster"], "endpoints": note["endpoints"]}))
 
 
+def place_of(name: str, member: Member) -> Path:
+    """A plain member keeps its note and its predecessors' files inside `member`, and any other gulpd beside it."""
+    beside = member.disk.data / name
+    return beside if beside.exists() else member.disk.data / "member" / name
+
+
 async def wait_for_note(bed: Testbed, member: Member) -> dict:
     """Self-repair needs the note that a member writes soon after its start."""
 
     def read() -> dict:
-        path = member.disk.data / NOTE
+        path = place_of(NOTE, member)
         note = json.loads(path.read_text()) if path.exists() else {}
         require(int(note.get("member", "0"), 16) == member.id and len(note["endpoints"]) == len(bed.members) - 1, f"it is {note}")
         return note
@@ -141,7 +148,7 @@ async def wait_for_succession(strike: Strike, old: int, successor: Member, witne
 
 def check_set_aside(member: Member, old: int) -> None:
     """The old files must be kept. They are then deleted, as by an operator who needs the room."""
-    folder = member.disk.data / "set-aside"
+    folder = place_of("set-aside", member)
     if not any(folder.glob(f"*{old:x}/member/log/records/*.log")):
         raise Finding(f"{member.name} has not kept the data of member {old:x} in set-aside")
     shutil.rmtree(folder)

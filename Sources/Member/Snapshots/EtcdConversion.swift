@@ -10,7 +10,7 @@ package enum EtcdConversion {
         package let revision: Int64
         package let alarms: Int
         /// The directory that keeps etcd's files.
-        package let original: String
+        package var original: String
     }
 
     /// Converts the directory if it is etcd's, or finishes an interrupted conversion. A refusal changes nothing.
@@ -39,6 +39,9 @@ package enum EtcdConversion {
                 clusterID: cluster, member: log.member, revision: revision, alarms: summary.alarms, original: original)
         }
         try directory.finish()
+        if let original = outcome?.original {
+            outcome?.original = DataDirectory(dataDirectory, walDirectory: nil).presentPlace(ofSetAside: original)
+        }
         return outcome
     }
 

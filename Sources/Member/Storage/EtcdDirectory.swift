@@ -2,11 +2,13 @@ import Glibc
 
 /// A data directory in etcd's layout, and its replacement by a member's data.
 ///
-///     1. build   conversion-unfinished/member         a crash: the next start builds it again
-///     2. rename  conversion-unfinished → conversion-finished
+///     1. build   member/conversion-unfinished/member  a crash: the next start builds it again
+///     2. rename  member/conversion-unfinished → conversion-finished
 ///     3. rename  member → set-aside/etcd/member       from here on the next start only finishes the renames
 ///     4. rename  conversion-finished/member → member
+///     5. rename  set-aside/etcd → member/set-aside/etcd, in a plain member's directory: see ``DataDirectory``
 ///
+/// The long first step works inside `member`, so a script that deletes `member` and restores again finds nothing left.
 /// etcd's files are only read and renamed. Until step 3 etcd may run on them, so nothing that was built counts yet.
 package final class EtcdDirectory {
     private static let logStageName = "conversion-log"
@@ -16,7 +18,7 @@ package final class EtcdDirectory {
     private let places: MemberPlaces
     private var locks: [Int32] = []
 
-    private var unfinished: String { path + "/conversion-unfinished" }
+    private var unfinished: String { places.member + "/conversion-unfinished" }
     private var finished: String { path + "/conversion-finished" }
 
     /// Locks the directory against other conversions, and its database against etcd and etcdutl.
@@ -75,6 +77,7 @@ package final class EtcdDirectory {
             throw error
         }
         try Files.move(unfinished, to: finished)
+        try Files.sync(places.member)
         return try DataDirectory(path, walDirectory: nil).setMemberAside(as: "etcd")
     }
 
@@ -87,6 +90,8 @@ package final class EtcdDirectory {
             try Files.move(staged.member, to: places.member)
         }
         try Files.remove(finished)
+        // The member is whole. Its start tries this again, and reports a failure.
+        try? DataDirectory(path, walDirectory: nil).arrangeAroundMember()
     }
 
     private func finishLog(of staged: MemberPlaces) throws {
@@ -114,6 +119,8 @@ package final class EtcdDirectory {
     }
 
     private func discardStages(log: String?) throws {
+        // Releases up to 0.5 built it there.
+        try Files.remove(path + "/conversion-unfinished")
         try Files.remove(unfinished)
         // The rename comes first, because a half-removed stage must not count as finished.
         if Files.exists(finished) { try Files.move(finished, to: unfinished) }

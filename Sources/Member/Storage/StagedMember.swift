@@ -6,33 +6,30 @@ import Glibc
 package struct StagedMember {
     private static let stageName = "unfinished-restore"
     /// A file system's own directory, and what outlasts a member: see ``DataDirectory``. Components outlive a restore.
-    /// A gulpd that is killed while it replaces a note leaves the note's draft behind.
-    private static let toleratedNames = [
-        "lost+found", "agent", "cluster.json", "cluster.json.new", "credentials", "earlier-cluster",
-        "earlier-cluster.new", "set-aside", "trust",
-    ]
+    private static let toleratedNames = ["lost+found", "agent", "credentials", "trust"] + DataDirectory.partNames
     /// A member's entries in the data directory and in the log's directory.
     private static let memberNames = ["member", "records"]
 
     private let target: MemberPlaces
     private let stage: String
     private let logStage: String?
-    /// The directory whose member gives way, and the lock that keeps that member from starting meanwhile.
-    private let predecessor: (directory: DataDirectory, lock: DirectoryLock?)?
+    private let directory: DataDirectory
+    private let setsMemberAside: Bool
+    /// Keeps the member that gives way from starting meanwhile.
+    private let lock: DirectoryLock?
 
     /// Refuses directories that are in use. It writes nothing.
     /// - Parameter setsMemberAside: accepts a stopped member, whose files move to `set-aside/` at the last moment.
     package init(dataDirectory: String, walDirectory: String?, setsMemberAside: Bool = false) throws {
         let tolerated = Self.toleratedNames + (setsMemberAside ? Self.memberNames : [])
-        try Self.refuseUsed(dataDirectory, flag: "data-dir", except: tolerated)
+        directory = DataDirectory(dataDirectory, walDirectory: walDirectory)
+        let vacant = directory.isMemberFolderVacant ? ["member"] : []
+        try Self.refuseUsed(dataDirectory, flag: "data-dir", except: tolerated + vacant)
         if let walDirectory { try Self.refuseUsed(walDirectory, flag: "wal-dir", except: tolerated) }
         target = MemberPlaces(dataDirectory: dataDirectory, walDirectory: walDirectory)
-        if setsMemberAside {
-            let lock = Files.exists(target.lock) ? try DirectoryLock(existing: target.lock, of: dataDirectory) : nil
-            predecessor = (DataDirectory(dataDirectory, walDirectory: walDirectory), lock)
-        } else {
-            predecessor = nil
-        }
+        self.setsMemberAside = setsMemberAside
+        let needsLock = setsMemberAside && Files.exists(target.lock)
+        lock = needsLock ? try DirectoryLock(existing: target.lock, of: dataDirectory) : nil
         stage = dataDirectory + "/" + Self.stageName
         logStage = walDirectory.map { $0 + "/" + Self.stageName + "-log" }
     }
@@ -75,7 +72,8 @@ package struct StagedMember {
 
         let staged = MemberPlaces(dataDirectory: stage, walDirectory: logStage)
         try staged.syncState()
-        _ = try predecessor?.directory.setMemberAside(as: "before-restore")
+        try directory.clearVacantMemberFolder()
+        if setsMemberAside { _ = try directory.setMemberAside(as: "before-restore") }
         // A rename never replaces a directory that holds something. The log goes first: after a crash between the two
         // renames, a member refuses the log that has no identity.
         if logStage != nil { try Files.move(staged.log.records, to: target.log.records) }
@@ -85,5 +83,7 @@ package struct StagedMember {
             if logStage != nil, Files.exists(staged.member) { temporary.append(target.log.records) }
             throw error
         }
+        // The member is whole. Its start tries this again, and reports a failure.
+        try? directory.arrangeAroundMember()
     }
 }

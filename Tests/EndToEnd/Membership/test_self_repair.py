@@ -127,7 +127,7 @@ def stopped(make_cluster: Callable[..., Cluster]) -> list[Member]:
     last.flags.append(f"--wal-dir={last.data}-log")
     cluster.start()
     control(last, "put", "kept", "yes")
-    note = last.data / "cluster.json"
+    note = last.data / "member/cluster.json"
     wait_until(lambda: note.exists() and len(json.loads(note.read_text())["endpoints"]) == 2, "the note of the others")
     assert last.stop() == 0
     return cluster.members
@@ -145,7 +145,7 @@ def test_a_damaged_member_is_rebuilt_and_its_files_are_kept(stopped: list[Member
     damaged.start()
     wait_log(REPLACED, *stopped)
     assert members(first)["m3"] != old and len(members(first)) == 3
-    assert garbled in contents_in(damaged.data.parent, f"*/set-aside/{old}/**/{path.name}").values()
+    assert garbled in contents_in(damaged.data.parent, f"**/set-aside/{old}/**/{path.name}").values()
     assert json.loads(records(first, "/gulp/repair")[0])["reason"] == "damaged"
     # It votes, and it starts again with its old flags.
     first.kill()
@@ -182,7 +182,7 @@ def test_a_wrong_log_directory_or_a_lost_majority_changes_nothing(stopped: list[
     first.kill()
     (last.data / "member/identity").write_bytes(b"garbage")
     assert last.start().wait_end() == 1 and "identity is damaged" in last.log
-    assert not (last.data / "set-aside").exists()
+    assert not paths_in(last.data, "**/set-aside")
 
 
 def test_a_repair_that_a_snapshot_brought_from_another_cluster_is_ignored(three: Cluster) -> None:

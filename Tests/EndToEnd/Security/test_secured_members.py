@@ -144,7 +144,7 @@ def test_self_repair_replaces_a_dead_voter_which_returns_as_a_proxy(site: Site, 
 @pytest.mark.long("security")
 def test_a_demoted_voter_goes_on_as_a_proxy_and_a_damaged_one_is_rebuilt(site: Site, make_cluster: MakeCluster) -> None:
     first, damaged, demoted = site.found(make_cluster(3, flags=[*QUICK, *site.by_password]))
-    wait_until((damaged.data / "cluster.json").exists, "the note of the others")
+    wait_until((damaged.data / "member/cluster.json").exists, "the note of the others")
     damaged.stop()
     (damaged.data / "member/state").rename(damaged.data / "member/lost")
     damaged.start()

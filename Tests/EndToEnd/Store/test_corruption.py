@@ -45,7 +45,7 @@ def compact(member: Member) -> None:
 def tamper(cluster: Cluster, member: Member) -> int:
     """Stops the member and changes its copy of a value. Returns its id."""
     put(member, b"key", RIGHT)
-    note = member.data / "cluster.json"
+    note = member.data / "member/cluster.json"
     others = len(cluster.members) - 1
     wait_until(lambda: note.exists() and len(json.loads(note.read_text())["endpoints"]) == others, "the note of the others")
     identity = member.status().header.member_id
@@ -76,7 +76,7 @@ def test_a_leader_that_differs_after_a_compaction_is_rebuilt_and_its_data_is_kep
         wait_until(lambda: "self-repair has replaced a voter" in sound.log + other.log, "the rebuild")
     assert "differs from a quorum's" in corrupt.log and corrupt.is_running
     wait_until(lambda: is_member_again(corrupt), "the machine to serve as a member again")
-    assert (corrupt.data / f"set-aside/{old:x}/member/identity").exists()
+    assert (corrupt.data / f"member/set-aside/{old:x}/member/identity").exists()
     assert [value(member) for member in cluster.members] == [RIGHT] * 3
     wait_until(lambda: alarms(sound) == [], "the alarm to be cleared")
     assert writers.count > 0
@@ -123,7 +123,7 @@ def test_a_follower_is_found_and_rebuilt_with_tls_and_logins_on(make_cluster: Ma
     corrupt.start()
     wait_until(lambda: "self-repair has replaced a voter" in sound.log + other.log, "the rebuild")
     wait_until(lambda: is_member_again(corrupt), "the machine to serve as a member again")
-    assert (corrupt.data / f"set-aside/{old:x}").exists()
+    assert (corrupt.data / f"member/set-aside/{old:x}").exists()
     assert root.at(corrupt).log_in("root").do("kv/range", key="key")["kvs"][0]["value"] == b64(RIGHT.decode())
     wait_until(lambda: "alarms" not in root.do("maintenance/alarm"), "the alarm to be cleared")
 

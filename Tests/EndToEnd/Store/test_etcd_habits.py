@@ -103,10 +103,10 @@ def test_the_same_token_founds_a_cluster_only_when_no_old_data_is_left(cluster: 
     wait_log(first.start(), WAITS)
     second.kill()
     wait_log(second.start(), WAITS)
-    holds_for(lambda: (first.data / "member").exists() or (second.data / "member").exists(), 1.5, "neither founds a cluster")
+    holds_for(lambda: (first.data / "member/identity").exists() or (second.data / "member/identity").exists(), 1.5, "neither founds a cluster")
     wipe(third).start()
     for member in cluster.members:
-        assert keys(member.wait_ready()) == [] and not (member.data / "earlier-cluster").exists()
+        assert keys(member.wait_ready()) == [] and not (member.data / "member/earlier-cluster").exists()
 
 
 def test_the_others_are_added_again_after_a_forced_start(cluster: Cluster) -> None:

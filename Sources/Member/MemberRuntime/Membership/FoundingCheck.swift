@@ -13,7 +13,9 @@ struct FoundingCheck {
     let logger: Logger
 
     private var cluster: UInt64 { founder.identity.clusterID }
-    private var directory: DataDirectory { DataDirectory(configuration.dataDirectory, walDirectory: nil) }
+    private var directory: DataDirectory {
+        DataDirectory(configuration.dataDirectory, walDirectory: nil, hasAgent: configuration.agent != nil)
+    }
 
     /// Returns when the founder cannot end up in a cluster in which it has voted before.
     func waitUntilSafe(asking peers: [PeerAddress]) async throws {

@@ -68,6 +68,6 @@ extension DataDirectory {
     func save(_ note: ClusterNote) throws {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes, .prettyPrinted]
-        try writeNote(Array(try encoder.encode(note)))
+        try writeNote(Array(try encoder.encode(note)), isOfMember: ![.proxy, .replaced].contains(note.role))
     }
 }

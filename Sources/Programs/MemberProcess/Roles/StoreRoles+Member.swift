@@ -61,7 +61,7 @@ extension StoreRoles {
 
     private func keepNote(of member: Member) async {
         var saved = try? directory.loadNote()
-        await keepDoing("write \(directory.notePath)", every: .seconds(1)) {
+        await keepDoing("write cluster.json", every: .seconds(1)) {
             let note = note(of: member)
             // A member that has always been alone has nobody to remember.
             guard note != saved, saved != nil || !note.endpoints.isEmpty else { return }

@@ -51,7 +51,8 @@ struct StoreRoles: Sendable {
     }
 
     var directory: DataDirectory {
-        DataDirectory(configuration.dataDirectory, walDirectory: configuration.logDirectory)
+        DataDirectory(
+            configuration.dataDirectory, walDirectory: configuration.logDirectory, hasAgent: configuration.agent != nil)
     }
 
     /// Ends only by an error: `CancellationError` after an orderly stop, `MemberError.removed` if a person removed a
@@ -72,7 +73,14 @@ struct StoreRoles: Sendable {
     }
 
     func startMember(_ configuration: MemberConfiguration) async throws -> Member {
-        try await Member.start(configuration, durability: durability, logger: logger)
+        let member = try await Member.start(configuration, durability: durability, logger: logger)
+        // This comes after the start, which takes the directory's lock, and whose refusals must change nothing.
+        do { try directory.arrangeAroundMember() } catch {
+            logger.warning(
+                "cannot move cluster.json or set-aside; etcdutl refuses a directory in which they lie beside member",
+                metadata: ["reason": "\(error)"])
+        }
+        return member
     }
 
     private func firstRole() async throws -> Role {
