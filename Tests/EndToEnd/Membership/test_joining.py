@@ -4,6 +4,7 @@ import dataclasses
 import http.client
 import json
 import socket
+import subprocess
 import threading
 from collections.abc import Callable
 
@@ -11,7 +12,8 @@ import pytest
 from discovery_harness import Seeker, ask, control, listed_members, run
 from etcd3.etcdrpc import rpc_pb2 as pb
 from etcd3.etcdrpc import rpc_pb2_grpc as stubs
-from harness import READY, Cluster, Member, Processes, Server, built, free_ports
+from harness import READY, Cluster, Member, Processes, Server, built, clean_environment, free_ports
+from live_folder import paths_in
 from proxy_harness import Proxy
 from waiting import holds_for, wait_until
 
@@ -126,6 +128,22 @@ def test_a_removed_voter_with_an_agent_goes_on_as_a_proxy_and_stays_one(make_clu
     holds_for(lambda: control(first, "get", "--prefix", "/gulp/standbys/"), 2, "it does not offer to vote again")
 
 
+def test_megam_blames_no_machine_for_the_lack_of_an_engine(first: Member, processes: Processes) -> None:
+    def megam(*arguments: str) -> subprocess.CompletedProcess[str]:
+        argv = [built("megam"), "--endpoints", first.endpoint, *arguments]
+        return subprocess.run(argv, capture_output=True, text=True, timeout=120, env=clean_environment())
+
+    Seeker.make(first.server, processes, "vm4", f"--join={first.endpoint}", "--agent").start().wait_ready()
+    wait_until(lambda: " up " in megam("nodes").stdout, "the node")
+    listed = megam("nodes", "-o", "json")
+    assert listed.returncode == 0 and json.loads(listed.stdout)["nodes"] and "warning: no engine runs" in listed.stderr
+    assert "(m1: the store loses its quorum; no engine runs)" in megam("status").stdout
+
+    processes.start([built("megamd"), "--endpoints", first.endpoint, "--name", "vm4"], "engine")
+    wait_until(lambda: "engine" not in megam("nodes").stderr, "the warning to end")
+    assert "vm4: no other engine runs" in megam("status").stdout
+
+
 @pytest.mark.parametrize("state", ["removed", "damaged"])
 def test_a_member_that_is_added_again_keeps_its_old_files_by_itself(make_cluster: MakeCluster, state: str) -> None:
     first, _, again = make_cluster(3, flags=[*QUICK, "--autopilot=false"]).start().members
@@ -136,11 +154,12 @@ def test_a_member_that_is_added_again_keeps_its_old_files_by_itself(make_cluster
         (again.data / "member/state").rename(again.data / "member/lost")
     control(first, "member", "remove", old)
     assert again.start().wait_end() == (0 if state == "removed" else 1)
-    assert "member add" in again.log and not (again.data / "set-aside").exists()
+    assert "member add" in again.log and not paths_in(again.data, "**/set-aside")
     control(first, "member", "add", again.name, f"--peer-urls=http://127.0.0.1:{again.peer_port}")
     again.start()
     wait_until(lambda: id_of(again.name, first), "the new member")
-    assert kept(again) == "yes" and (again.data / f"set-aside/{old}/member/identity").exists()
+    wait_until((again.data / f"member/set-aside/{old}/member/identity").exists, "the old files to lie in the new member")
+    assert kept(again) == "yes"
 
 
 @pytest.mark.long("store")
@@ -206,7 +225,7 @@ def test_proxies_follow_a_restore_in_place_and_never_go_back(first: Member, proc
             assert kept(proxy) == "yes"
 
     first.kill()
-    first.data = first.data / "set-aside/before-restore-2"
+    first.data = first.data / "member/set-aside/before-restore-2"
     assert kept(first.start().wait_ready()) == "lost"
     for proxy in proxies:
         wait_until(lambda p=proxy: "it belongs to cluster 5e57" in p.log, "the refusal")
@@ -235,7 +254,7 @@ def test_a_former_voter_joins_a_smaller_restored_cluster_by_its_address(make_clu
     control(heir, "put", "kept", "yes")
     control(heir, "snapshot", "save", str(processes.directory / "store.db"))
     old = id_of(former.name, heir)
-    wait_until((former.data / "cluster.json").exists, "the note of the others")
+    wait_until((former.data / "member/cluster.json").exists, "the note of the others")
     cluster.kill_all()
     restore(heir, processes.directory / "store.db", "--set-aside")
     heir.start().wait_ready()

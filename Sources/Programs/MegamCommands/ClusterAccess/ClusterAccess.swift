@@ -54,6 +54,7 @@ public protocol Cluster: DeploymentAccess,
     // MARK: Following
 
     func engineWarning() async -> String?
+    func hasLeadingEngine() async throws -> Bool
     func requests() async throws -> [TrackedRequest]
     func request(_ id: String) async throws -> TrackedRequest
     func end(of request: TrackedRequest) async throws -> TrackedRequest

@@ -10,6 +10,10 @@ import Waiting
 
 /// The direct way. Operations has the other methods already.
 extension LaunchStore: Cluster {
+    public func hasLeadingEngine() async throws -> Bool {
+        try await inventory(Inventory.engineRanges).engineLeader != nil
+    }
+
     public func specification(of name: String) async throws -> AssemblySpecification {
         try await assembly(name).specification
     }

@@ -60,6 +60,10 @@ struct RemoteCluster: Cluster {
         try? await (gateway.get(["engine"]) as EngineNews).warning
     }
 
+    func hasLeadingEngine() async throws -> Bool {
+        try await (gateway.get(["engine"]) as EngineNews).leader != nil
+    }
+
     func requests() async throws -> [TrackedRequest] { try await gateway.list(["requests"]) }
     func request(_ id: String) async throws -> TrackedRequest { try await gateway.get(["requests", id]) }
     func policies(of name: String) async throws -> [PolicyStatus] {

@@ -50,6 +50,13 @@ struct NodesListCommand: StoreCommand {
         if let state = list.security?.state, session.format == .table, state != .open || session.console.isTerminal {
             session.console.complain(state.note)
         }
+        // The list is printed, so a failure of this question must not change the exit code.
+        if (try? await session.cluster.hasLeadingEngine()) == false {
+            session.warn([
+                "no engine runs, so nothing is launched or healed; on each voter, install the package megam, "
+                    + "and run as root: systemctl enable --now megamd"
+            ])
+        }
         for note in list.store?.notes ?? [] { session.console.complain(printable(note)) }
         for (node, refusal) in list.refusals.sorted(by: { $0.key < $1.key }) {
             session.console.complain(

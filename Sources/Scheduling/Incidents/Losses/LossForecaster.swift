@@ -15,6 +15,7 @@ package struct LossForecaster: Sendable {
     let now: Timestamp
 
     private var view: ClusterView { player.view }
+    var hasEngine: Bool { !engines.isEmpty }
 
     /// - Parameter engines: their names, which are those of their nodes.
     package init(_ view: ClusterView, _ around: Surroundings, engines: Set<String>, at now: Timestamp) {

@@ -11,7 +11,7 @@ package struct Outlook: Codable, Sendable {
         package var instance: InstanceID?
         /// For a volume: the oldest of the last backups of the instance's volumes; nil if one has none.
         package var lastBackup: Timestamp?
-        /// The risk as a phrase. ``Outlook/shown(at:sees:)`` sets it.
+        /// The risk as a phrase. ``Outlook/shown(at:sees:)`` sets it, unless it is set already.
         package var text = ""
     }
 
@@ -27,18 +27,21 @@ package struct Outlook: Codable, Sendable {
 
     package init(_ forecaster: LossForecaster) {
         let all = forecaster.machines
-        let found = all.flatMap { Self.risks(in: forecaster.forecast(lossOf: [$0]), on: $0) }
+        let found = all.flatMap {
+            Self.risks(in: forecaster.forecast(lossOf: [$0]), on: $0, hasEngine: forecaster.hasEngine)
+        }
         time = forecaster.now
         machines = all.count
         risks = Risk.Kind.allCases.flatMap { kind in found.filter { $0.kind == kind } }
     }
 
-    private static func risks(in forecast: LossForecast, on node: String) -> [Risk] {
+    private static func risks(in forecast: LossForecast, on node: String, hasEngine: Bool) -> [Risk] {
         var risks: [Risk] = []
         if !forecast.keepsQuorum {
             risks.append(Risk(kind: .quorum, node: node))
         } else if !forecast.keepsEngine {
-            risks.append(Risk(kind: .engine, node: node))
+            // Without any engine, the machine is not at fault.
+            risks.append(Risk(kind: .engine, node: node, text: hasEngine ? "" : "no engine runs"))
         }
         let isAtStandstill = !risks.isEmpty
         if !forecast.keepsDoor, !forecast.routes.isEmpty { risks.append(Risk(kind: .doors, node: node)) }
@@ -65,12 +68,14 @@ package struct Outlook: Codable, Sendable {
         var shown = self
         shown.risks = risks.filter { $0.instance.map { sees($0.assembly) } ?? true }.map { risk in
             var risk = risk
-            risk.text = risk.phrase(at: now)
+            if risk.text.isEmpty { risk.text = risk.phrase(at: now) }
             return risk
         }
-        let rest = shown.risks.count - Self.namedInSummary
+        var seen: Set<String> = []
+        let phrases = shown.risks.map(\.text).filter { seen.insert($0).inserted }
+        let rest = phrases.count - Self.namedInSummary
         let list =
-            shown.risks.prefix(Self.namedInSummary).map(\.text).joined(separator: "; ")
+            phrases.prefix(Self.namedInSummary).joined(separator: "; ")
             + (rest > 0 ? "; and \(rest) more" : "")
         let fatal = Set(risks.filter { $0.kind == .quorum || $0.kind == .engine }.map(\.node))
         shown.summary =
