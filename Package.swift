@@ -649,7 +649,7 @@ addWing(
         .library(
             "GulpctlCommands",
             imports: """
-                AtomicFiles Certificates EtcdAPI EtcdClient GRPC GulpdFlags LaunchModel LocalCredentials
+                AtomicFiles Certificates EtcdAPI EtcdClient GRPC GulpdFlags HostPort LaunchModel LocalCredentials
                 MemberIdentity NIOCore NIOHTTP1 Raft Release Replica Snapshots Storage TextForms Trust Voters
                 Waiting WebClient
                 """),

@@ -51,6 +51,18 @@ def test_a_rotated_url_admits_nobody_and_the_list_shows_no_secret(cluster: Secur
     assert cluster.join_url("worker") == new
 
 
+def test_a_url_names_the_voters_once_the_discovery_service_is_gone(server: Server, processes: Processes) -> None:
+    cluster = SecureCluster(server, processes).start()
+    service, secret = cluster.join_url("worker").split("#")
+    assert service == cluster.url.split("#")[0]
+    cluster.service.kill()
+    done = cluster.attempt("join-url", "worker")
+    assert done.stdout == f"gulp://{cluster.voters[0].endpoint}#{secret}\n" and f"cannot ask {service}" in done.stderr
+    assert json.loads(cluster.join_url("worker", "-w", "json"))["url"] == done.stdout.strip()
+    cluster.add_worker("w1")
+    cluster.close()
+
+
 @pytest.mark.parametrize(
     "arguments, complaint",
     [

@@ -33,6 +33,16 @@ enum ShowCommand {
         for line in lines { invocation.console.write(line.utf8.filter { $0 >= 0x20 } + [0x0a]) }
     }
 
+    /// Returns the reason for which a discovery URL leads no machine anywhere; nil if its service knows the token.
+    static func fault(of url: WebURL, _ invocation: Invocation) async -> String? {
+        do {
+            let size = try await read(DiscoveryProtocol.sizePath, at: url, invocation)?.value
+            return size == nil ? "the discovery service does not know \(url)" : nil
+        } catch {
+            return (error as? CommandFailure)?.text ?? "\(error)"
+        }
+    }
+
     private static func withoutSecret(_ text: String) throws -> String {
         guard JoinURL.isMeant(by: text) else { return text }
         do { return try JoinURL(text).description } catch { throw CommandFailure(error.description, .badArguments) }

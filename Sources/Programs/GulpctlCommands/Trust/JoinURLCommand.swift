@@ -1,8 +1,10 @@
 import Certificates
 import EtcdClient
 import Foundation
+import HostPort
 import TextForms
 import Trust
+import WebClient
 
 /// `join-url`: shows, rotates and expires the URLs by which machines join a secure cluster.
 enum JoinURLCommand {
@@ -25,9 +27,41 @@ enum JoinURLCommand {
         try await invocation.withClient { client in
             let all = try await client.ask(TicketCall.list)
             guard let target = order.target else { return try list(all, invocation) }
-            let ticket = try await carryOut(order, on: target, among: all, client)
-            try invocation.report(json: TrustJSON.bytes(of: ticket), lines: ticket.map { [$0.url] } ?? ["deleted"])
+            var shown = try await carryOut(order, on: target, among: all, client).map(Shown.init)
+            if let url = shown?.url { shown?.url = try await usable(url, client, invocation) }
+            try invocation.report(json: TrustJSON.bytes(of: shown), lines: shown.map { [$0.url] } ?? ["deleted"])
         }
+    }
+
+    /// A ticket as it is printed.
+    private struct Shown: Encodable {
+        let id: String
+        var url: String
+        let terms: TicketTerms
+        let created: Date
+        let isUsed: Bool
+
+        init(_ ticket: TicketCall.Ticket) {
+            id = ticket.id
+            url = ticket.url
+            terms = ticket.terms
+            created = ticket.created
+            isUsed = ticket.isUsed
+        }
+    }
+
+    /// Names the voters in place of a discovery service that is gone, as it often is once the cluster is founded.
+    private static func usable(_ text: String, _ client: EtcdClient, _ invocation: Invocation) async throws -> String {
+        let url = try JoinURL(text)
+        guard case .discovery(let base) = url.base, let service = WebURL(base),
+            let fault = await ShowCommand.fault(of: service, invocation)
+        else { return text }
+        let voters = try await client.members().filter { !$0.isLearner }.flatMap(\.clientURLs)
+            .compactMap { try? EtcdEndpoint($0) }.filter { $0.socketPath == nil }
+            .map { HostAndPort(host: $0.host, port: $0.port).description }
+        guard !voters.isEmpty else { return text }
+        invocation.remark("WARNING: \(fault). The URL names the present voters instead of that service")
+        return JoinURL(base: .members(voters), role: url.role, secret: url.secret, anchor: url.anchor).text
     }
 
     /// The command line, checked.
