@@ -8,7 +8,7 @@ import time
 import grpc
 import pytest
 from etcd3.etcdrpc import rpc_pb2
-from gateway import b64
+from gateway import Gateway, b64
 from harness import current_etcd
 from waiting import wait_until
 
@@ -142,6 +142,14 @@ def test_the_same_calls_count_the_same(pair):
         labels = [f'grpc_code="{code}"', *put]
         name = "grpc_server_handled_total"
         assert growth(0, name, *labels) == growth(1, name, *labels) > 0, code
+
+
+def test_each_code_of_a_call_has_a_series_before_it_occurs(pair: list[Gateway]) -> None:
+    ours, theirs = (
+        {labels for name, labels in page(gateway.member)[0] if name == "grpc_server_handled_total" and 'grpc_method="Put"' in labels}
+        for gateway in pair
+    )
+    assert ours == theirs and len(ours) == 17
 
 
 def test_members_count_what_they_say_to_each_other(three):

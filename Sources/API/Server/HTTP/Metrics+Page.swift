@@ -264,9 +264,10 @@ extension Metrics {
             started.append((labels, totals.reduce(0) { $0 + $1.started }))
             received.append((labels, totals.reduce(0) { $0 + $1.received }))
             sent.append((labels, totals.reduce(0) { $0 + $1.sent }))
+            // Codes that never occurred are listed too, because `rate` misses the first failures of a new series.
             for code in GRPCStatus.Code.allCases {
                 let count = totals.reduce(0) { $0 + ($1.handled[code] ?? 0) }
-                if count > 0 || code == .ok { handled.append(([("grpc_code", code.name)] + labels, count)) }
+                handled.append(([("grpc_code", code.name)] + labels, count))
             }
         }
         addClientVersions(to: &page)
