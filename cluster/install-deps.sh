@@ -74,6 +74,9 @@ needs system ansible-core pebble
 needs system oathtool
 # The private network, and a look at its packets.
 needs system wireguard-tools wireguard-go tcpdump
+# The benchmark stalls a leader's disk with it.
+needs bench strace
+needs long strace
 needs long python3-django python3-celery python3-sqlalchemy gunicorn lintian redis-tools wrk zbar-tools
 # libvirtd without its service, an emulator, and the tools that make a disk image.
 needs long libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-system-x86 qemu-utils

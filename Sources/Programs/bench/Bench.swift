@@ -140,6 +140,7 @@ struct Rows: ParsableCommand {
                 + "with the load beside the servers; \(keys) keys in the large data set")
         try common.write(report)
         for reason in report.disturbed { print("disturbed: \(reason)") }
+        for reason in report.skipped { print("skipped: \(reason)") }
         for reason in report.void { print("void: \(reason)") }
         if !report.void.isEmpty { throw ExitCode.failure }
     }

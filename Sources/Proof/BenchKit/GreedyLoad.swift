@@ -43,7 +43,7 @@ private struct LargePuts: RequestSource {
 }
 
 /// Renewals of one lease at a fixed rate. They share one open stream, because etcd may not answer on a half-closed one.
-private enum Renewals {
+enum Renewals {
     static let lease: UInt64 = 1
     static let seconds: UInt64 = 3_600
 
@@ -80,7 +80,7 @@ private enum Renewals {
 }
 
 /// A load that runs on a thread of its own.
-private final class BackgroundLoad: Sendable {
+final class BackgroundLoad: Sendable {
     private let result = Mutex<Result<Measurement, any Error>>(.failure(BenchError("the load has not ended")))
     private let done = DispatchSemaphore(value: 0)
 
@@ -105,11 +105,8 @@ extension TestCluster {
     ///
     /// - Returns: for each `Greed`, the largest factor by which a modest client's p99 has grown.
     func measureGreed(_ load: Load) throws -> [Figures] {
-        var grant = ProtoMessage()
-        grant.field(1, Renewals.seconds)
-        grant.field(2, Renewals.lease)
         let port = try leader().endpoint.port
-        _ = try LoadConnection(to: Endpoint(port: port)).call(.leaseGrant, grant)
+        try grantModestLease(port: port)
         var alone = try measureModestClients(port: port, load)
         let runs = try Greed.allCases.map { greed in
             // The disk often stalls for a while after a start, and a baseline with a stall in it would hide any growth.
@@ -134,8 +131,16 @@ extension TestCluster {
         }
     }
 
+    /// Grants the lease that `Renewals` renews.
+    func grantModestLease(port: Int) throws {
+        var grant = ProtoMessage()
+        grant.field(1, Renewals.seconds)
+        grant.field(2, Renewals.lease)
+        _ = try LoadConnection(to: Endpoint(port: port)).call(.leaseGrant, grant)
+    }
+
     /// Returns the p99 in milliseconds of a client that puts, one that reads and one that renews, at fixed rates.
-    private func measureModestClients(port: Int, _ load: Load) throws -> [String: Double] {
+    func measureModestClients(port: Int, _ load: Load) throws -> [String: Double] {
         func start(_ work: some RequestSource & Sendable, rate: Double) -> BackgroundLoad {
             let load = Load(rate: rate, warmUp: load.warmUp, seconds: load.seconds)
             return BackgroundLoad {

@@ -155,7 +155,7 @@ extension Stage {
         }
     }
 
-    static let all: [Stage] = oneMember + [largeData] + threeMembers + streams + [greedy] + secure
+    static let all: [Stage] = oneMember + [largeData] + threeMembers + streams + kubernetes + [greedy] + secure
 
     private static let oneMember: [Stage] =
         [
@@ -285,6 +285,14 @@ extension Stage {
             row("failover", "time without service after kill -9 of the leader", "s"), members: 3,
             isShort: true
         ) { _, cluster in try cluster.measureFailover(times: 5) },
+        Stage(
+            rows: [
+                row(
+                    "stall",
+                    "time without service while strace stalls the leader's syncs for up to \(StallLoad.limitSeconds) s",
+                    "s")
+            ], isShort: true
+        ) { bench, contestant in [try bench.measureStalledLeader(contestant, times: 3)] },
         single(row("catch-up", "a member that missed 150,000 puts, until it has them", "s"), members: 3, isShort: true)
         { bench, cluster in
             try cluster.measureCatchUp(puts: 150_000, isProfiled: bench.settings.isProfiled)
@@ -319,6 +327,18 @@ extension Stage {
             load.warmUp = 0
             return try cluster.measureLoginBurst(logins: 1_000, keys: small, load)
         },
+    ]
+
+    private static let kubernetes: [Stage] = [
+        single(
+            row(
+                "kube",
+                "Kubernetes: swaps of node leases, \(NodeLeaseLoad.inFlight) in flight on one connection, watched"),
+            isShort: true
+        ) { bench, cluster in try cluster.measureNodeLeases(bench.load(), besideModestClients: false) },
+        single(
+            row("kube-shared", "Kubernetes: those swaps beside three modest clients"), keys: Greed.keys, isShort: true
+        ) { bench, cluster in try cluster.measureNodeLeases(bench.load(), besideModestClients: true) },
     ]
 
     private static let greedy = Stage(

@@ -20,6 +20,13 @@ public struct BenchReport: Codable, Sendable {
     public var void: [String] = []
     /// Measurements that count, although the machine's host took much of their CPU time.
     public var disturbed: [String] = []
+    /// Measurements that this machine cannot make, and why.
+    public var skipped: [String] = []
+}
+
+/// A row needs a tool that is not installed, or that may not do its work. That is no fault of the servers.
+struct MissingTool: Error, CustomStringConvertible {
+    var description: String
 }
 
 func median(_ values: [Double]) -> Double {
@@ -90,6 +97,8 @@ public struct Runner {
                 let row = stage.rows[index]
                 say("round \(round)  \(pad(row.name, 16)) \(pad(contestant.rawValue, 6)) \(figures.text(row.unit))")
             }
+        } catch let missing as MissingTool {
+            report.skipped.append("\(name): \(missing)")
         } catch {
             let reason = "\(name): \(error)"
             report.void.append(reason)

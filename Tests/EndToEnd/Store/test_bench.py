@@ -32,7 +32,7 @@ def measure(*arguments: object) -> subprocess.CompletedProcess:
 @pytest.mark.long("store")
 def test_rows_have_figures_of_both(tmp_path):
     file = tmp_path / "figures.json"
-    rows = ["range", "put", "txn", "put-1MiB", "watch-keys", "keep-alive", "secure-range"]
+    rows = ["range", "put", "txn", "put-1MiB", "watch-keys", "keep-alive", "kube", "kube-shared", "secure-range"]
     done = measure("--rounds", 1, "--json", file, *rows)
     assert done.returncode == 0, done.stdout + done.stderr
     report = json.loads(file.read_text())
@@ -58,6 +58,23 @@ def test_a_greedy_client_is_served_beside_modest_ones(tmp_path):
     assert len(rows) == 4
     for result in rows:
         assert result["gulpd"][0]["details"].keys() >= {"greedy/s", "put p99", "read p99", "renewal p99 alone"}
+
+
+@pytest.mark.long("store")
+@pytest.mark.needs_root("strace attaches to a member")
+def test_a_stalled_leader_of_etcd_is_measured_until_its_successor_serves(tmp_path: Path) -> None:
+    file = tmp_path / "figures.json"
+    done = bench("--rounds", 1, "--only", "etcd", "--json", file, "stall", etcd=current_etcd_program("etcd"))
+    assert done.returncode == 0 and "skipped" not in done.stdout, done.stdout + done.stderr
+    (figures,) = json.loads(file.read_text())["rows"][0]["etcd"]
+    assert figures["value"] == max(figures["details"][service] for service in ("put", "read", "renewal")) > 0
+    assert figures["details"]["unserved"] == 0
+
+
+def test_the_stall_is_skipped_without_strace(tmp_path: Path) -> None:
+    done = bench("--rounds", 1, "stall", PATH=str(tmp_path))
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "skipped: stall, gulpd, round 1: it needs strace" in done.stdout
 
 
 def test_growth_has_a_point_of_both_at_each_step(tmp_path):
