@@ -24,8 +24,8 @@ public struct RangePages: AsyncSequence, Sendable {
         public mutating func next() async throws -> GetResponse? {
             guard let range = rest else { return nil }
             let page = try await client.get(range, options: options)
-            // The header tells at which revision the newest state was read.
-            if options.revision == 0 { options.revision = page.header.revision }
+            // The header tells at which revision the newest state was read. A server reads that for any revision below 1.
+            if options.revision <= 0 { options.revision = page.header.revision }
             rest = page.hasMore ? page.kvs.last.map { KeyRange(key: $0.key + [0], end: range.end) } : nil
             return page
         }

@@ -116,12 +116,13 @@ extension WithServers {
     }
 
     @Suite struct Pages {
-        @Test func pagesShowOneRevisionWhateverIsWrittenMeanwhile() async throws {
+        @Test(arguments: [0, -1] as [Int64])
+        func pagesShowOneRevisionWhateverIsWrittenMeanwhile(newest: Int64) async throws {
             try await withCluster { _, client in
                 for number in 10..<35 { try await client.put("p/\(number)", "old") }
                 var sizes: [Int] = []
                 var keys: [String] = []
-                for try await page in client.pages(of: .prefix("p/"), size: 10) {
+                for try await page in client.pages(of: .prefix("p/"), size: 10, revision: newest) {
                     sizes.append(page.kvs.count)
                     keys += page.kvs.map(\.keyText)
                     #expect(Set(page.kvs.map(\.valueText)) == ["old"])
