@@ -82,11 +82,11 @@ def judge(clients: Clients, changes: list[kv_pb2.KeyValue], folder: Path = SITE,
     first = clients.first_revision
     revisions: list[list[Record]] = [[] for _ in range(first, changes[-1].mod_revision)]
     for pair in changes:
-        if pair.key.startswith(clients.prefix):
+        if clients.is_recorded(pair):
             revisions[pair.mod_revision - first - 1].append(clients.record(pair))
     history = {"keys": KEYS, "firstRevision": first, "revisions": revisions, "operations": clients.operations}
     path = folder / "history.json"
-    path.write_text(json.dumps(history | {"watches": [vars(watch) for watch in clients.watches]}))
+    path.write_text(json.dumps(history | {"watches": [vars(watch) for watch in clients.watches], "lists": clients.lists}))
     done = subprocess.run([program, path], capture_output=True, text=True)
     if done.returncode:
         raise Finding((done.stdout + done.stderr).strip())

@@ -1,7 +1,10 @@
-"""The clients of one round: a writer, a reader and a watch on every server, and one watch that roams.
+"""The clients of one round: a writer, a reader, a watch and an informer on every server, and one watch that roams.
 
 They record what they ask and see in the form that `judge-history` reads. Each round has keys of its own, so its history
 begins with an empty state. No call is repeated, and every error counts as an unknown outcome.
+
+An informer lists the keys and then watches from the list's header, as Kubernetes does. A large value, the ballast, is stored
+between the two halves of the keys, so that RangeStream sends them in different parts. It is not part of the history.
 """
 
 import contextlib
@@ -16,10 +19,16 @@ from typing import Protocol
 
 import grpc
 from etcd3.etcdrpc import kv_pb2, rpc_pb2, rpc_pb2_grpc
+from lists import FORMS
 from timeline import Finding, Timeline
 
 PREFIX, PREFIX_END = b"/chaos/", b"/chaos0"
 KEYS = 8
+HALF = KEYS // 2
+# A part of a streamed range ends when it has this size.
+BALLAST_BYTES = 1 << 20
+# An informer lists again when it has seen this many events, or after this time.
+INFORMER_EVENTS, INFORMER_SECONDS = 5, 1
 CALLS_PER_SECOND = 40
 TIMEOUT_SECONDS = 3
 WRITES = ("put", "put", "put", "swap", "swap", "delete")
@@ -31,6 +40,9 @@ class Endpoint(Protocol):
     """A member or a proxy, on a host of its own or on loopback."""
 
     name: str
+
+    @property
+    def channel(self) -> grpc.Channel: ...
 
     @property
     def kv(self) -> rpc_pb2_grpc.KVStub: ...
@@ -51,6 +63,10 @@ class Watch:
 def value_bytes(number: int) -> bytes:
     """Values differ in length, and some span several sectors."""
     return b"%d " % number * (1 + number * 37 % 300)
+
+
+def ballast_key(round_number: int) -> bytes:
+    return PREFIX + b"%d/%d-ballast" % (round_number, HALF - 1)
 
 
 @contextlib.contextmanager
@@ -74,12 +90,14 @@ class Clients:
     def __init__(self, servers: Sequence[Endpoint], number: int, first_revision: int, timeline: Timeline) -> None:
         self.servers, self.first_revision, self.timeline = servers, first_revision, timeline
         self.prefix = PREFIX + b"%d/" % number
+        self._ballast, self._old_ballast = ballast_key(number), ballast_key(number - 1)
         self.operations: list[dict] = []
+        self.lists: list[dict] = []
         self.watches: list[Watch] = []
         self._values = itertools.count(1)
         self._modified: dict[int, int] = {}
         self._calls_end, self._watches_end = threading.Event(), threading.Event()
-        self._pool = ThreadPoolExecutor(3 * len(servers) + 1)
+        self._pool = ThreadPoolExecutor(4 * len(servers) + 2)
         self._callers: list[Future] = []
         self._watchers: list[Future] = []
         self._streams: dict[str, grpc.Call] = {}
@@ -87,6 +105,9 @@ class Clients:
     def start(self, seed: str) -> None:
         for client, (server, kinds) in enumerate(itertools.product(self.servers, (WRITES, READS))):
             self._callers.append(self._pool.submit(self._keep_calling, client, server, kinds, random.Random(f"{seed}/{client}")))
+        self._callers.append(self._pool.submit(self._store_ballast))
+        for client, server in enumerate(self.servers, 2 * len(self.servers)):
+            self._callers.append(self._pool.submit(self._keep_listing, client, server, random.Random(f"{seed}/{client}")))
         routes = [(f"on {server.name}", [server], None) for server in self.servers] + [("that roams", self.servers, 1.5)]
         for name, servers, seconds in routes:
             self.watches.append(Watch(name, self.first_revision))
@@ -106,6 +127,10 @@ class Clients:
         self._pool.shutdown()
         for thread in self._callers + self._watchers:
             thread.result()
+
+    def is_recorded(self, pair: kv_pb2.KeyValue) -> bool:
+        """Whether the key belongs to this round's history."""
+        return pair.key.startswith(self.prefix) and pair.key != self._ballast
 
     def record(self, pair: kv_pb2.KeyValue) -> Record:
         """A record in numbers. The record of a deletion has the version 0."""
@@ -136,7 +161,7 @@ class Clients:
 
     def _ask(self, server: Endpoint, kind: str, keys: range, value: bytes, expected: int) -> tuple[int, bool, list[kv_pb2.KeyValue]]:
         """The revision, whether the call wrote, and the records that it showed."""
-        key, end = self._key(keys.start), self._key(keys.stop) if len(keys) > 1 else b""
+        key, end = self._key(keys.start), self._key(keys[-1]) + b"\0" if len(keys) > 1 else b""
         read = rpc_pb2.RangeRequest(key=key, range_end=end, serializable=kind == "serializableGet")
         if kind == "put":
             answer = server.kv.Put(rpc_pb2.PutRequest(key=key, value=value, prev_kv=True), TIMEOUT_SECONDS)
@@ -156,12 +181,51 @@ class Clients:
         return answer.header.revision, False, answer.kvs
 
     def _keep_calling(self, client: int, server: Endpoint, kinds: tuple[str, ...], rng: random.Random) -> None:
-        # All clients wake on one beat. At this pace their calls would hardly ever overlap otherwise.
-        beat = 2 * len(self.servers) / CALLS_PER_SECOND
-        while not self._calls_end.wait(beat - time.monotonic() % beat + rng.uniform(0, 0.004)):
+        while self._await_beat(rng):
             kind, key = rng.choice(kinds), rng.randrange(KEYS)
+            # No call reaches over the ballast.
+            end = key + 1 if kind == "put" else min(HALF if key < HALF else KEYS, key + rng.randint(1, 3))
             with contextlib.suppress(grpc.RpcError):
-                self.call(client, server, kind, key, key + 1 if kind == "put" else min(KEYS, key + rng.randint(1, 3)))
+                self.call(client, server, kind, key, end)
+
+    def _await_beat(self, rng: random.Random) -> bool:
+        """Returns false when the calls end. All clients wake on one beat, because at this pace their calls would hardly ever overlap."""
+        beat = 2 * len(self.servers) / CALLS_PER_SECOND
+        return not self._calls_end.wait(beat - time.monotonic() % beat + rng.uniform(0, 0.004))
+
+    def _store_ballast(self) -> None:
+        """Also deletes the ballast of the round before, so that a long run does not fill the disks."""
+        delete = rpc_pb2.RequestOp(request_delete_range=rpc_pb2.DeleteRangeRequest(key=self._old_ballast))
+        put = rpc_pb2.RequestOp(request_put=rpc_pb2.PutRequest(key=self._ballast, value=bytes(BALLAST_BYTES)))
+        for server in itertools.cycle(self.servers):
+            with contextlib.suppress(grpc.RpcError):
+                server.kv.Txn(rpc_pb2.TxnRequest(success=[delete, put]), TIMEOUT_SECONDS)
+                return
+            if self._calls_end.wait(1):
+                return
+
+    def _keep_listing(self, client: int, server: Endpoint, rng: random.Random) -> None:
+        """etcd before 3.7 refuses the streamed form, which then is one more failed call."""
+        while self._await_beat(rng):
+            with contextlib.suppress(grpc.RpcError):
+                self._list_and_watch(client, server, rng.choice(list(FORMS)))
+
+    def _list_and_watch(self, client: int, server: Endpoint, form: str) -> None:
+        request, called_at = rpc_pb2.RangeRequest(key=self._key(0), range_end=self._key(KEYS)), self._microseconds()
+        whole, parts = FORMS[form](server.channel, request, TIMEOUT_SECONDS)
+        at, revision = self._microseconds(), whole.header.revision
+        if whole.count != len(whole.kvs):
+            raise Finding(f"a {form} list on {server.name} at revision {revision} counts {whole.count} keys, and has {len(whole.kvs)}")
+        events: list[Record] = []
+        self.lists.append(
+            {"client": client, "server": server.name, "form": form, "parts": parts, "calledAt": called_at, "at": at}
+            | {"revision": revision, "found": [self.record(pair) for pair in whole.kvs if pair.key != self._ballast], "events": events}
+        )
+        with watching(server, request.key, request.range_end, revision, INFORMER_SECONDS) as stream:
+            for response in stream:
+                events += [self.record(event.kv) for event in response.events if event.kv.key != self._ballast]
+                if response.canceled or len(events) >= INFORMER_EVENTS:
+                    return
 
     def _keep_watching(self, watch: Watch, servers: Sequence[Endpoint], seconds: float | None) -> None:
         for server in itertools.cycle(servers):
@@ -175,7 +239,8 @@ class Clients:
                     if response.canceled:
                         break
                     for event in response.events:
-                        watch.events.append(self.record(event.kv))
+                        if event.kv.key != self._ballast:
+                            watch.events.append(self.record(event.kv))
                         watch.through = event.kv.mod_revision
             self._watches_end.wait(0.3)
 

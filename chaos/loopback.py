@@ -11,6 +11,7 @@ import checks
 import grpc
 from clients import Clients
 from harness import Cluster, Member, built
+from lists import FORMS
 from rounds import CLOSING_CLIENT
 from timeline import Timeline
 from waiting import wait_until
@@ -50,6 +51,14 @@ class LoopbackRound:
         wanted = count() + WRITES_BETWEEN_STEPS + self.chance.randrange(WRITES_BETWEEN_STEPS)
         wait_until(lambda: count() >= wanted, "the store to acknowledge more writes")
 
+    def await_lists(self) -> None:
+        """Waits for a list of each form whose watch has shown events. The paged and the streamed one must have several parts."""
+
+        def forms() -> set[str]:
+            return {each["form"] for each in list(self.clients.lists) if each["events"] and (each["parts"] > 1 or each["form"] == "whole")}
+
+        wait_until(lambda: forms() == set(FORMS), "a list of each form")
+
     def kill(self, victims: Sequence[Member]) -> None:
         """Kills members under load. If a majority is left, it must go on writing."""
         self.await_writes()
@@ -63,6 +72,7 @@ class LoopbackRound:
         clients, member = self.clients, self.cluster.members[0]
         self.cluster.start()
         self.await_writes()
+        self.await_lists()
         clients.stop_calls()
         last = wait_until(partial(answer, lambda: clients.call(CLOSING_CLIENT, member, "put", 0, 1)), "a last put")
         wait_until(lambda: all(watch.through >= last for watch in clients.watches), f"every watch to show revision {last}")

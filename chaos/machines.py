@@ -132,6 +132,7 @@ class Server(Machine):
             channel = grpc.secure_channel(self.endpoint, self._credentials, CHANNEL_OPTIONS)
         else:
             channel = grpc.insecure_channel(self.endpoint, CHANNEL_OPTIONS)
+        self.channel = channel
         self.kv = rpc_pb2_grpc.KVStub(channel)
         self.watch = rpc_pb2_grpc.WatchStub(channel)
         self.lease = rpc_pb2_grpc.LeaseStub(channel)

@@ -4,7 +4,7 @@
                          │  fleet.py
                          ├─ testbed.py, machines.py, disks.py,   the hosts and their programs
                          │  secure.py
-                         ├─ clients.py, launches.py              the work that goes on meanwhile
+                         ├─ clients.py, lists.py, launches.py    the work that goes on meanwhile
                          ├─ checks.py, leadership.py             what must hold
                          └─ timeline.py, page.py                 the report
 

@@ -16,7 +16,25 @@ extension Recording {
                 return "the watch \(watch.name) does not show what happened: \(reason)"
             }
         }
-        return nil
+        return objection(to: lists ?? [], in: history)
+    }
+
+    /// The history must be linearizable, which proves that `revisions` is true.
+    private func objection(to lists: [List], in history: KeyValueHistory) -> String? {
+        let log = ChangeLog(revision: firstRevision, changes: revisions.map { $0.map(\.change) })
+        var history = history
+        for list in lists {
+            let found = list.found.map(\.found)
+            let events = list.events.map { ChangeLog.Event($0.change, at: $0.modified) }
+            if let reason = log.objection(toList: found, at: list.revision, thenWatch: events) {
+                return "the \(list.form) list on \(list.server) is wrong: \(reason) "
+                    + "(client \(list.client) called it at \(list.calledAt))"
+            }
+            history.append(
+                .query(.init(keys: 0..<keys)), by: list.client, calledAt: list.calledAt,
+                .done(.page(.init(found)), revision: list.revision), at: list.at)
+        }
+        return history.objection.map { "the history is not linearizable with its lists: \($0)" }
     }
 
     /// The model would object to a lost write too, but would not call it by that name.

@@ -44,6 +44,22 @@ struct Recording: Decodable {
         var events: [Record]
     }
 
+    /// A linearizable list of all keys, and the events of a watch from the revision after its header's.
+    struct List: Decodable {
+        enum Form: String, Decodable {
+            case whole, paged, streamed
+        }
+        var client: Int
+        var server: String
+        var form: Form
+        var calledAt: Int64
+        /// When the last part came.
+        var at: Int64
+        var revision: Int64
+        var found: [Record]
+        var events: [Record]
+    }
+
     /// A field whose value cannot be.
     struct Invalid: Error, CustomStringConvertible {
         var description: String
@@ -56,6 +72,8 @@ struct Recording: Decodable {
     var revisions: [[Record]]
     var operations: [Operation]
     var watches: [Watch]
+    /// nil in a recording of an older release.
+    var lists: [List]?
 
     var lastRevision: Int64 { firstRevision + Int64(revisions.count) }
 
@@ -75,7 +93,11 @@ struct Recording: Decodable {
                 operation.calledAt <= operation.answer?.at ?? .max,
                 "operations[\(position)] must have calledAt <= answer.at")
         }
-        let records = revisions + watches.map(\.events) + operations.compactMap(\.answer?.found)
+        var records = revisions + watches.map(\.events) + operations.compactMap(\.answer?.found)
+        for (position, list) in (lists ?? []).enumerated() {
+            try require(list.calledAt <= list.at, "lists[\(position)] must have calledAt <= at")
+            records += [list.found, list.events]
+        }
         try require(records.joined().allSatisfy { (0..<keys).contains($0.key) }, "a record must have 0 <= key < keys")
     }
 }

@@ -17,7 +17,8 @@ do {
         print(objection)
         exit(1)
     }
-    print("linearizable: \(recording.operations.count) calls, \(recording.watches.count) watches")
+    let lists = recording.lists.map { ", \($0.count) lists" } ?? ""
+    print("linearizable: \(recording.operations.count) calls, \(recording.watches.count) watches\(lists)")
 } catch {
     refuse("cannot read \(path) as a history of `make chaos`: \(error)")
 }

@@ -16,6 +16,7 @@
 /// - `RegisterModel` is a plain register, `VersionedRegister` a key with versions and revisions (check each key by itself:
 ///   `checkLinearizability(of:by:against:)`), `KeyValueModel` a whole small key space with transactions, where past reads
 ///   and watches bear witness, too.
+/// - `ChangeLog` judges a list, whole or in parts, and the watch that follows it.
 /// - Deciding this is NP-complete: past a bound on its effort the search says so (`Verdict.undecided`) instead of running on.
 ///
 /// It shares no code with the store, and knows nothing of how the operations were carried out.
