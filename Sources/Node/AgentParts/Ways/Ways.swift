@@ -87,7 +87,7 @@ package final class Ways: AgentPart {
                 result, from: node, to: result.way.peer, faultOf: node, obstacle: result.obstacle)
             context.logger.info("\(cause.fact)")
         }
-        if report.broken.isEmpty, !before.broken.isEmpty { context.logger.info("no way is broken any more") }
+        if report.broken.isEmpty, !before.broken.isEmpty { context.logger.info("all network probes pass again") }
     }
 
     /// Tests the ways now. The report stays as it is, so a caller cannot make the node write.

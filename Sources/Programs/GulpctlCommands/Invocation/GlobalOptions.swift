@@ -51,7 +51,7 @@ struct GlobalOptions: Sendable {
         .string("auth-jwt-token", "", EtcdAccess.Flag.token.help),
         CommandFlag(
             name: "keepalive-time", defaultValue: .duration(.seconds(2)),
-            help: "how long a server may be silent before it is pinged; 10s at least"),
+            help: "how long a server may be silent before it is pinged; less than 10s counts as 10s"),
         CommandFlag(
             name: "keepalive-timeout", defaultValue: .duration(.seconds(6)),
             help: "how long it may take to answer that before its connection counts as lost"),
