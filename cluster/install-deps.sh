@@ -14,8 +14,8 @@
 #   deb         as `build`, and what makes Debian packages
 #   packages    as `system` and `deb`, and systemd-nspawn with Debian images in .build-packages: all that `make test-system` needs
 #   oracle      as `packages`, and Debian 13's Docker, Buildx and Compose, unpacked into .build-oracle
-#   long        as `system`, and Django, Celery, Gitea, lintian, libvirt, QEMU, MariaDB, MinIO, moto, MySQL, OpenStack, Patroni,
-#               sshd and VictoriaMetrics for `make test-long`
+#   long        as `system`, and Django, Celery, Gitea, Kubernetes, lintian, libvirt, QEMU, MariaDB, MinIO, moto, MySQL, OpenStack,
+#               Patroni, sshd and VictoriaMetrics for `make test-long`
 #   bench       as `system`, and .build-etcd (the etcd of Debian's testing suite)
 #   plots       as `bench`, and .venv/plots (matplotlib)
 #   platform    as `system`, and .build-nomad (Nomad from conda-forge), for `make bench-platform`
@@ -293,6 +293,11 @@ if includes long; then
     if [ ! -x .build-gitea/bin/gitea ] && command -v micromamba >/dev/null && begins "Gitea, into .build-gitea"; then
         micromamba create --quiet --yes --prefix "$PWD/.build-gitea" --channel conda-forge gitea=1.25.5 </dev/null >/dev/null ||
             die "micromamba could not install gitea"
+    fi
+    # kubeadm, the API server and the controller manager. Debian has only kubectl.
+    if [ ! -x .build-kubernetes/bin/kubeadm ] && command -v micromamba >/dev/null && begins "Kubernetes, into .build-kubernetes"; then
+        micromamba create --quiet --yes --prefix "$PWD/.build-kubernetes" --channel conda-forge kubernetes-server=1.34.3 </dev/null >/dev/null ||
+            die "micromamba could not install kubernetes-server"
     fi
     # The tests copy running databases. Debian has no MySQL, and its MariaDB would install a service.
     if [ ! -x .build-mysql/bin/mysqld ] && command -v micromamba >/dev/null && begins "MySQL, into .build-mysql"; then

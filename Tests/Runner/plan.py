@@ -186,4 +186,5 @@ SHARDS = {
     # The builder's image needs debootstrap.
     "previews": Shard([tools("packages"), *READY_FOR_LONG], [end_to_end("previews", workers=2)], minutes=18),
     "older": Shard([*READY_FOR_LONG, BUILD_OLDER], [end_to_end("older", workers=1)], minutes=25),
+    "kubernetes": Shard(READY_FOR_LONG, [end_to_end("kubernetes", workers=1)], minutes=8),
 }
