@@ -161,6 +161,15 @@ def built_image(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
 
 
 @contextmanager
+def voters_of_two_releases(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
+    """Members of 0.5 report nothing about their health, which must not count against them."""
+    yield
+    assert "member-sick" not in laptop.megam("incidents", "list", "--all", "--json").stdout
+    for machine in laptop.cloud.machines().values():
+        assert "this member is sick" not in machine.run("journalctl", "--no-pager", "--unit=gulpd").stdout
+
+
+@contextmanager
 def site_under_load(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
     def processes() -> list[tuple[str, int]]:
         return [(each["node"], each["report"]["pid"]) for each in laptop.json("show", "site")["instances"]]
@@ -173,7 +182,7 @@ def site_under_load(laptop: Laptop, visitor: Visitor) -> Iterator[None]:
 
 
 # The checks run in reverse order, so the last step sees the upgrade alone.
-STEPS = [generated_route_password, limited_key, private_network_and_isolation, built_image, site_under_load]
+STEPS = [generated_route_password, limited_key, private_network_and_isolation, built_image, voters_of_two_releases, site_under_load]
 
 
 def test_a_cluster_of_0_5_is_upgraded_under_load(db: Database, laptop: Laptop, packages: Packages) -> None:  # noqa: F811
