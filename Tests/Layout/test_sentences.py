@@ -22,6 +22,7 @@ READERS = {
     "Node/AgentParts/Git/GitFailure.swift",
     "Node/Containers/Docker/ContainerEngine+Storage.swift",
     "Node/Containers/Docker/UnreachableRegistry.swift",
+    "Proof/BenchKit/StalledSyncs.swift",
 }
 
 
