@@ -76,7 +76,7 @@ async def bystander(strike: Strike) -> None:
     """Kills, freezes or cuts off a proxy, an agent and an engine, often for long enough that instances move."""
     groups = [group for group in (strike.bed.proxies, strike.bed.agents, strike.bed.engines) if group]
     victims = [await strike.take(group) for group in groups]
-    await asyncio.gather(*(strike.rng.choice((kill_for, freeze_for, isolate_for))(strike, victim, 16) for victim in victims))
+    await asyncio.gather(*(strike.rng.choice((kill_for, freeze_for, isolate_for))(strike, victim, 19) for victim in victims))
 
 
 async def kill_for(strike: Strike, victim: Machine, longest: float) -> None:

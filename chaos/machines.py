@@ -27,7 +27,7 @@ def address_flags(host: Host) -> list[str]:
 
 def agent_flags(host: Host) -> list[str]:
     return [
-        "--agent", "--agent-listen-address", f"{host.address}:2390", "--agent-lease-ttl", "5s",
+        "--agent", "--agent-listen-address", f"{host.address}:2390", "--agent-lease-ttl", "8s",
         "--agent-cores", "8", "--agent-memory", "8GiB",
     ]  # fmt: skip
 

@@ -125,7 +125,8 @@ def run_enclosed(options: argparse.Namespace) -> int:
     furnish(options)
     title = f"chaos on {options.members} {'secure ' * options.secure}members of {options.target}, seed {options.seed}"
     print(f"{title}, in {options.out}")
-    flags = ["--autopilot-dead-after", "10s"] if "dead-voter" in options.faults else []
+    # This outlasts a sickness, which counts as death.
+    flags = ["--autopilot-dead-after", "30s"] if "dead-voter" in options.faults else []
     bed = (SecureTestbed if options.secure else Testbed)(options.members, options.proxies, options.target == "etcd", options.patience, flags)
     run = Run(bed, options.seed)
     status = 0

@@ -18,9 +18,8 @@ from machines import Member
 from testbed import Testbed, require
 from timeline import Finding
 
-# As short as the leases of the agents and the engines.
 LEASE_SECONDS = 5
-# Each fault lasts at least this long, which is more than two leases.
+# Each fault lasts at least this long, which outlasts this lease and those of the agents.
 FAULT_SECONDS = 12
 
 

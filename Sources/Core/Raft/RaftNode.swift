@@ -24,7 +24,7 @@ public struct RaftNode: Sendable {
     package var randomizedElectionTimeoutTicks = 0
     /// Set from the report that the leader is gone until there is a leader again, or the schedule has ended.
     var quickElection: QuickElection?
-    /// While set, this member campaigns two election timeouts later than the others, so that one of them wins.
+    /// While set, this member campaigns an election timeout later than the others, so that one of them wins.
     package var isReluctant = false
     /// While set, a member without a leader does not count the time towards its next campaign. If syncs took longer than
     /// the election timeout, each campaign would otherwise interrupt the one before, and nobody would ever win.
@@ -92,7 +92,7 @@ public struct RaftNode: Sendable {
         log.freeDropped()
         if role == .leader { return tickLeader() }
         if waitsForVote { return }
-        let timeout = randomizedElectionTimeoutTicks + (isReluctant ? 2 * configuration.electionTimeoutTicks : 0)
+        let timeout = randomizedElectionTimeoutTicks + (isReluctant ? configuration.electionTimeoutTicks : 0)
         if isPromotable, ticksSinceContact >= timeout || isQuickCampaignDue && !isReluctant {
             ticksSinceContact = 0
             putOffQuickCampaign()

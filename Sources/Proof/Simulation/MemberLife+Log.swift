@@ -12,6 +12,7 @@ extension MemberLife {
                 startSync(isSyncingVote ? .voteSync : .sync)
             case .installState(let metadata, let state):
                 logPhase = .installing
+                cluster.perhapsCrash(self, within: 0, .beforeInstall)
                 post(.install(metadata, state))
             case .reset(let metadata, let hardState, let entries):
                 cluster.disks[place].log.write(.reset(to: metadata.index, term: metadata.term))

@@ -1,6 +1,6 @@
 /// A crash that waits for a specific moment, which chance alone would seldom hit.
 struct Ambush {
-    enum Moment { case sync, voteSync, vote, install, election }
+    enum Moment { case sync, voteSync, vote, beforeInstall, install, election }
     let moment: Moment
     var random: SimulationRandom
 }
@@ -54,7 +54,7 @@ extension SimulatedCluster {
         let moment: Ambush.Moment =
             switch kind {
             case .crashInVote: random.chance(perMille: 600) ? .voteSync : .vote
-            case .crashInSnapshot: .install
+            case .crashInSnapshot: random.chance(perMille: 500) ? .beforeInstall : .install
             case .crashAtElection: .election
             default: .sync
             }
@@ -81,6 +81,7 @@ extension SimulatedCluster {
         case (.sync, .syncing): census.count(.crashesDuringSync)
         case (.voteSync, .syncing): census.count(.crashesDuringVoteSync)
         case (.vote, _): census.count(.crashesAfterVote)
+        case (.beforeInstall, .installing): census.count(.crashesBeforeInstall)
         case (.install, .resetting): census.count(.crashesBetweenInstallAndReset)
         default: return
         }

@@ -93,10 +93,8 @@ extension SimulatedCluster {
         trial?.isIdle = kind == .stuckApply && leads && random.chance(perMille: 500)
         makeSick(victim, by: kind, until: end, &random)
         let subject = "member \(ids[victim]) is sick (\(kind.rawValue))"
-        // A bad link shows only over some seconds, and may let neither of the two ways to hand the lead over work.
-        let elections: Int64 = kind == .lossyLinks ? 10 : 5
         var (wasNamed, hasKnown) = (false, false)
-        demandService(until: end - 1, longestGap: elections * swarm.electionTimeout + 1_500_000, subject) {
+        demandService(until: end - 1, longestGap: 5 * swarm.electionTimeout + 1_500_000, subject) {
             guard let life = lives[victim], let leader, leader !== life else { return }
             wasNamed = wasNamed || leader.consensus.sickVoters.map(\.id) == [life.id]
             hasKnown = hasKnown || life.consensus.sickness != nil || life.consensus.leadership.leader == .none
@@ -119,10 +117,13 @@ extension SimulatedCluster {
         trial?.patience = SicknessTrial.attemptTime + 5 * delay
         // The members must also be able to elect a leader with such disks.
         if random.chance(perMille: 500) { crash(leader.place, &random, longestDown: 1_000) }
+        // A member that restarts, or that needs a snapshot, is sick while it catches up.
+        let snapshots = census[.snapshotsSent]
+        let running = lives.compactMap(\.self)
         let elections = census[.elections]
         let subject = "all disks take \(delay / 1_000) ms"
         demandService(until: end, longestGap: 4 * swarm.electionTimeout + 10 * delay + 2_000_000, subject) {
-            if let sick = lives.compactMap({ $0 }).first(where: { $0.consensus.sickness != nil }) {
+            if census[.snapshotsSent] == snapshots, let sick = running.first(where: { $0.consensus.sickness != nil }) {
                 fail("\(subject), and member \(sick.id) counts as sick")
             }
         }

@@ -2,6 +2,8 @@
 struct HealthState: Sendable {
     let limits: HealthLimits
     var own: OwnHealth
+    /// Set once this member has followed a leader in that term.
+    var trust: (term: Term, record: LeaderTrust)?
     /// Set while this member leads.
     var voters: VoterHealth?
     /// The tick at which this leader began to resign.
@@ -62,9 +64,9 @@ extension ConsensusMachine {
     /// Runs before Raft's tick, so that its heartbeats carry the observations.
     mutating func checkHealth(intervals: Int) {
         health.own.tick()
-        if sickness != nil { health.reluctantUntil = ticks + health.limits.reluctance }
+        if sickness == .lagging { health.reluctantUntil = ticks + health.limits.reluctance }
         node.isReluctant = ticks < health.reluctantUntil
-        guard known.isLeader else { return }
+        guard known.isLeader else { return checkLeader() }
         health.voters?.observe(node.status, quorum: node.clusterConfiguration.voters, intervals: intervals)
         testIdleApplyStage()
         if let since = health.resigningSince {
@@ -79,10 +81,22 @@ extension ConsensusMachine {
         }
     }
 
+    /// Treats a leader that is mostly silent as one that is gone. The pre-vote fails unless a majority finds the same.
+    private mutating func checkLeader() {
+        health.trust?.record.tick()
+        guard let (term, record) = health.trust, term == known.term, known.leader != .none, record.isLost else {
+            return
+        }
+        guard !isQuietPeriod || record.longestSteadyTicks >= health.limits.sickAfter else { return }
+        health.quietPeriod.recordResignation(in: term, atTick: ticks)
+        reportGone(known.leader)
+    }
+
+    /// If the successor of a resigned leader was never well connected either, all members probably share the fault.
+    private var isQuietPeriod: Bool { health.quietPeriod.protectsLeader(of: known.term, atTick: ticks) }
+
     private var reasonToResign: Sickness? {
         guard let voters = health.voters, let own = voters[configuration.raft.id] else { return nil }
-        // A recent resignation has not helped if the next leader is late too. Then all members share the fault.
-        let isQuietPeriod = health.quietPeriod.contains(ticks)
         if own.symptom == .lagging, !isQuietPeriod || own.gauge.sickness != nil { return .lagging }
         let hasHelped = voters.longestResponsiveTicks >= health.quietPeriod.length / 15
         guard own.gauge.sickness == .unresponsive, !isQuietPeriod || hasHelped else { return nil }
@@ -111,6 +125,10 @@ extension ConsensusMachine {
     // MARK: Messages
 
     mutating func readHealthNote(of message: Message) {
+        if message.kind == .append || message.kind == .heartbeat, message.term == node.currentTerm {
+            if health.trust?.term != message.term { health.trust = (message.term, LeaderTrust(health.limits)) }
+            health.trust?.record.recordMessage()
+        }
         if message.kind == .heartbeatResponse, message.term == known.term {
             health.voters?.record(answer: message)
         } else if message.kind == .heartbeat {

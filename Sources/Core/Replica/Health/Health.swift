@@ -8,6 +8,7 @@
 /// The leader compares each voter, itself included, with the majority of the voters (``VoterHealth``). So a cluster in
 /// which all disks are slow has no sick member. A leader that is behind the majority hands the lead over. A follower
 /// that the leader keeps finding late (``SicknessGauge``) reports itself as sick, and its driver sends the clients away.
+/// Followers that hear their leader only now and then elect another (``LeaderTrust``).
 ///
 /// docs/decisions/consensus.md has the reasons.
 
@@ -31,7 +32,7 @@ struct HealthLimits: Sendable {
     var followerLag: Int { max(4, election * 8 / 10) }
     /// A member is sick when its late ticks outnumber its other ticks by this many.
     var sickAfter: Int { 2 * election }
-    /// A member that was sick or has resigned lets the others campaign first for this long.
+    /// A member that was lagging or has resigned lets the others campaign first for this long.
     var reluctance: Int { 4 * election }
     /// The most time that the majority is taken to need for an entry. More than that was an outage, and no slow disk.
     var slowestMajority: Int { 5 * election }

@@ -4,6 +4,8 @@ struct MajorityPace: Sendable {
     private var appends: [(index: LogIndex, tick: Int)] = []
     /// The indexes that the majority has applied, each with the tick by which every member should have followed.
     private var milestones: [(index: LogIndex, dueTick: Int)] = []
+    /// The log's end at the first record. Nobody knows how long the majority has needed for earlier entries.
+    private var firstTimedIndex: LogIndex?
     private let limits: HealthLimits
 
     private static let capacity = 512
@@ -17,7 +19,8 @@ struct MajorityPace: Sendable {
         if lastIndex > appends.last?.index ?? reached, appends.count < Self.capacity {
             appends.append((lastIndex, tick))
         }
-        guard applied > reached else { return }
+        firstTimedIndex = firstTimedIndex ?? lastIndex
+        guard applied > reached, applied >= firstTimedIndex ?? lastIndex else { return }
         // With equally slow disks, a member whose sync had just begun needs twice as long as the others.
         let majorityTicks = min(max(0, tick - (appends.first?.tick ?? tick) - Self.reportTicks), limits.slowestMajority)
         milestones.append((applied, tick + 2 * majorityTicks))

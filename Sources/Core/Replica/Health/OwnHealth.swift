@@ -5,8 +5,9 @@
 struct OwnHealth: Sendable {
     private let limits: HealthLimits
     private var gauge: SicknessGauge
-    /// The newest observation. It also counts for the ticks whose heartbeats a bad link has lost.
+    /// The newest observation. It also counts for the next ticks, whose heartbeats a bad link may lose.
     private var newest: Sickness?
+    private var ticksSinceNewest = 0
     /// The late observations since the last tick. A starved process reads many at once.
     private var late: (symptom: Sickness, count: Int)?
 
@@ -20,6 +21,7 @@ struct OwnHealth: Sendable {
     mutating func record(_ note: HealthNote) {
         guard note.contains(.present) else { return }
         newest = note.symptom
+        ticksSinceNewest = 0
         if let newest { late = (newest, (late?.count ?? 0) + 1) }
     }
 
@@ -28,6 +30,8 @@ struct OwnHealth: Sendable {
     mutating func leaderChanged() { newest = nil }
 
     mutating func tick() {
+        ticksSinceNewest += 1
+        if ticksSinceNewest > limits.election { newest = nil }
         guard let late = late.take() else { return gauge.record(newest) }
         // The heartbeats that have queued up during a single pause must not fill the gauge.
         gauge.record(late.symptom, ticks: min(late.count, limits.sickAfter / 4))

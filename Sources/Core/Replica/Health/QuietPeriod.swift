@@ -12,7 +12,8 @@ struct QuietPeriod: Sendable {
 
     init(_ limits: HealthLimits) { shortest = 30 * limits.election }
 
-    func contains(_ tick: Int) -> Bool { tick < end }
+    /// Whether the period began with the resignation of an earlier leader than this term's, and still lasts.
+    func protectsLeader(of term: Term, atTick tick: Int) -> Bool { tick < end && term != self.term }
 
     mutating func recordResignation(in term: Term, atTick tick: Int) {
         guard term > self.term else { return }

@@ -7,7 +7,7 @@ public struct Census: Sendable {
         case inlineSyncs, inlineApplies, logRests
         case snapshotsSent, snapshotsFailed, snapshotsInstalled, logCuts
         case crashes, crashesOfAll, crashesDuringSync, crashesDuringVoteSync, crashesAfterVote,
-            crashesBetweenInstallAndReset
+            crashesBeforeInstall, crashesBetweenInstallAndReset
         case restarts, writesLost, tornWritesDropped, stateRollbacks, interruptedInstallsFinished, catchUpsFromLog
         case messagesLost, messagesDuplicated, messagesReordered
         case fullPartitions, oneWayPartitions, isolations, flappingLinks, lossyLinks
@@ -53,7 +53,8 @@ public struct Census: Sendable {
                 members > 2
             case .sickMembersOutlasted, .slowClustersOutlasted: members > 2 && !logins
             case .snapshotsSent, .snapshotsFailed, .snapshotsInstalled, .crashesDuringVoteSync, .crashesAfterVote,
-                .crashesBetweenInstallAndReset, .interruptedInstallsFinished, .catchUpsFromLog, .messagesLost,
+                .crashesBeforeInstall, .crashesBetweenInstallAndReset, .interruptedInstallsFinished, .catchUpsFromLog,
+                .messagesLost,
                 .messagesDuplicated, .messagesReordered, .leaderReadsForwarded, .leadersRemoved, .proposalsMadeAgain,
                 .repetitionsLeftOut, .leadersLostWithRequests:
                 members > 2
@@ -100,7 +101,7 @@ public struct Census: Sendable {
             case .crashesOfAll: [.crashAll]
             case .crashesDuringSync: [.crashInSync]
             case .crashesDuringVoteSync, .crashesAfterVote: [.crashInVote]
-            case .crashesBetweenInstallAndReset, .interruptedInstallsFinished: [.crashInSnapshot]
+            case .crashesBeforeInstall, .crashesBetweenInstallAndReset, .interruptedInstallsFinished: [.crashInSnapshot]
             case .messagesLost: [.loss]
             case .messagesDuplicated: [.duplication]
             case .messagesReordered: [.lateMessages]

@@ -103,6 +103,16 @@ import Testing
         #expect(leaders == [2] && sickMembers == [])
     }
 
+    @Test mutating func aLastObservationDoesNotMakeAFollowerSickWhenItsLeaderFallsSilent() throws {
+        cluster[3].stuckEntries = []
+        try write(forTicks: 12)
+        cluster.isolated = [3]
+        for _ in 0..<30 {
+            try cluster.tick()
+            #expect(sickMembers == [])
+        }
+    }
+
     @Test mutating func aMemberThatReturnsFromAPartitionServesAtOnce() throws {
         cluster.isolated = [3]
         try write(forTicks: 50)
@@ -112,6 +122,16 @@ import Testing
             try write(forTicks: 1)
             #expect(sickMembers == [])
         }
+    }
+
+    @Test(arguments: [(muffled: UInt64(1), keepsLead: false), (muffled: 3, keepsLead: true)])
+    mutating func aLeaderIsReplacedIfAMajorityHearsItOnlyNowAndThen(muffled: UInt64, keepsLead: Bool) throws {
+        // Each sixth tick's messages pass, which restarts the election timeout.
+        for tick in 1...24 {
+            cluster.isolated = tick.isMultiple(of: 6) ? [] : [muffled]
+            try cluster.tick()
+        }
+        #expect((leaders == [1]) == keepsLead && leaders.count == 1)
     }
 
     @Test mutating func aStarvedLeaderResignsAndItsStarvedSuccessorStays() throws {
