@@ -57,13 +57,18 @@ actor ConnectionPool {
     /// - Parameters:
     ///   - deadline: nil waits for ever.
     ///   - only: this endpoint and no other; it need not be one of those that calls go round.
-    func pick(before deadline: ContinuousClock.Instant?, only: EtcdEndpoint? = nil) async throws -> Pick {
+    ///   - avoidsSuspects: prefers endpoints that have not failed lately. A member without a leader refuses a call that
+    ///     requires one at once, and lets any other wait until its time is up. So only the first kind should test it.
+    func pick(before deadline: ContinuousClock.Instant?, only: EtcdEndpoint? = nil, avoidsSuspects: Bool = false)
+        async throws -> Pick
+    {
         while true {
             try Task.checkCancellation()
             guard !isClosed else { throw EtcdError.clientClosed }
             let now = ContinuousClock.now
             let candidates = only.map { [$0.resolved(hasTLSSettings: options.tls != nil)] } ?? rotation
             for endpoint in candidates { connectIfDue(endpoint, now) }
+            if avoidsSuspects, let pick = nextReady(candidates.filter(isTrusted), now) { return pick }
             if let pick = nextReady(candidates, now) { return pick }
             if let deadline, now >= deadline { throw unreachable(candidates) }
             // Settings that have never worked are a mistake. Later such a failure may pass, as when certificates are replaced.
@@ -73,6 +78,11 @@ actor ConnectionPool {
             }
             await waitForChange(until: ([deadline].compactMap(\.self) + due).min())
         }
+    }
+
+    /// The process's own member always counts, because the others may demand a login that this client does not have.
+    private func isTrusted(_ endpoint: EtcdEndpoint) -> Bool {
+        endpoint.isOwnMember || states[endpoint]?.backOff.failures == 0
     }
 
     private func nextReady(_ candidates: [EtcdEndpoint], _ now: ContinuousClock.Instant) -> Pick? {

@@ -219,7 +219,7 @@ public final class EtcdClient: Sendable {
             let pick: ConnectionPool.Pick
             let ticket: Login.Ticket
             do {
-                pick = try await pool.pick(before: deadline, only: endpoint)
+                pick = try await pool.pick(before: deadline, only: endpoint, avoidsSuspects: !requiresLeader)
                 ticket = try await login.ticket(for: pick, before: deadline)
             } catch var error as EtcdError {
                 // The last attempt's error is more useful than the timeout.

@@ -106,6 +106,25 @@ extension WithServers {
             }
         }
 
+        @Test func writesAvoidAMemberThatHasRefusedAReadForLackOfALeader() async throws {
+            try await withCluster { healthy, _ in
+                try await withCluster(members: 2) { broken, _ in
+                    try await broken.servers[1].kill()
+                    var options = EtcdClientOptions()
+                    options.backOff = .microseconds(1)...(.microseconds(1))
+                    let leaderless = broken.endpoints[0]
+                    let client = try EtcdClient(endpoints: healthy.endpoints + [leaderless], options: options)
+                    try await eventually("the member to lose its leader") {
+                        try await client.status(of: leaderless).leader == 0
+                    }
+                    for _ in 0..<4 { _ = try await client.get("k") }
+                    for index in 0..<10 { try await client.put("k", "\(index)") }
+                    #expect(try await client.get("k").first?.version == 10)
+                    await client.close()
+                }
+            }
+        }
+
         @Test func withoutAMemberACallEndsAndSaysWhoDidNotAnswer() async throws {
             let port = try TestSupport.freePorts(1)[0]
             let client = try EtcdClient(endpoints: ["127.0.0.1:\(port)"])
