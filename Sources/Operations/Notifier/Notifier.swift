@@ -128,13 +128,16 @@ package actor Notifier {
         }
     }
 
+    /// A voter's fault is looked at more often, so that a short one does not outlast the patience of its incident.
+    private var surveyPause: Duration { around.store.unfit.isEmpty ? unit : unit / 5 }
+
     private func surveyStore() async {
         repeat {
             let next = await StoreSurvey(leading.client, after: survey)
             if next.store != around.store { seen = nil }
             around.store = next.store
             survey = next
-        } while (try? await Task.sleep(for: unit)) != nil
+        } while (try? await Task.sleep(for: surveyPause)) != nil
     }
 
     /// Some symptoms come and go with the time alone, so even an unchanged cluster is looked at again.

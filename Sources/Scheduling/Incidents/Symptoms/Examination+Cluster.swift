@@ -67,7 +67,7 @@ extension Examination {
             let cause = Cause.storeNearQuota(used: store.usedBytes, capacity: store.quotaBytes)
             add("store/quota", Incident.Finding(.storeNearQuota, nil, cause), .brief)
         }
-        let unfit = (store.silent + store.sick + store.cutOff).sorted()
+        let unfit = store.unfit
         let working = store.voters.count - unfit.count
         // A cluster that wants fewer than three voters has chosen to have none to spare.
         let lacksSpare = store.wantedVoters >= 3 && working <= store.voters.count / 2 + 1

@@ -43,6 +43,9 @@ package struct Surroundings: Sendable {
         package var usedBytes: Int64 = 0
         package var quotaBytes: Int64 = 0
 
+        /// The voters that cannot be part of a quorum.
+        package var unfit: [String] { (silent + sick + cutOff).sorted() }
+
         package init() {}
     }
 
