@@ -155,7 +155,8 @@ def test_the_watches_of_a_follower_whose_disk_hangs_end(cluster: Cluster, is_cal
             assert next(watches[-1]).created
         if not is_calm:
             keep_loops_off_the_disk(sick)
-        stack.enter_context(repeating(lambda: put(leader), 0.2))
+        stack.enter_context(repeating(lambda: put(leader), 0))
+        wait_until(lambda: leader.revision() > 100, "one write to follow another")
         (orders(sick) / "hang").touch()
         for watch in watches:
             with pytest.raises(grpc.RpcError) as ended:

@@ -68,7 +68,7 @@ extension Sickness {
     package var explanation: String {
         switch self {
         case .lagging: "it applies writes much later than the majority; check its disk"
-        case .unresponsive: "its messages are late or lost; check its process, its CPU and its network"
+        case .unresponsive: "its messages are late or lost; check its process, its network, its CPU and its disk"
         }
     }
 }

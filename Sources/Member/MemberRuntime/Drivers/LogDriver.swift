@@ -152,6 +152,6 @@ final class LogDriver: TurnWorker {
         metrics.logSyncs.observe(nanoseconds: duration)
         metrics.logWrites.observe(log.lastWriteDuration)
         metrics.logBytes.store(log.writtenBytes, ordering: .relaxed)
-        calm.recordSync(nanoseconds: duration)
+        calm.recordSync(nanoseconds: duration, now: start + duration)
     }
 }

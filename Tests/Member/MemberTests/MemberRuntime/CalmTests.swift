@@ -13,6 +13,7 @@ import Testing
         let calm = Calm()
         var now: Int64 = 0
         for call in calls {
+            calm.recordSync(nanoseconds: 200_000, now: now)
             now += 1_000_000
             calm.recordCalls(from: call.map { ObjectIdentifier($0) }, now: now)
         }
@@ -38,15 +39,21 @@ import Testing
         #expect(!isCalm(after: (0..<100).map { $0.isMultiple(of: 2) ? one : other }))
     }
 
+    @Test func aWriteAfterAPauseLeavesTheLoopFree() {
+        let calm = Calm()
+        calm.recordSync(nanoseconds: 200_000, now: 0)
+        #expect(calm.prevails(now: 2_000_000) && !calm.prevails(now: 3_000_000))
+    }
+
     @Test func aDiskThatIsSlowOnAverageEndsIt() {
         let calm = Calm()
-        for _ in 0..<100 { calm.recordSync(nanoseconds: 200_000) }
+        for _ in 0..<100 { calm.recordSync(nanoseconds: 200_000, now: 0) }
         #expect(calm.prevails(now: 0))
-        calm.recordSync(nanoseconds: 10_000_000)
+        calm.recordSync(nanoseconds: 10_000_000, now: 0)
         #expect(!calm.prevails(now: 0))
-        for _ in 0..<5 { calm.recordSync(nanoseconds: 200_000) }
+        for _ in 0..<5 { calm.recordSync(nanoseconds: 200_000, now: 0) }
         #expect(calm.prevails(now: 0))
-        for number in 0..<100 { calm.recordSync(nanoseconds: number.isMultiple(of: 2) ? 20_000_000 : 200_000) }
+        for number in 0..<100 { calm.recordSync(nanoseconds: number.isMultiple(of: 2) ? 20_000_000 : 200_000, now: 0) }
         #expect(!calm.prevails(now: 0))
     }
 }
