@@ -98,7 +98,7 @@ extension ConsensusMachine {
     private var reasonToResign: Sickness? {
         guard let voters = health.voters, let own = voters[configuration.raft.id] else { return nil }
         if own.symptom == .lagging, !isQuietPeriod || own.gauge.sickness != nil { return .lagging }
-        let hasHelped = voters.longestResponsiveTicks >= health.quietPeriod.length / 15
+        let hasHelped = voters.longestResponsiveTicks >= health.quietPeriod.proofOfHealth
         guard own.gauge.sickness == .unresponsive, !isQuietPeriod || hasHelped else { return nil }
         let heard = voters.heardFollowers
         return node.clusterConfiguration.voters.result { heard.contains($0) } == .won ? .unresponsive : nil
@@ -116,7 +116,7 @@ extension ConsensusMachine {
     mutating func askForElectionIfDeaf() {
         let followers = (health.voters?.voters ?? []).filter { $0.id != configuration.raft.id }
         let silence = silentTicks
-        guard followers.allSatisfy({ silence[$0.id] ?? 0 >= health.limits.election }),
+        guard followers.allSatisfy({ silence[$0.id, default: 0] >= health.limits.election }),
             let best = followers.max(by: { $0.applied < $1.applied })
         else { return }
         node.askForElection(best.id)

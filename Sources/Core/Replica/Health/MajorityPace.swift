@@ -19,8 +19,9 @@ struct MajorityPace: Sendable {
         if lastIndex > appends.last?.index ?? reached, appends.count < Self.capacity {
             appends.append((lastIndex, tick))
         }
-        firstTimedIndex = firstTimedIndex ?? lastIndex
-        guard applied > reached, applied >= firstTimedIndex ?? lastIndex else { return }
+        let first = firstTimedIndex ?? lastIndex
+        firstTimedIndex = first
+        guard applied > reached, applied >= first else { return }
         // With equally slow disks, a member whose sync had just begun needs twice as long as the others.
         let majorityTicks = min(max(0, tick - (appends.first?.tick ?? tick) - Self.reportTicks), limits.slowestMajority)
         milestones.append((applied, tick + 2 * majorityTicks))

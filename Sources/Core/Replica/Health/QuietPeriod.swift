@@ -5,12 +5,16 @@
 struct QuietPeriod: Sendable {
     private let shortest: Int
     /// The ticks of the latest period; 0 before the first.
-    private(set) var length = 0
+    private var length = 0
     private var end = 0
     /// The term of the latest resignation, which each of its heartbeats repeats.
     private var term = Term.zero
 
     init(_ limits: HealthLimits) { shortest = 30 * limits.election }
+
+    /// A leader that was responsive for this many ticks may resign during the period too. At first these are two
+    /// election timeouts.
+    var proofOfHealth: Int { length / 15 }
 
     /// Whether the period began with the resignation of an earlier leader than this term's, and still lasts.
     func protectsLeader(of term: Term, atTick tick: Int) -> Bool { tick < end && term != self.term }
