@@ -15,6 +15,11 @@ public struct FairShareOptions: Sendable {
     public var patience = TimeAmount.milliseconds(10)
     /// How long waiting calls stay after a window's worth was answered. The service and the disk are free meanwhile.
     public var pause = TimeAmount.milliseconds(2)
+    /// The pause of a connection that is busy but floods nobody: its requests and answers are smaller than
+    /// ``callBytes``, and at most ``shortQueue`` of its calls wait. The full pause would hold a Kubernetes API server
+    /// below etcd's rate.
+    public var shortPause = TimeAmount.microseconds(250)
+    public var shortQueue = 512
     /// A connection whose calls wait has its input parsed in portions of this size, with ``portionPause`` between them.
     public var portionBytes = 2 << 10
     public var portionPause = TimeAmount.microseconds(100)
@@ -53,6 +58,9 @@ struct CallWindow {
 
     /// How many windows the running calls fill, from 1 to 10.
     var filledWindows: Int { min(max(1, load / windowBytes), Self.mostWindows) }
+
+    /// Whether the call's request and its expected answer weigh less than the call itself.
+    func isSmall(_ ticket: Ticket) -> Bool { ticket.weight < 2 * callBytes }
 
     /// Counts a call, whether or not it fits.
     mutating func start(requestBytes: Int) -> Ticket {

@@ -71,7 +71,9 @@ final class FairShare {
         lanes[lane].window.end(ticket, answerBytes: stream.outgoing.bufferedBytes)
         guard lanes[lane].hasWaiting, !lanes[lane].isDueSoon else { return }
         lanes[lane].isDueSoon = true
-        schedule(lane, in: loop.options.fairShare.pause * windows)
+        let options = loop.options.fairShare
+        let isLight = lanes[lane].window.isSmall(ticket) && (lanes[lane].waiting?.count ?? 0) <= options.shortQueue
+        schedule(lane, in: (isLight ? options.shortPause : options.pause) * windows)
     }
 
     /// Drops the waiting calls, whose streams refer back to the connection.

@@ -53,6 +53,8 @@ import Testing
         options.callBytes = 100
         options.windowBytes = 400
         options.pause = .microseconds(50)
+        options.shortPause = .microseconds(10)
+        options.shortQueue = 30
         options.portionBytes = .max
         // This one is measured by the real clock.
         options.memory = .hours(1)
@@ -157,6 +159,20 @@ import Testing
             #expect(service.open.isEmpty)
             answer(0, windows: 1)
             #expect(service.open.count == 1)
+        }
+    }
+
+    @Test(arguments: [
+        (calls: 20, bytes: 0, admitted: 4), (calls: 20, bytes: 150, admitted: 0), (calls: 40, bytes: 0, admitted: 0),
+    ])
+    func onlyAShortQueueOfSmallCallsHasTheShortPause(calls: Int, bytes: Int, admitted: Int) throws {
+        try withClients { greedy, modest in
+            try activate(modest)
+            try greedy.call("/a.B/Put", times: calls, bytes: bytes)
+            answer(service.open.count, windows: 0)
+            #expect(service.open.isEmpty)
+            eventLoop.advanceTime(by: Self.fairShare.shortPause)
+            #expect(service.open.count == admitted)
         }
     }
 
