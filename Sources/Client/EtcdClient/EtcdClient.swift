@@ -215,6 +215,7 @@ public final class EtcdClient: Sendable {
         var mayHaveBeenExecuted = false
         var lastFailure: RPCError?
         var loginRetries = LoginRetries()
+        var lateAttempt: (endpoint: EtcdEndpoint, allowed: Duration)?
         while true {
             let pick: ConnectionPool.Pick
             let ticket: Login.Ticket
@@ -232,7 +233,9 @@ public final class EtcdClient: Sendable {
             let metadata = options.metadata(requiresLeader: requiresLeader, token: ticket.token)
             let sentAt = ContinuousClock.now
             let left = max(deadline - sentAt, .milliseconds(1))
-            let allowed = repeats ? min(left, attemptTimeout) : left
+            // An endpoint that is asked again gets twice the time. Equal attempts would all fail if it is only slow.
+            let patience = lateAttempt.flatMap { $0.endpoint == pick.endpoint ? $0.allowed * 2 : nil } ?? attemptTimeout
+            let allowed = repeats ? min(left, patience) : left
             do {
                 let answer = try await pick.client.unary(
                     path: method.path, message: message, metadata: metadata, timeout: TimeAmount(allowed))
@@ -251,6 +254,7 @@ public final class EtcdClient: Sendable {
                     continue
                 }
                 let isAttemptOver = error.code == .deadlineExceeded && allowed < left
+                if isAttemptOver { lateAttempt = (pick.endpoint, allowed) }
                 let isTransient = RetryRules.isTransient(error) || isAttemptOver
                 if isTransient || error.code == .deadlineExceeded {
                     await pool.failed(pick, EtcdError(error))

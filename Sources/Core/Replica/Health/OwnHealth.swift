@@ -34,6 +34,6 @@ struct OwnHealth: Sendable {
         if ticksSinceNewest > limits.election { newest = nil }
         guard let late = late.take() else { return gauge.record(newest) }
         // The heartbeats that have queued up during a single pause must not fill the gauge.
-        gauge.record(late.symptom, ticks: min(late.count, limits.sickAfter / 4))
+        gauge.record(late.symptom, ticks: min(late.count, limits.sickAfter / 3))
     }
 }

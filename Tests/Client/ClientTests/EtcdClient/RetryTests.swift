@@ -125,6 +125,18 @@ extension WithServers {
             }
         }
 
+        @Test func theOnlyEndpointGetsMoreTimeWithEachAttempt() async throws {
+            try await withCluster { cluster, other in
+                try await other.put("k", "v")
+                var options = EtcdClientOptions()
+                options.attemptTimeout = .microseconds(1)
+                options.backOff = .microseconds(1)...(.microseconds(1))
+                let client = try EtcdClient(endpoints: cluster.endpoints, options: options)
+                #expect(try await client.get("k", timeout: .seconds(60)).first?.valueText == "v")
+                await client.close()
+            }
+        }
+
         @Test func withoutAMemberACallEndsAndSaysWhoDidNotAnswer() async throws {
             let port = try TestSupport.freePorts(1)[0]
             let client = try EtcdClient(endpoints: ["127.0.0.1:\(port)"])
