@@ -16,6 +16,8 @@ from screen import SCREEN
 ROOT = Path(__file__).resolve().parents[2]
 # The status of `timeout` when it has interrupted its command, or has had to kill it.
 TIMED_OUT = (124, 137, -9)
+# By these, the `make` that has started the runner would pass its choices on to each `make` that a part or a test calls.
+MAKE_VARIABLES = {"MAKEFLAGS", "MAKELEVEL", "MAKEOVERRIDES", "MFLAGS", "PART", "SHARD", "WITHIN"}
 
 
 @dataclass(frozen=True)
@@ -79,7 +81,8 @@ class Part:
         outcome.log, records = (run.logs / f"{self.name}{self.log_suffix}.{kind}" for kind in ("log", "tsv"))
         # A part that calls sudo would make a file that only root may read.
         records.write_text("")
-        environment = {**run.variables, **os.environ, "GULP_RECORDS": str(records)}
+        inherited = {name: value for name, value in os.environ.items() if name not in MAKE_VARIABLES}
+        environment = {**run.variables, **inherited, "GULP_RECORDS": str(records)}
 
         def progress() -> str:
             ended = read_records(records)

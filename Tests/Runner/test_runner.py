@@ -84,6 +84,13 @@ def test_a_part_prints_one_line_and_keeps_the_rest_in_its_log(capsys: pytest.Cap
     assert len((run.LOGS / "test/fine.log").read_text().splitlines()) == 102
 
 
+def test_a_part_does_not_inherit_the_choices_of_make(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("MAKEFLAGS", " -- WITHIN=80")
+    monkeypatch.setenv("WITHIN", "80")
+    end = last_lines(Tier(parts=[Part("plain", 'test -z "${MAKEFLAGS:-}${WITHIN:-}"; echo "1 passed, 0 failed"')]))
+    assert end[-1] == "1 passed, 0 failed" and not any("FAILED" in line for line in end)
+
+
 @pytest.mark.parametrize("options", ["", "-n 2"])
 def test_a_failed_test_shows_its_reason_its_log_and_a_command_that_repeats_only_it(tmp_path: Path, options: str) -> None:
     tier = Tier(parts=[suite(tmp_path, options)])
