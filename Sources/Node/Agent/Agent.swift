@@ -1,15 +1,9 @@
 import AgentCore
-import AgentParts
-import Containers
 import Controllers
 import EtcdClient
-import Glibc
-import HostPort
-import Isolation
 import LaunchModel
 import Logging
 import NodeKit
-import NodeNetwork
 import SecretHiding
 import Trust
 
@@ -28,7 +22,8 @@ import Trust
 /// ```
 ///
 /// **Decisions** are made without I/O, clock or tasks: `NodePlan` decides about runs, and `ReportBook` and `KeptBook` about
-/// writes to the store. `NodeLoop` connects them to the store, the disk and time. `Parts` lists the extensions.
+/// writes to the store. `NodeLoop` connects them to the store, the disk and time. `NodeEquipment` is all
+/// that acts on the machine, and `Parts` lists the extensions among it.
 ///
 /// `Preparer` does the slow work before a run, and `HealthMonitor` probes it afterwards. `PreflightLoop` tries that work
 /// beforehand, while the run that is to be replaced still serves.
@@ -55,13 +50,10 @@ import Trust
 /// The engine decides where instances run and whether they move. The guard (module Guard) holds the processes.
 public final class Agent: Sendable {
     private let configuration: AgentConfiguration
-    private let data: DataDirectory
+    let data: DataDirectory
     private let claims: ClaimFile
     private let logger: Logger
     private let secrets = LogSecrets()
-
-    /// The pause between two attempts to listen.
-    private static let listenInterval: Duration = .seconds(2)
 
     /// Locks the data directory.
     ///
@@ -85,7 +77,9 @@ public final class Agent: Sendable {
     ///
     /// The store may be unreachable at any time. While its port is in use, the agent supervises its runs but does not
     /// register the node. Any other error is fatal, such as a data directory that cannot be read.
-    public func run() async throws {
+    public func run() async throws { try await run(equip: HostEquipment.init) }
+
+    func run(equip: Equipping<some NodeEquipment>) async throws {
         var options = EtcdClientOptions.ofPlatform(followsMembers: configuration.followsMembers)
         options.isInBackground = true
         // After a cut, the pause before the next connection must not use up the rest of a short lease.
@@ -98,35 +92,18 @@ public final class Agent: Sendable {
         let client = try EtcdClient(endpoints: configuration.endpoints, options: options)
         let context = NodeContext(configuration, data: data, client: client, logger: logger)
         let result: Result<Void, any Error>
-        do { result = .success(try await work(context)) } catch { result = .failure(error) }
+        do { result = .success(try await work(context, equip)) } catch { result = .failure(error) }
         await client.close()
         data.release()
         try result.get()
     }
 
-    private func work(_ context: NodeContext) async throws {
+    private func work(_ context: NodeContext, _ equip: Equipping<some NodeEquipment>) async throws {
         let inbox = AsyncInbox<NodeLoop.Message>()
-        let process = try ProcessRuntime(data, configuration, logger: logger)
-        let isolation = Isolation(context)
-        let walled = WalledEngine(context, filter: isolation?.filter)
-        let runtimes = Runtimes(process: process, others: try Parts.runtimes(context, process: process, walled: walled))
-        let collection = LogCollection(context)
-        let commands = InstanceCommands(context, isolation: isolation)
-        let volumes = NodeVolumes(context, runtimes: runtimes, commands: commands, isolation: isolation) {
-            inbox.post(.plan($0))
-        }
-        let network = NetworkPart(context, isolation: isolation)
-        let disks = DiskWatch(context)
-        let usual = try await Parts.all(
-            context, walled: walled, commands: commands, volumes: volumes, runtimes: runtimes)
-        let ways = Ways(context, beside: usual, tunnel: { network?.report }, disks: { await disks.usage() })
-        let walls = TrialWalls(context, isolation: isolation, volumes: volumes, beside: usual)
-        let git = NodeGit(context, isolation: isolation)
-        let further: [(any AgentPart)?] = [collection, volumes, network, ways, walls, git]
-        let parts = usual + further.compactMap(\.self)
-        await isolation?.start()
+        let equipment = try await equip(context) { inbox.post(.plan($0)) }
+        let (runtimes, parts, isolation) = (equipment.runtimes, equipment.parts, equipment.isolation)
         let runs = RunSupervisor(
-            context, runtimes: runtimes, parts: parts, collection: collection, isolation: isolation
+            context, runtimes: runtimes, parts: parts, collection: equipment.collection, isolation: isolation
         ) {
             inbox.post(.plan($0))
         }
@@ -155,17 +132,15 @@ public final class Agent: Sendable {
                 group.addTask { await preflights.run() }
                 group.addTask { await isolation?.run() }
                 group.addTask {
-                    try await self.listenAndRegister(context, runtimes, parts + [metrics], isolation, network, disks) {
-                        news in
+                    try await self.serveAndRegister(context, equipment, metrics) { news in
                         let news = news.movingLogins(to: &context.registryLogins)
                         self.noteSecrets(in: news)
                         if let (wishes, areAll) = news.wishes {
                             context.noteTenants(wishes, areAll: areAll)
-                            network?.noteGuests()
+                            equipment.receive(wishes, areAll: areAll)
                         }
                         inbox.post(.news(news))
                         preflights.receive(news)
-                        if let (wishes, areAll) = news.wishes { volumes.receive(wishes, areAll: areAll) }
                     }
                 }
             }
@@ -185,84 +160,23 @@ public final class Agent: Sendable {
     }
 
     /// Starts the agent's service, and keeps the node registered with that service's address.
-    private func listenAndRegister(
-        _ context: NodeContext, _ runtimes: Runtimes, _ parts: [any AgentPart], _ isolation: Isolation?,
-        _ network: NetworkPart?, _ disks: DiskWatch, tell: @escaping @Sendable (Registrar.News) -> Void
+    private func serveAndRegister(
+        _ context: NodeContext, _ equipment: some NodeEquipment, _ metrics: MetricsPart,
+        tell: @escaping @Sendable (Registrar.News) -> Void
     ) async throws {
-        let service = try await listen(context, parts)
-        logger.info("the agent works", metadata: ["logs": "\(configuration.listenHost):\(service.port)"])
-        async let _: Void = disks.findEngineStorage()
-        // The other nodes must know this one's key and tags before it gets an instance.
-        try? await network?.settle()
-        let registrar = Registrar(
-            client: context.client, configuration: configuration, data: data, claims: claims,
-            describe: { await self.record(port: service.port, runtimes) },
-            refresh: { record in
-                record.fullDisk = await disks.fullDisk()
-                record.fillingDisk = await disks.filling
-                record.doorPorts = context.doorPorts
-                for case let door as Door in parts { record.doorIPv6 = door.ipv6Address }
-                record.system = context.system
-                record.isolationGaps = isolation?.gaps
-                record.network = network?.report
-                for case let names as NodeNames in parts { record.addresses = names.report }
-                for case let ways as Ways in parts { record.ways = ways.report }
-                for case let walls as TrialWalls in parts {
-                    record.trials = walls.report
-                    record.features?.removeAll { $0 == Capability.trialWalls.name }
-                    if walls.isPossible { record.features?.append(Capability.trialWalls.name) }
-                }
-                let failures = context.controllers.failures
-                record.failingControllers = failures.isEmpty ? nil : failures
-            },
-            logger: logger, tell: tell)
-        let result: Result<Void, any Error>
-        do { result = .success(try await registrar.run()) } catch { result = .failure(error) }
-        await service.close()
-        try result.get()
-    }
-
-    /// Retries until the port is free. Giving up would abandon the components, and end a store member in this process.
-    private func listen(_ context: NodeContext, _ parts: [any AgentPart]) async throws -> AgentServer {
-        var failures = 0
-        while true {
-            do { return try await AgentServer(context, parts: parts) } catch {
-                try Task.checkCancellation()
-                failures += 1
-                logger.log(
-                    level: failures == 1 || failures % 30 == 0 ? .error : .debug,
-                    "the node is not registered before its agent can listen; trying again",
-                    metadata: ["error": "\(error)", "failures": "\(failures)"])
-                try await Task.sleep(for: Self.listenInterval)
-            }
+        try await equipment.serve(metrics) { port in
+            let registrar = Registrar(
+                client: context.client, configuration: configuration, data: data, claims: claims,
+                describe: { await equipment.record(port: port) },
+                refresh: { record in
+                    await equipment.refresh(&record)
+                    record.doorPorts = context.doorPorts
+                    record.system = context.system
+                    let failures = context.controllers.failures
+                    record.failingControllers = failures.isEmpty ? nil : failures
+                },
+                logger: logger, tell: tell)
+            try await registrar.run()
         }
-    }
-
-    private func record(port: Int, _ runtimes: Runtimes) async -> NodeRecord {
-        let host = configuration.advertiseServiceHost ?? configuration.advertiseHost
-        var record = NodeRecord(
-            name: configuration.nodeName, address: configuration.advertiseHost,
-            agentAddress: HostAndPort(host: host, port: configuration.advertisePort ?? port).description,
-            zone: configuration.zone, labels: configuration.labels, capacity: configuration.capacity,
-            version: configuration.version, onlyUser: ComponentUser.canBeChanged ? nil : ComponentUser.ownNames)
-        var features = [Feature.revisions]
-        for runtime in runtimes.all { features += await runtime.features() }
-        record.features = features.map(\.rawValue) + Capability.names(of: .agent) + NodeFiles.features(configuration)
-        if configuration.isDoor { record.features?.append(Capability.doors.name) }
-        if !NodeNames.isPossible { record.features?.removeAll { $0 == Capability.servesNames.name } }
-        if !ProcessRuntime.enforcesLimits { record.features?.removeAll { $0 == Capability.limits.name } }
-        if !configuration.probesWays { record.features?.removeAll { $0 == Capability.probes.name } }
-        record.architecture = AgentConfiguration.architecture
-        record.sshHostKey = Self.sshHostKey
-        return record
-    }
-
-    /// `megam clusters ssh` verifies a machine by this key. Only machines that cloud-init has set up report it.
-    private static var sshHostKey: String? {
-        guard access("/var/lib/cloud/instance", F_OK) == 0,
-            let bytes = try? readSmallFile("/etc/ssh/ssh_host_ed25519_key.pub", limitBytes: 1_024)
-        else { return nil }
-        return String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isWhitespace).prefix(2).joined(
-            separator: " ")
     }
 }

@@ -20,11 +20,11 @@ final class ClientStream: HTTP2Stream {
 }
 
 /// The client's end of one HTTP/2 connection. All members are for its event loop.
-final class ClientConnection: HTTP2Connection {
+final class ClientConnection: HTTP2Connection, CallCarrier {
     private let options: RPCClientOptions
     private let target: String
     /// Kept until it is told: its future holds the connection.
-    private var ready: EventLoopPromise<NIOLoopBound<ClientConnection>>?
+    private var ready: EventLoopPromise<NIOLoopBound<any CallCarrier>>?
     private var calls: [ObjectIdentifier: ClientStream] = [:]
     private var goneAway = false
     private var drainIsScheduled = false
@@ -45,7 +45,7 @@ final class ClientConnection: HTTP2Connection {
 
     init(
         eventLoop: any EventLoop, options: RPCClientOptions, target: String,
-        ready: EventLoopPromise<NIOLoopBound<ClientConnection>>
+        ready: EventLoopPromise<NIOLoopBound<any CallCarrier>>
     ) {
         self.options = options
         self.target = target

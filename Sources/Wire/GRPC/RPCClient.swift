@@ -2,6 +2,7 @@ import Glibc
 import HostPort
 import NIOCore
 import NIOPosix
+import Synchronization
 import TLS
 
 /// How a client's connection behaves.
@@ -39,14 +40,25 @@ public struct RPCClientOptions: Sendable {
 public final class RPCClient: Sendable {
     public typealias Metadata = [(String, String)]
 
-    private let channel: any Channel
-    private let connection: NIOLoopBound<ClientConnection>
-    private let windowBytes: Int
+    /// Makes all connections to a host and port in this process. Only the platform's simulator sets it.
+    static let simulatedNetwork = Mutex<(any RPCNetwork)?>(nil)
 
-    private init(channel: any Channel, connection: NIOLoopBound<ClientConnection>, windowBytes: Int) {
-        self.channel = channel
+    /// Succeeds when the connection has ended.
+    public let closed: EventLoopFuture<Void>
+    private let connection: NIOLoopBound<any CallCarrier>
+    private let windowBytes: Int
+    private let disconnect: @Sendable () async -> Void
+
+    private var eventLoop: any EventLoop { connection.eventLoop }
+
+    init(
+        connection: NIOLoopBound<any CallCarrier>, windowBytes: Int, closed: EventLoopFuture<Void>,
+        disconnect: @escaping @Sendable () async -> Void
+    ) {
         self.connection = connection
         self.windowBytes = windowBytes
+        self.closed = closed
+        self.disconnect = disconnect
     }
 
     /// Connects, and returns when the server has sent its settings: an endpoint that accepts but does
@@ -55,6 +67,9 @@ public final class RPCClient: Sendable {
         group: any EventLoopGroup, host: String, port: Int, timeout: TimeAmount = .seconds(5),
         options: RPCClientOptions = RPCClientOptions()
     ) async throws -> RPCClient {
+        if let network = simulatedNetwork.withLock({ $0 }) {
+            return try await network.connect(host: host, port: port, timeout: timeout, options: options)
+        }
         let target = HostAndPort(host: host, port: port).description
         return try await connect(group: group, target: target, host: host, timeout: timeout, options: options) {
             $0.channelOption(.tcpOption(.tcp_nodelay), value: 1)
@@ -90,7 +105,7 @@ public final class RPCClient: Sendable {
             return error
         }
         let eventLoop = group.next()
-        let ready = eventLoop.makePromise(of: NIOLoopBound<ClientConnection>.self)
+        let ready = eventLoop.makePromise(of: NIOLoopBound<any CallCarrier>.self)
         do {
             let bootstrap = ClientBootstrap(group: eventLoop).connectTimeout(options.dialTimeout ?? timeout)
                 .channelInitializer { channel in
@@ -120,7 +135,8 @@ public final class RPCClient: Sendable {
             do {
                 let connection = try await ready.futureResult.get()
                 return RPCClient(
-                    channel: channel, connection: connection, windowBytes: Int(options.streamWindowBytes))
+                    connection: connection, windowBytes: Int(options.streamWindowBytes), closed: channel.closeFuture,
+                    disconnect: { try? await channel.close() })
             } catch {
                 channel.close(promise: nil)
                 throw error
@@ -147,24 +163,21 @@ public final class RPCClient: Sendable {
 
     /// Whether calls may still succeed: the connection stands and the server has not said it will go.
     public var isConnected: Bool {
-        get async { (try? await channel.eventLoop.submit { self.connection.value.acceptsCalls }.get()) ?? false }
+        get async { (try? await eventLoop.submit { self.connection.value.acceptsCalls }.get()) ?? false }
     }
 
     /// Whether the server was asked whether it lives and has not answered yet. The way to it may be broken: a new connection may
     /// stand long before this one counts as lost.
     public var isUnresponsive: Bool {
-        get async { (try? await channel.eventLoop.submit { self.connection.value.isUnresponsive }.get()) ?? true }
+        get async { (try? await eventLoop.submit { self.connection.value.isUnresponsive }.get()) ?? true }
     }
 
     /// Adds this much to the keepalive's interval and to its timeout, in place of an earlier addition. Call it on the
     /// connection's event loop.
     package func extendKeepalive(by extra: TimeAmount) { connection.value.keepaliveExtension = extra }
 
-    /// Succeeds when the connection has ended.
-    public var closed: EventLoopFuture<Void> { channel.closeFuture }
-
     /// Ends the connection; calls under way fail with UNAVAILABLE.
-    public func close() async { try? await channel.close() }
+    public func close() async { await disconnect() }
 
     /// Sends one message and awaits the one that answers it.
     ///
@@ -204,15 +217,16 @@ public final class RPCClient: Sendable {
     package func relay(
         path: String, metadata: Metadata, receiver: @escaping (RPCRelayStream.Event) -> Void
     ) -> RPCRelayStream? {
+        guard let socket = connection.value as? ClientConnection else { return nil }
         let call = RPCClientStream(connection: connection, windowBytes: windowBytes)
-        connection.value.open(call, path: path, metadata: metadata, timeout: nil)
-        return RPCRelayStream(call, on: connection.value, receiver: receiver)
+        socket.open(call, path: path, metadata: metadata, timeout: nil)
+        return RPCRelayStream(call, on: socket, receiver: receiver)
     }
 
     /// Opens a stream of messages both ways.
     public func stream(path: String, metadata: Metadata = [], timeout: TimeAmount? = nil) -> RPCClientStream {
         let stream = RPCClientStream(connection: connection, windowBytes: windowBytes)
-        channel.eventLoop.execute {
+        eventLoop.execute {
             self.connection.value.open(stream, path: path, metadata: metadata, timeout: timeout)
         }
         return stream

@@ -7,10 +7,10 @@ public final class RPCClientStream: Sendable {
     /// when it does not. Cancelling the reading task cancels the call.
     public var messages: Messages { Messages(stream: self) }
 
-    private let connection: NIOLoopBound<ClientConnection>
+    private let connection: NIOLoopBound<any CallCarrier>
     private let inbox: NIOLockedValueBox<Inbox>
 
-    init(connection: NIOLoopBound<ClientConnection>, windowBytes: Int) {
+    init(connection: NIOLoopBound<any CallCarrier>, windowBytes: Int) {
         self.connection = connection
         inbox = NIOLockedValueBox(Inbox(windowStepBytes: windowBytes / 4))
     }
@@ -28,7 +28,7 @@ public final class RPCClientStream: Sendable {
     public func cancel() { onLoop { $0.cancel(self) } }
 
     /// Always queued, even on the loop itself: what one thread asks of a call happens in its order.
-    private func onLoop(_ body: @escaping @Sendable (ClientConnection) -> Void) {
+    private func onLoop(_ body: @escaping @Sendable (any CallCarrier) -> Void) {
         connection.eventLoop.execute { body(self.connection.value) }
     }
 

@@ -41,14 +41,14 @@ extension FuzzTarget {
     /// A server's bytes, while some calls are under way.
     private static let client = FuzzTarget(name: "client") { bytes in
         let eventLoop = EmbeddedEventLoop()
-        let ready = eventLoop.makePromise(of: NIOLoopBound<ClientConnection>.self)
+        let ready = eventLoop.makePromise(of: NIOLoopBound<any CallCarrier>.self)
         var options = RPCClientOptions()
         options.maxReceiveBytes = 1 << 20
         let connection = ClientConnection(eventLoop: eventLoop, options: options, target: "x", ready: ready)
         let channel = EmbeddedChannel(handler: connection, loop: eventLoop)
         try channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).wait()
         try channel.writeInbound(ByteBuffer(bytes: [0, 0, 0, 4, 0, 0, 0, 0, 0]))
-        let bound = NIOLoopBound(connection, eventLoop: eventLoop)
+        let bound = NIOLoopBound<any CallCarrier>(connection, eventLoop: eventLoop)
         for _ in 0..<3 {
             let call = RPCClientStream(connection: bound, windowBytes: 1 << 20)
             connection.open(call, path: "/a.B/Echo", metadata: [], timeout: nil)

@@ -86,7 +86,7 @@ final class Preparer: Sendable {
         try Task.checkCancellation()
         let progress: PreparedRun.Progress = { [emit] in emit(.preparing(order.key, $0)) }
         // A volume's record ties the instance to this node, so the content must be there before the volume is opened.
-        for case let volumes as NodeVolumes in setup.parts where order.seed != nil {
+        for case let volumes as any VolumeSeeding in setup.parts where order.seed != nil {
             let owner = try await DispatchQueue.global().result { try self.beginRun(order).owner }
             try await volumes.seed(order, owner: owner, progress: progress)
         }

@@ -4,7 +4,7 @@ import NodeKit
 
 /// Chooses the runtime of a run.
 struct Runtimes: Sendable {
-    let process: ProcessRuntime
+    let process: any Runtime
     var others: [any Runtime] = []
 
     var all: [any Runtime] { others + [process] }

@@ -7,13 +7,9 @@ import LaunchModel
 import NodeKit
 import Waiting
 
-extension NodeVolumes {
-    /// Gives volumes the content that their assignment names, unless they have it. No run of the instance is alive.
-    ///
-    /// A volume with the assignment's token has it, and so has one that another instance of the order has filled. All content is gathered before the first volume is replaced, so a
-    /// failure leaves them all as they were.
-    ///
-    /// - Parameter owner: the user of the run.
+extension NodeVolumes: VolumeSeeding {
+    /// A volume with the assignment's token has its content, and so has one that another instance of the order has filled.
+    /// All content is gathered before the first volume is replaced, so a failure leaves them all as they were.
     package func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws {
         guard let seed = order.seed else { return }
         try await volumeTurns.withLock(order.volumes.map(store.path)) {
