@@ -33,6 +33,9 @@ struct Agenda<Event> {
         }
     }
 
+    /// The time of the earliest event; nil if there is none.
+    var nextTime: Int64? { heap.first?.time }
+
     mutating func next() -> (time: Int64, event: Event)? {
         guard let first = heap.first, let last = heap.popLast() else { return nil }
         if !heap.isEmpty {

@@ -5,8 +5,8 @@ enum WatchOperation {
     /// The client does not keep up.
     case pause(WatchID)
     case resume(WatchID)
-    /// To be told of the revision, once all up to it was shown.
-    case progress(WatchID)
+    /// To be told of the revision, once the listed watches have shown all up to it.
+    case progress(WatchID, behind: [WatchID])
 }
 
 struct WatchOwner {
@@ -29,7 +29,7 @@ extension MemberLife {
             apply.cancelWatch(watch)
         case .pause(let watch): apply.pauseWatch(watch)
         case .resume(let watch): apply.resumeWatch(watch)
-        case .progress(let watch): progress.add(watch, behind: [watch])
+        case .progress(let watch, let others): progress.add(watch, behind: others)
         }
         answerProgress()
     }
@@ -71,15 +71,15 @@ extension MemberLife {
     }
 
     private func answerProgress() {
-        for watch in progress.takeAnswerable(apply.watches) { tellProgress(of: watch) }
+        for watch in progress.takeAnswerable(apply.watches) { tellProgress(of: watch, isRequested: true) }
     }
 
     func tellQuietWatches() {
-        for watch in apply.quietWatches() { tellProgress(of: watch) }
+        for watch in apply.quietWatches() { tellProgress(of: watch, isRequested: false) }
     }
 
-    private func tellProgress(of watch: WatchID) {
+    private func tellProgress(of watch: WatchID, isRequested: Bool) {
         guard let owner = watchers[watch] else { return }
-        cluster.tellProgress(owner, revision: apply.store.revision, from: self)
+        cluster.tellProgress(owner, revision: apply.store.revision, isRequested: isRequested, from: self)
     }
 }

@@ -76,13 +76,17 @@ extension SimulatedCluster {
         }
         clients[address.client].pending?.operation = history.sent(
             pending.request, by: address.client, at: pending.sentAt)
-        switch pending.request {
+        pass(pending.request, from: address, to: life)
+    }
+
+    func pass(_ request: ClientRequest, from address: ClientAddress, to life: MemberLife) {
+        switch request {
         case .read(let question, let isSerializable):
             let read = WaitingRead(question: question, asker: .client(address))
             if isSerializable { life.post(.serializableRead(read)) } else { life.post(.read(read)) }
         case .write(let command):
             let proposal = Proposal(
-                origin: ids[place], requestID: address.requestID, caller: life.drawCaller(rootPerMille: 400),
+                origin: life.id, requestID: address.requestID, caller: life.drawCaller(rootPerMille: 400),
                 command: .store(command))
             life.receiveOnLoop(.proposal(ProposedEntry(requestID: address.requestID, payload: proposal.encoded())))
         }
@@ -110,6 +114,7 @@ extension SimulatedCluster {
 
     func receive(_ reply: ClientReply, _ address: ClientAddress) throws {
         let number = address.client
+        if number == Self.outsideClient { return outside?.receive(reply, to: address.attempt) ?? () }
         guard let pending = clients[number].pending, clients[number].attempt == address.attempt else { return }
         clients[number].pending = nil
         trace.add(UInt64(reply.revision), UInt64(number), UInt64(now))

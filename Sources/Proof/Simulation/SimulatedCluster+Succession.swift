@@ -27,7 +27,9 @@ extension SimulatedCluster {
 
     /// It went with the entries that a snapshot stands for. The client does not know what became of its request, and goes on.
     func loseAnswer(_ request: RequestID) {
-        guard let address = ClientAddress(request), isPending(address) else { return }
+        guard let address = ClientAddress(request) else { return }
+        if address.client == Self.outsideClient { return reply(ClientReply(content: .lost), to: address) }
+        guard isPending(address) else { return }
         clients[address.client].pending = nil
         agenda.schedule(.clientTimer(address), at: now + 1 + random.below(1_000))
     }
@@ -39,7 +41,8 @@ extension SimulatedCluster {
     }
 
     private func isPending(_ address: ClientAddress) -> Bool {
-        clients[address.client].pending != nil && clients[address.client].attempt == address.attempt
+        address.client != Self.outsideClient && clients[address.client].pending != nil
+            && clients[address.client].attempt == address.attempt
     }
 
     /// The writes that have reached a living member other than the leader.

@@ -25,7 +25,7 @@ extension SimulatedCluster {
             clients[number].watch.isPaused = false
             life.post(.watch(.resume(id)))
         case .progress:
-            life.post(.watch(.progress(id)))
+            life.post(.watch(.progress(id, behind: [id])))
         case .reconnect:
             disconnectWatch(number)
         case .replace:
@@ -73,6 +73,9 @@ extension SimulatedCluster {
     func watchCreated(
         _ owner: WatchOwner, _ outcome: Result<WatchID, StoreError>, revision: Int64, by life: MemberLife
     ) {
+        if owner.client == Self.outsideClient {
+            return outside?.watchCreated(owner.serial, outcome, revision: revision) ?? ()
+        }
         guard clients[owner.client].watch.serial == owner.serial, clients[owner.client].watch.service != nil else {
             // The client has gone elsewhere meanwhile.
             if case .success(let watch) = outcome { life.post(.watch(.cancel(watch))) }
@@ -94,6 +97,7 @@ extension SimulatedCluster {
 
     func deliver(_ delivery: WatchDelivery, to owner: WatchOwner, from life: MemberLife) {
         let number = owner.client
+        if number == Self.outsideClient { return outside?.deliver(delivery, to: owner.serial) ?? () }
         guard clients[number].watch.serial == owner.serial, clients[number].watch.service != nil else { return }
         trace.add(UInt64(delivery.revision), UInt64(number), UInt64(life.place))
         do {
@@ -114,8 +118,11 @@ extension SimulatedCluster {
         }
     }
 
-    func tellProgress(_ owner: WatchOwner, revision: Int64, from life: MemberLife) {
+    func tellProgress(_ owner: WatchOwner, revision: Int64, isRequested: Bool, from life: MemberLife) {
         let number = owner.client
+        if number == Self.outsideClient {
+            return outside?.tellProgress(to: owner.serial, revision: revision, isRequested: isRequested) ?? ()
+        }
         guard clients[number].watch.serial == owner.serial, clients[number].watch.service != nil else { return }
         census.count(.watchProgress)
         trace.add(UInt64(revision), UInt64(number), UInt64(life.place) | 1 << 32)

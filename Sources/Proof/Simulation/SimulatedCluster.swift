@@ -51,6 +51,7 @@ final class SimulatedCluster {
     /// Crashes that wait for their moment.
     var ambushes: [Ambush] = []
     var clients: [SimulatedClient] = []
+    var outside: (any OutsideClients)?
     var admin: SimulatedOperator
     var programs: SimulatedPrograms
     var draws: AccessDraws
@@ -82,11 +83,12 @@ final class SimulatedCluster {
     /// Places for members that join before others have left.
     private static let sparePlaces = 3
 
-    init(_ options: SimulationOptions) {
+    /// - Parameter given: nil draws the settings from the seed.
+    init(_ options: SimulationOptions, swarm given: Swarm? = nil) {
         self.options = options
         random = SimulationRandom(seed: options.seed)
         var faultRandom = random.branch()
-        let swarm = Swarm(from: &random, options)
+        let swarm = given ?? Swarm(from: &random, options)
         self.swarm = swarm
         schedule = FaultSchedule(swarm.kinds, options, swarm, &faultRandom)
         let places = options.members + Self.sparePlaces

@@ -60,7 +60,9 @@ package struct Swarm {
     package let readTime: Int64
     /// Nanoseconds.
     package let leaseCheckpointInterval: Int64?
+}
 
+extension Swarm {
     package init(from random: inout SimulationRandom, _ options: SimulationOptions) {
         let members = options.members
         func draw<Value>(_ values: [Value]) -> Value { random.pick(values) }
@@ -132,6 +134,18 @@ package struct Swarm {
     }
 
     package var electionTimeout: Int64 { tick * Int64(electionTimeoutTicks) }
+
+    /// gulpd's default timing on a sound network, without faults or clients of its own. Snapshots come early, so that a
+    /// member that was down needs one.
+    static let steady = Swarm(
+        isTurmoil: false, kinds: [], tick: 100_000, electionTimeoutTicks: 10, preVote: true, checkQuorum: true,
+        snapshotCount: 200, catchUpEntries: 50, flushEntries: 100, maxBytesPerMessage: 1 << 20,
+        maxInflightMessages: 256, maxUncommittedBytes: 64 << 20, maxCommittedBytes: 16 << 20, wakeDelay: 50, quota: 0,
+        latency: 300, jitter: 500, straggleDelay: 1, syncTime: 2_000, slowSyncTime: 1, flushTime: 1_000, loss: 0,
+        duplication: 0, straggling: 0, snapshotLoss: 0, slowSync: 0, drift: 0, faultInterval: 1, ambushInterval: 1,
+        longestDown: 1, endsWithQuorum: false, clients: 0, operationsPerSecond: 1, keys: 1, patience: 1,
+        compaction: false, largeValues: false, nearWatchRevisions: 1_000, readTime: 20_000,
+        leaseCheckpointInterval: nil)
 }
 
 extension FaultKind {
