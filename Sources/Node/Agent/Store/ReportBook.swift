@@ -90,7 +90,7 @@ struct ReportBook: Sendable {
                     (last.state, last.token, last.generation) != (report.state, report.token, report.generation)
                     || (last.revision, last.restart) != (report.revision, report.restart)
                     || last.boundVersion != report.boundVersion || (last.unhealthy == nil) != (report.unhealthy == nil)
-                    || last.closedPorts != report.closedPorts
+                    || last.closedPorts != report.closedPorts || last.isPrimary != report.isPrimary
                 let allowed = present.at + present.interval
                 if !isChangeOfState, allowed > now {
                     askAgain = min(askAgain ?? allowed, allowed)

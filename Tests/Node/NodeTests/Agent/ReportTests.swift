@@ -36,6 +36,19 @@ import Testing
         #expect(book.due([web: report], now).writes == [Write(instance: web, report: report, knownRevision: 12)])
     }
 
+    /// Traffic follows the role, and changing outputs may have made the pause half a minute long.
+    @Test func aChangeOfRoleIsWrittenAtOnce() {
+        var book = ReportBook()
+        var report = Report(token: 7, generation: 1, state: .running, since: Timestamp(milliseconds: 0))
+        let now = BootTime(nanoseconds: 1_000_000_000_000)
+        for isPrimary in [nil, true, nil] {
+            report.isPrimary = isPrimary
+            let writes = book.due([web: report], now).writes
+            #expect(writes.map(\.report) == [report])
+            book.done(writes, revision: 9, now)
+        }
+    }
+
     @Test func aReportThatGoesOnChangingIsWrittenEverMoreSeldom() {
         var book = ReportBook()
         var report = Report(token: 7, generation: 1, state: .running, since: Timestamp(milliseconds: 0))
