@@ -25,6 +25,8 @@ extension Assignment {
         public var startsEmpty: Bool?
         /// An event has named it as the primary, and none has named another since.
         public var isNamedPrimary: Bool?
+        /// The store's revision of the report in which an engine first saw its present claim to be the primary.
+        public var claimRevision: Int64?
 
         public init() {}
     }

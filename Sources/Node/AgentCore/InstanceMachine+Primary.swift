@@ -10,15 +10,12 @@ package struct PrimaryWatch: Hashable, Sendable {
     /// The failed probes in a row that a primary may still have.
     private var spareFailures: Int
 
-    /// - Parameter followsHandOver: the engine has just taken back the order to hand over, as it does when there is a
-    ///   successor. Then one failure ends the claim. The newest report counts, so a claim that lingered would take the
-    ///   traffic back with any other change of the report, such as a closed port.
-    init(_ rule: PrimaryRule, target: ProbeTarget?, handsOver: Bool, followsHandOver: Bool, isPrimary: Bool) {
+    init(_ rule: PrimaryRule, target: ProbeTarget?, handsOver: Bool, isPrimary: Bool) {
         self.rule = rule
         self.target = target
         self.handsOver = handsOver
         self.isPrimary = isPrimary
-        spareFailures = followsHandOver ? 0 : rule.check.threshold - 1
+        spareFailures = rule.check.threshold - 1
     }
 
     /// Counts a probe, and returns whether the role has changed. One pass makes a primary, since clients are waiting.
@@ -39,12 +36,9 @@ extension InstanceMachine {
         let handsOver = assignment.handsOver == true
         guard watchedRole?.key != run.key || watchedRole?.handsOver != handsOver else { return [] }
         let ending = watchedRole.map { [Effect.endPrimaryWatch($0.key)] } ?? []
-        let followsHandOver = watchedRole?.key == run.key && watchedRole?.handsOver == true
         watchedRole = (run.key, handsOver)
         let target = ProbeTarget(rule.check, of: assignment.component, numbers: record.ports ?? [:])
-        let watch = PrimaryWatch(
-            rule, target: target, handsOver: handsOver, followsHandOver: followsHandOver,
-            isPrimary: record.isPrimary == true)
+        let watch = PrimaryWatch(rule, target: target, handsOver: handsOver, isPrimary: record.isPrimary == true)
         return ending + [.watchPrimary(run.key, watch)]
     }
 

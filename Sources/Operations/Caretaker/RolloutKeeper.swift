@@ -43,7 +43,10 @@ struct RolloutKeeper {
             let generation = assembly.wanted?.value?.generation ?? 0
             if !runs { facts.troubled[name] = generation }
             let holdings = assembly.assignments.keys.flatMap(assembly.holdings).filter { !$0.hasEnded }
-            for holding in holdings where !holding.component.hasVolumes || holding.canHandOver(among: holdings) {
+            for holding in holdings
+            where !holding.component.hasVolumes || holding.canHandOver(among: holdings)
+                || holding.awaitsPrimary(among: holdings)
+            {
                 facts.nodes[holding.node]?.isOccupied = true
             }
             for node in Set(holdings.map(\.node)) where runs { facts.nodes[node]?.assemblies[name] = generation }

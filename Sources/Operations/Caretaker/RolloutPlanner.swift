@@ -13,7 +13,8 @@ struct RolloutPlanner {
         var system: NodeSystem?
         var isUp = true
         var isDrained = false
-        /// Whether it has an instance that a drain would move, or a primary that would hand over.
+        /// Whether it has an instance that a drain would move, a primary that would hand over, or an instance
+        /// whose component is choosing its next primary.
         var isOccupied = false
         /// The generations of the assemblies that run, and have an instance here.
         var assemblies: [String: Int] = [:]

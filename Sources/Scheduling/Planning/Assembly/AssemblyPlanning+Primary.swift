@@ -18,6 +18,20 @@ extension AssemblyPlanning {
             && !roster.runs(of: component.name).contains { $0.isServing && $0.component.primary == nil }
     }
 
+    /// Notes when each claim began. A former primary claims its role for some more probes, and any other change of its
+    /// report must not make that claim the newest. The note outlasts a lost node, whose agent may return with the claim.
+    mutating func dateClaims() {
+        for component in goal.specification.components where component.primary != nil {
+            let reported = roster.runs(of: component.name).filter { $0.latest != nil }
+            for holding in reported.sorted(by: { $0.instance < $1.instance }) {
+                let revision = holding.runReport?.isPrimary == true ? holding.claimRevision : nil
+                if revision != holding.notes.claimRevision {
+                    roster.change(holding) { $0.notes.claimRevision = revision }
+                }
+            }
+        }
+    }
+
     /// Writes an event for each new primary.
     mutating func announcePrimaries() {
         for component in goal.specification.components where component.primary != nil {
@@ -57,7 +71,7 @@ extension AssemblyPlanning {
         let others = roster.runs(of: holding.instance.component).filter {
             $0.node != holding.node || $0.instance != holding.instance
         }
-        if others.primary?.reportRevision ?? -1 >= (holding.claimsPrimary ? holding.reportRevision : 0) { return true }
+        if others.primary?.claimRevision ?? -1 >= (holding.claimsPrimary ? holding.claimRevision : 0) { return true }
         guard others.contains(where: { $0.isServing && goal.wants($0.instance) }) else { return true }
         roster.change(holding) { $0.assignment.handsOver = true }
         progress.isTimed = true
@@ -129,7 +143,7 @@ extension [Holding] {
     /// The primary among a component's runs. A node that is dead or cut off cannot take its claim back, so the newest counts.
     var primary: Holding? {
         filter(\.claimsPrimary).max {
-            ($0.reportRevision, $0.token, $0.instance) < ($1.reportRevision, $1.token, $1.instance)
+            ($0.claimRevision, $0.token, $0.instance) < ($1.claimRevision, $1.token, $1.instance)
         }
     }
 }
@@ -138,10 +152,20 @@ extension Holding {
     /// Whether the run is healthy and passes the check `primary`.
     package var claimsPrimary: Bool { component.primary != nil && isServing && runReport?.isPrimary == true }
 
+    /// The revision at which its claim began.
+    var claimRevision: Int64 { notes.claimRevision ?? reportRevision }
+
     /// Whether it is the primary, has a command to hand over, and another of these runs could take over.
     package func canHandOver(among runs: [Holding]) -> Bool {
         claimsPrimary && component.primary?.handOver != nil
             && runs.contains { $0.instance.component == instance.component && $0.instance != instance && $0.isServing }
+    }
+
+    /// Whether it and other healthy runs have no primary. A primary may give up its claim long before it has a successor.
+    package func awaitsPrimary(among runs: [Holding]) -> Bool {
+        guard component.primary != nil, isServing else { return false }
+        let healthy = runs.filter { $0.instance.component == instance.component && $0.isServing }
+        return healthy.count > 1 && healthy.primary == nil
     }
 
     /// Whether it has data that no other instance has, and so must wait for its node.

@@ -111,6 +111,7 @@ struct AssemblyPlanning {
         passOnLogins()
         passOnGuests()
         passOnDoubtedChecks()
+        dateClaims()
         announcePrimaries()
         var outcome = runOutcome()
         describeRollout(&outcome, wayBack)

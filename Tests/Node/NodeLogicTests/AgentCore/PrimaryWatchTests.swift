@@ -5,11 +5,10 @@ import Testing
 
 @Suite struct PrimaryWatchTests {
     /// Returns a primary's role after each probe. In both texts, `+` is yes and `-` is no.
-    private func roles(after probes: String, handsOver: Bool = false, followsHandOver: Bool = false) -> String {
+    private func roles(after probes: String, handsOver: Bool = false) -> String {
         var check = HealthCheck(.tcp)
         check.threshold = 3
-        var watch = PrimaryWatch(
-            PrimaryRule(check), target: nil, handsOver: handsOver, followsHandOver: followsHandOver, isPrimary: true)
+        var watch = PrimaryWatch(PrimaryRule(check), target: nil, handsOver: handsOver, isPrimary: true)
         var roles = ""
         for probe in probes {
             let before = watch.isPrimary
@@ -24,17 +23,11 @@ import Testing
         #expect(roles(after: "--+----+--") == "+++++--+++")
     }
 
-    /// A reboot waits for the claim, so one slow probe must not end it before there is a successor.
     @Test func theThresholdHoldsWhileTheOrderToHandOverStands() {
         #expect(roles(after: "-+---", handsOver: true) == "++++-")
     }
 
-    @Test func theThresholdHoldsAgainOnlyWhenAProbeHasPassedAfterTheOrder() {
-        #expect(roles(after: "-", followsHandOver: true) == "-")
-        #expect(roles(after: "+---", followsHandOver: true) == "+++-")
-    }
-
-    @Test func aClaimEndsAtOnceWhenTheOrderIsTakenBackAndAProbeFails() throws {
+    @Test func aClaimOutlastsTheOrderToHandOverAndOneFailedProbe() throws {
         var check = HealthCheck(.tcp)
         check.threshold = 3
         let component = PlanHarness.component {
@@ -57,7 +50,7 @@ import Testing
             var watch = try #require(effects.primaryWatch)
             #expect(watch.isPrimary && watch.handsOver == (handsOver == true))
             _ = watch.count(hasPassed: false)
-            #expect(watch.isPrimary == watch.handsOver)
+            #expect(watch.isPrimary)
         }
     }
 }
