@@ -101,6 +101,7 @@ let package = Package(
         .executable(name: "megam", targets: ["megam"]),
         .executable(name: "megam-analytics", targets: ["megam-analytics"]),
         .executable(name: "simulate", targets: ["simulate"]),
+        .executable(name: "simulate-platform", targets: ["simulate-platform"]),
         .executable(name: "judge-history", targets: ["judge-history"]),
         .executable(name: "cloud-call", targets: ["cloud-call"]),
         .executable(name: "raft-scenario", targets: ["raft-scenario"]),
@@ -740,7 +741,7 @@ package.targets += [
         name: "TestedPrograms",
         dependencies: [
             "ShippedPrograms", "simulate", "judge-history", "bench", "gulpd-unsynced", "crash-workload",
-            "simulated-nodes", "cloud-call",
+            "simulated-nodes", "cloud-call", "simulate-platform",
         ]
             + (hasJemalloc ? ["index-memory"] : []),
         path: "Tests/TestedPrograms"),
@@ -751,6 +752,15 @@ package.targets += [
             AgentParts Bundles COpenSSL Certificates ChildProcess ClusterPlanning EtcdAPI GRPC LaunchModel Logging Logins
             MachineBoot MemberRuntime NIOCore NIOEmbedded Offsite OpenID Raft Replica SeededRandom Server Storage Store
             SwiftProtobuf TLS Transport Trust V2API WebSignatures
+            """),
+    .target(name: "CVirtualOS", path: "Tests/Simulator/CVirtualOS"),
+    .program(
+        "simulate-platform", at: "Tests/Simulator/Program",
+        imports: """
+            Agent AgentCalls AgentCore AgentParts ArgumentParser AssemblySources CVirtualOS Caretaker
+            CloudOperations Deployments DoorCore Engine EtcdAPI EtcdClient GRPC Incidents Isolation LaunchModel
+            Logging MemberRuntime NIOCore NIOPosix NodeKit Notifier Operations Replica RunModel Simulation
+            SwiftProtobuf Waiting
             """),
     .program("fuzz", at: "Tests/Fuzz/Program", imports: "FuzzTargets"),
     .tests("FuzzTests", at: "Tests/Fuzz/Tests", imports: "FuzzTargets"),

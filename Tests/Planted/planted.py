@@ -149,7 +149,7 @@ class Simulator:
         for line in done.stdout.splitlines():
             report = json.loads(line) if line.startswith("{") else {}
             if report.get("seed") == seed:
-                return report["failure"]
+                return report.get("failure")
         raise BuildError(f"simulate {' '.join(command[1:])} reports nothing on its seed:\n{done.stdout}{done.stderr}")
 
 

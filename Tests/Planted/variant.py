@@ -63,7 +63,7 @@ def read_variant(path):
             raise VariantError(f"{path}: needs one line `{start}...`, has {len(found)}")
         return found[0]
 
-    seeds, options = line("caught within ", r"(\d+) seeds? of: (?:simulate|chaos|engine) ?(.*)")
+    seeds, options = line("caught within ", r"(\d+) seeds? of: (?:simulate|chaos|engine|platform) ?(.*)")
     edits = [
         Edit(
             found["file"], found["form"] == "expression", found["after"] or "",

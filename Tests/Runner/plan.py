@@ -62,6 +62,14 @@ def simulate(seeds: int, further: int, first: int = 1, start: str = "1000") -> P
             xargs --verbose --max-lines=1 --max-procs="$(nproc)" .build/release/simulate""")
 
 
+def simulate_platform(seeds: int, repeats: int, first: str = "1") -> Part:
+    """Drawn seeds from `first` in two processes, and each scenario with `repeats` seeds."""
+    half = seeds // 2
+    return Part("simulate-platform", f"""
+        printf '%s\\n' "--seeds {half} --seed {first}" "--seeds {half} --seed $(({first} + {half}))" "--seeds {repeats} $(echo Tests/Simulator/scenarios/*)" |
+            xargs --verbose --max-lines=1 --max-procs="$(nproc)" .build/release/simulate-platform""")
+
+
 def tools(level: str) -> Part:
     return Part(f"install-{level}", f"bash cluster/install-deps.sh {level}")
 
@@ -94,7 +102,7 @@ QUICK_PROGRAMS = 'GULPD="$PWD/.build/release/gulpd" SIMULATE="$PWD/.build/releas
 LINT = Part("lint", "make --no-print-directory lint")
 # These folders have no pytest.ini.
 LAYOUT = python_tests(
-    "layout", "Tests/Layout Tests/Catalogue Tests/Release Tests/Runner Tests/Planted; python3 Tests/Planted/planted.py --check",
+    "layout", "Tests/Layout Tests/Catalogue Tests/Release Tests/Runner Tests/Planted Tests/Simulator; python3 Tests/Planted/planted.py --check",
     options='--rootdir . -o "pythonpath=\'$PWD/Tests/Runner\'" -p recorder')
 UNIT_COMPUTING, UNIT_WAITING = unit_tests()
 LONG_COMPUTING, LONG_WAITING = unit_tests(variables="GULP_LONG=1")
@@ -123,7 +131,7 @@ CHECK = Tier(before=[*READY, BUILD_UNIT], parts=[UNIT_WAITING, LINT, LAYOUT, sim
 BASIC = Tier(
     before=READY,
     parts=[LAYOUT, COMPARER, conformance("gate"), LOOPBACK_CHAOS, end_to_end("basic", workers=3), UNIT_WAITING],
-    beside=[BUILD_UNIT, UNIT_COMPUTING, LINT, simulate(20, 5)],
+    beside=[BUILD_UNIT, UNIT_COMPUTING, LINT, simulate(20, 5), simulate_platform(4, repeats=6)],
 )
 
 SYSTEM = Tier(
@@ -187,4 +195,6 @@ SHARDS = {
     "previews": Shard([tools("packages"), *READY_FOR_LONG], [end_to_end("previews", workers=2)], minutes=18),
     "older": Shard([*READY_FOR_LONG, BUILD_OLDER], [end_to_end("older", workers=1)], minutes=25),
     "kubernetes": Shard(READY_FOR_LONG, [end_to_end("kubernetes", workers=1)], minutes=8),
+    "platform": Shard(READY, [simulate_platform(100, repeats=20, first="$GULP_SEED")], minutes=20),
+    "planted-platform": Shard(READY, [Part("planted", "python3 Tests/Planted/planted_platform.py")], minutes=25),
 }

@@ -1,0 +1,117 @@
+import CloudOperations
+import Deployments
+import EtcdClient
+import Foundation
+import LaunchModel
+import Operations
+import Waiting
+
+@testable import AssemblySources
+
+/// Gives people's commands, each from a process of its own, by the calls that `megam` makes.
+final class People: SingleThreaded, @unchecked Sendable {
+    /// A person interrupts a command that takes longer.
+    private static let patience = Duration.seconds(60)
+
+    private unowned let world: World
+    /// The release of each deployment, by its token.
+    private(set) var releases: [String: Release] = [:]
+    private var upgrades = 0
+    private(set) var openCommands = 0
+
+    init(in world: World) { self.world = world }
+
+    func perform(_ step: Step) {
+        command(step.action) { [self] store in
+            world.checks.willOrder(step)
+            defer { world.checks.willOrder(step) }
+            try await call(step, store)
+        }
+        guard step.duration > 0 else { return }
+        world.scheduler.schedule(after: step.duration) { [self] in undo(step) }
+    }
+
+    /// Ends a drain or a stop.
+    private func undo(_ step: Step) {
+        command("the end of \(step.action)") { [self] store in
+            if step.verb == .stop {
+                world.checks.willOrder(step)
+                _ = try await store.start(step.application.rawValue)
+            } else {
+                try await store.endDrain(of: step.machines[0])
+            }
+        } ifUnanswered: { [self] in
+            undo(step)
+        }
+    }
+
+    private func command(
+        _ text: String, _ body: @escaping @Sendable (LaunchStore) async throws -> Void,
+        ifUnanswered: @escaping @Sendable () -> Void = {}
+    ) {
+        openCommands += 1
+        world.spawn("megam", on: world.laptop) { [self] process, _ in
+            let client = try EtcdClient(endpoints: world.endpoints)
+            do {
+                let isAnswered = try await within(Self.patience) { try await body(LaunchStore(client: client)) } != nil
+                guard isAnswered else { throw CancellationError() }
+                world.timeline.count(.commandsDone)
+                world.timeline.note("person", "\(text): done")
+            } catch {
+                world.timeline.count(.commandsRefused)
+                world.timeline.note("person", "\(text): \(error)")
+                if (error as? OperationError)?.kind ?? .unreachable == .unreachable { ifUnanswered() }
+            }
+            openCommands -= 1
+            process.isAlive = false
+        }
+    }
+
+    private func call(_ step: Step, _ store: LaunchStore) async throws {
+        switch step.verb {
+        case .deploy: try await deploy(step.application, step.flaw, store)
+        case .scale: _ = try await store.scale(step.application.rawValue, to: [Application.componentName: step.number])
+        case .rollBack: _ = try await store.rollBack(step.application.rawValue)
+        case .restart: _ = try await store.restart(step.application.rawValue, components: [])
+        case .stop: _ = try await store.stop(step.application.rawValue)
+        case .destroy: _ = try await store.destroy(step.application.rawValue)
+        case .destroyVolumes: _ = try await store.destroy(step.application.rawValue, withVolumes: true)
+        case .backUp: _ = try await store.backUp(Application.files.instance(0))
+        case .restore: _ = try await store.restore(Application.files.instance(0), from: nil, to: nil)
+        case .move: _ = try await store.moveWithData(step.application.instance(0), to: nil)
+        case .drain: _ = try await store.drain(step.machines[0])
+        case .drainData: _ = try await store.drain(step.machines[0], withData: true)
+        case .reboot, .rebootAll:
+            var order = RebootOrder()
+            if step.verb == .rebootAll { order.all = true } else { order.nodes = step.machines }
+            _ = try await CloudStore(store, environment: [:]).reboot(order)
+        case .upgrade: try await upgrade(store)
+        default: preconditionFailure("\(step.verb) is no command")
+        }
+    }
+
+    private func deploy(_ application: Application, _ flaw: Release.Flaw, _ store: LaunchStore) async throws {
+        let release = Release(version: releases.count + 1, flaw: flaw)
+        let token = "release-\(release.version)"
+        releases[token] = release
+        let excerpt = Excerpt(
+            fileName: "\(application.rawValue).yaml", content: Data(application.file(for: release).utf8))
+        let order = DeploymentOrder(RevisionOrder(excerpt: excerpt))
+        _ = try await store.submitDeployment(
+            order, of: application.rawValue, in: Ownership.standard, source: Deployment.Source(.folder), token: token,
+            prepare: {})
+    }
+
+    private func upgrade(_ store: LaunchStore) async throws {
+        upgrades += 1
+        let digest = String(repeating: "0", count: 64)
+        var order = UpgradeOrder()
+        order.allowUntrusted = true
+        order.files = [PackageSet.agent, PackageSet.services[0]].map { package in
+            PackageSet.File(
+                name: "\(package)_1.\(upgrades)_amd64.deb", sha256: digest, bundle: FileBundle(digest: digest, bytes: 1)
+            )
+        }
+        _ = try await CloudStore(store, environment: [:]).upgrade(order)
+    }
+}

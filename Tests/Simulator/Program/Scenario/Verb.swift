@@ -1,0 +1,100 @@
+import Simulation
+
+/// What a step of a scenario does: a person's command, or a fault.
+enum Verb: String, CaseIterable {
+    case deploy, scale, restart, stop, destroy, restore, move, drain, reboot, upgrade
+    case rollBack = "roll-back"
+    case destroyVolumes = "destroy-with-volumes"
+    case backUp = "back-up"
+    case drainData = "drain-with-data"
+    case rebootAll = "reboot-all"
+
+    case kill, isolate, cut, sicken, compact, crash, hang
+    case killAgent = "kill-agent"
+    case killEngine = "kill-engine"
+    case killMember = "kill-member"
+    case pauseAgent = "pause-agent"
+    case pauseEngine = "pause-engine"
+    case loseAnswers = "lose-answers"
+    case loseReplies = "lose-people's-answers"
+    case setClock = "set-clock"
+
+    /// A word that follows a verb.
+    enum Parameter: String {
+        case application, flaw, count, index, machine, voter, sickness, offset
+        case engineHost = "engine"
+
+        var choices: [String] {
+            switch self {
+            case .application: Application.allCases.map(\.rawValue)
+            case .flaw: Release.Flaw.allCases.map(\.rawValue)
+            case .count: ["1", "2", "3", "4"]
+            case .index: ["0", "1", "2"]
+            case .machine: Machine.names
+            case .voter: Machine.voters
+            case .engineHost: Machine.engineHosts
+            case .sickness: FaultKind.sicknesses.map(\.rawValue)
+            case .offset: ["-3600", "-90", "+90", "+3600"]
+            }
+        }
+    }
+
+    struct Form {
+        let isFault: Bool
+        let parameters: [Parameter]
+        /// Whether it ends after a duration.
+        let lasts: Bool
+        /// How often a seed draws it, relative to the others.
+        let weight: Int
+        let meaning: String
+    }
+
+    var isFault: Bool { form.isFault }
+
+    var form: Form {
+        func command(_ parameters: Parameter..., lasts: Bool = false, weight: Int = 2, means meaning: String) -> Form {
+            Form(isFault: false, parameters: parameters, lasts: lasts, weight: weight, meaning: meaning)
+        }
+        func fault(_ parameters: Parameter..., lasts: Bool = true, weight: Int = 2, means meaning: String) -> Form {
+            Form(isFault: true, parameters: parameters, lasts: lasts, weight: weight, meaning: meaning)
+        }
+        return switch self {
+        case .deploy: command(.application, .flaw, weight: 12, means: "deploys a new release")
+        case .scale: command(.application, .count, means: "changes the count")
+        case .restart: command(.application, means: "restarts all instances in turn")
+        case .stop: command(.application, lasts: true, weight: 1, means: "stops it, and starts it again")
+        case .destroy: command(.application, weight: 1, means: "destroys it, and keeps its volumes")
+        case .destroyVolumes: command(.application, weight: 1, means: "destroys it with its volumes")
+        case .rollBack: command(.application, means: "goes back to the revision before")
+        case .backUp: command(means: "backs up files")
+        case .restore: command(means: "restores files from its newest backup")
+        case .move: command(.application, means: "moves the first instance with its data")
+        case .drain: command(.machine, lasts: true, means: "drains a node")
+        case .drainData: command(.machine, lasts: true, means: "drains a node with its volumes")
+        case .reboot: command(.machine, means: "orders a reboot")
+        case .rebootAll: command(weight: 1, means: "orders a round of reboots")
+        case .upgrade: command(weight: 1, means: "orders an upgrade of all machines")
+        case .kill: fault(.machine, weight: 4, means: "a machine loses its power")
+        case .isolate: fault(.machine, weight: 4, means: "a machine loses all its links")
+        case .cut: fault(.machine, .machine, means: "one link breaks")
+        case .sicken: fault(.voter, .sickness, means: "a member of the store is sick")
+        case .compact: fault(lasts: false, means: "the store forgets its history")
+        case .crash: fault(.application, .index, lasts: false, means: "an instance ends by itself")
+        case .hang: fault(.application, .index, means: "an instance answers nothing")
+        case .killAgent: fault(.machine, weight: 3, means: "kill -9 of an agent")
+        case .killEngine: fault(.engineHost, weight: 3, means: "kill -9 of an engine")
+        case .killMember: fault(.voter, means: "kill -9 of a member")
+        case .pauseAgent: fault(.machine, means: "SIGSTOP of an agent")
+        case .pauseEngine: fault(.engineHost, means: "SIGSTOP of an engine")
+        case .loseAnswers: fault(.machine, means: "a machine's connections often break just before an answer")
+        case .loseReplies: fault(weight: 1, means: "so do those of people's commands")
+        case .setClock: fault(.machine, .offset, means: "a machine's wall clock is off by so many seconds")
+        }
+    }
+
+    /// The verb with its parameters, as in a scenario.
+    var usage: String {
+        ([rawValue] + form.parameters.map { $0.rawValue.uppercased() } + (form.lasts ? ["for SECONDS"] : []))
+            .joined(separator: " ")
+    }
+}
