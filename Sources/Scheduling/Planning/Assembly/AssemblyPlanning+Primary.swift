@@ -161,11 +161,12 @@ extension Holding {
             && runs.contains { $0.instance.component == instance.component && $0.instance != instance && $0.isServing }
     }
 
-    /// Whether it and other healthy runs have no primary. A primary may give up its claim long before it has a successor.
+    /// Whether another instance is healthy, and none is the primary. A primary may give up its claim, and fail its health
+    /// check, long before it has a successor.
     package func awaitsPrimary(among runs: [Holding]) -> Bool {
-        guard component.primary != nil, isServing else { return false }
+        guard component.primary != nil else { return false }
         let healthy = runs.filter { $0.instance.component == instance.component && $0.isServing }
-        return healthy.count > 1 && healthy.primary == nil
+        return healthy.contains { $0.instance != instance } && healthy.primary == nil
     }
 
     /// Whether it has data that no other instance has, and so must wait for its node.
