@@ -31,6 +31,10 @@ def planted_files(variants: list[Variant]) -> dict[str, str]:
 
 def build(changed: dict[str, str]) -> Simulator:
     """Makes or refreshes the copy, and builds it as `make test` does. Its other files are links to the originals."""
+    # A changed text must not be written through the link of an earlier run.
+    for link in [*(COPY / "Sources").rglob("*"), *(COPY / "Tests").rglob("*")]:
+        if link.is_symlink():
+            link.unlink()
     refresh(COPY, changed)
     for folder in ["Sources", "Tests"]:
         for path in (ROOT / folder).rglob("*"):
