@@ -501,6 +501,10 @@ def aim(document: dict, cloud_settings: dict[str, str]) -> None:
         if stream_of(operation) or ends_sessions or calls_out:
             del document["paths"][path][method.lower()]
         left_out = ("wait", "upload", "after") if path.startswith("/v2/deployments") else ("wait", "upload")
+        # It also finds its own email, and may disable or remove itself once there is another admin.
+        if line in ("PATCH /v2/people/{email}", "DELETE /v2/people/{email}"):
+            document["paths"].setdefault("/v2/people/ada@example.org", {})[method.lower()] = document["paths"][path].pop(method.lower())
+            left_out += ("email",)
         operation["parameters"] = [each for each in operation["parameters"] if each["name"] not in left_out]
         for parameter in operation["parameters"]:
             if method == "DELETE":
