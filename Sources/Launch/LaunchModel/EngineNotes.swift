@@ -1,5 +1,5 @@
 extension Assignment {
-    /// The engine's notes on an assignment, from which the next engine resumes. Agents ignore them.
+    /// The engine's notes on an assignment, from which the next engine resumes. Agents read only ``stableSince``.
     public struct Notes: Record {
         /// The assembly's revision that brought this version of the instance; nil for 1.
         public var introduced: Int?
@@ -17,7 +17,8 @@ extension Assignment {
         public var isExcused: Bool?
         /// The instance completed in the revision before, so it counts as a job without `kind: job`.
         public var isPresumedJob: Bool?
-        /// The ``Report/since`` of the healthy time that has lasted for `stable-for`.
+        /// The ``Report/since`` of the healthy time that has lasted for `stable-for`, by the node's reports. The agent
+        /// answers with ``Report/isStable``.
         public var stableSince: Timestamp?
         /// The instance serves while the component's only other one is replaced. See ``ComponentSpecification/standIn``.
         public var standsIn: Bool?

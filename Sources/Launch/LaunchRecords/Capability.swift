@@ -8,6 +8,8 @@ public struct Capability: Hashable, Sendable {
 
     /// The engine knows `kind: job` and `update.stable-for`.
     public static let trials = Capability(name: "trials", program: .engine)
+    /// The agent reports ``Report/isStable``. Without it a trial ends by the engine's clock alone.
+    public static let confirmsTrials = Capability(name: "confirms-trials", program: .agent)
     /// The agent knows `health.host` and `health.headers`.
     public static let healthHeaders = Capability(name: "health-headers", program: .agent)
     /// The agent answers a ``Preflight``. Without it the engine replaces a run unchecked.
@@ -149,6 +151,7 @@ public struct Capability: Hashable, Sendable {
         builds, buildsInEngine, walledBuilds, buildKit, buildKitInEngine,
         schedules, schedulesInEngine,
         routes, routeRules, routeRulesInEngine,
+        confirmsTrials,
         trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,
         organisations, ownMachines, pools, publicDoors,
         scriptInputs, scriptInputsInEngine, names, namesInEngine, servesNames,

@@ -157,6 +157,8 @@ public struct Report: Record {
     public var hasImageData: Bool?
     /// The run passes its component's check `primary`; nil for false.
     public var isPrimary: Bool?
+    /// The run was still healthy when its agent learned that its trial's time is over; nil for false.
+    public var isStable: Bool?
 
     /// Whether the report stays true when the node is lost. Such a report is not under the agent's lease.
     public var isFinal: Bool { state == .completed || (state == .failed && hasFailedForGood == true) }

@@ -45,6 +45,15 @@ extension InstanceMachine {
         return [.check(run.key, HealthJudge(check, health, upSince: since, now.boot), target)]
     }
 
+    /// Confirms that the healthy time which the engine has timed still lasts.
+    mutating func confirmTrial(_ now: Now) {
+        let due = notes.confirmAt.take() ?? now.boot + Self.confirmationDelay
+        guard state.upSince != nil, notes.endDueAt == nil, let record, record.state == .running,
+            record.assignment?.notes?.stableSince == record.since, record.stableSince != record.since
+        else { return }
+        if due <= now.boot { self.record?.stableSince = record.since } else { notes.confirmAt = due }
+    }
+
     mutating func healthChanged(_ key: RunKey, to health: Health, _ now: Now) {
         guard case .up(let run, _) = state, run.key == key, notes.endDueAt == nil else { return }
         let isImplied = record?.assignment?.component.health == nil && record?.image?.check == nil

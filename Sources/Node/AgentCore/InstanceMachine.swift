@@ -36,6 +36,8 @@ struct InstanceMachine: Sendable {
         var openRoutePorts = 0
         /// Set when the main process is dead: the moment until which the run's report may wait for its end.
         var endDueAt: BootTime?
+        /// When to confirm that the run has passed its trial.
+        var confirmAt: BootTime?
     }
 
     let instance: InstanceID
@@ -58,6 +60,8 @@ struct InstanceMachine: Sendable {
     static let shortestLife: Duration = .seconds(1)
     /// A container engine usually tells an end within this time, and one report then does for both.
     static let endPatience: Duration = .seconds(2)
+    /// An agent that was stopped for a while hears of a run's end and of its trial's end together, in any order.
+    static let confirmationDelay: Duration = .milliseconds(100)
     /// A report names at most this many missing permissions.
     static let mostRefusals = 8
 
@@ -134,7 +138,8 @@ struct InstanceMachine: Sendable {
         let moment: BootTime? =
             switch state {
             case .waiting(let moment), .stopping(_, _, let moment), .clearFailed(let moment): moment
-            case .up, .starting: [readyAt, notes.rebindAt, notes.endDueAt].compactMap { $0 }.filter { $0 > now }.min()
+            case .up, .starting:
+                [readyAt, notes.rebindAt, notes.endDueAt, notes.confirmAt].compactMap { $0 }.filter { $0 > now }.min()
             case .idle, .preparing, .cancelling, .prepared, .clearing: nil
             }
         return moment.flatMap { $0 > now ? $0 : nil }

@@ -57,6 +57,8 @@ package struct InstanceRecord: Record {
     var unhealthy: String?
     /// The live run passes the check `primary`; nil for false.
     var isPrimary: Bool?
+    /// The ``since`` of the healthy time that has passed its trial.
+    var stableSince: Timestamp?
     /// Set from the preparation of a run to its start. The end of the last attempt has been handled then.
     var isPreparing: Bool?
     /// The number of consecutive preparations that failed.
@@ -101,6 +103,7 @@ package struct InstanceRecord: Record {
         (report.ports, report.address) = (ports, address)
         report.unhealthy = unhealthy
         report.isPrimary = isPrimary
+        report.isStable = state == .running && stableSince == since ? true : nil
         report.crashes = crashes
         report.refusals = refusals
         report.isOpenRun = isOpenRun

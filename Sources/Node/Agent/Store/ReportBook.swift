@@ -91,6 +91,7 @@ struct ReportBook: Sendable {
                     || (last.revision, last.restart) != (report.revision, report.restart)
                     || last.boundVersion != report.boundVersion || (last.unhealthy == nil) != (report.unhealthy == nil)
                     || last.closedPorts != report.closedPorts || last.isPrimary != report.isPrimary
+                    || last.isStable != report.isStable
                 let allowed = present.at + present.interval
                 if !isChangeOfState, allowed > now {
                     askAgain = min(askAgain ?? allowed, allowed)

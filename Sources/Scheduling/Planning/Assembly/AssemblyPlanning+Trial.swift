@@ -25,7 +25,7 @@ extension AssemblyPlanning {
     /// Returns how long a run must still prove itself in all, counted from when it became healthy; nil if it need not.
     func trialMilliseconds(of holding: Holding) -> Int64? {
         guard goal.triesNewRuns, holding.isServing, let report = holding.runReport,
-            holding.notes.stableSince != report.since, decidesUpdate(holding)
+            !hasPassedTrial(holding, report), decidesUpdate(holding)
         else { return nil }
         let usual = goal.rule(for: holding.component).stableForMilliseconds ?? configuration.stableFor
         // A run that has crashed may owe its next start to luck, so each crash adds the time once more.
@@ -33,10 +33,16 @@ extension AssemblyPlanning {
         return usual == 0 ? nil : usual * Int64(1 + crashes)
     }
 
+    /// A report may be out of date, as while the store has no majority, so the agent has the last word.
+    private func hasPassedTrial(_ holding: Holding, _ report: Report) -> Bool {
+        holding.notes.stableSince == report.since
+            && (report.isStable == true || nodes.records[holding.node]?.value?.has(.confirmsTrials) != true)
+    }
+
     /// Whether a healthy run has yet to stay so for `stable-for`.
     func isUnproven(_ holding: Holding) -> Bool { trialMilliseconds(of: holding) != nil }
 
-    /// Times the trial of an instance's newest run. A pass is noted, so that the next leader does not repeat the trial.
+    /// Times the trial of an instance's newest run. Its end is noted for the agent, and for the next leader.
     mutating func timeTrial(of instance: InstanceID) {
         guard let holding = roster[instance].last, let required = trialMilliseconds(of: holding),
             let since = holding.runReport?.since,

@@ -79,6 +79,7 @@ struct IdealAgents {
         report.revision = assignment.revision
         report.restart = assignment.restart
         report.boundVersion = assignment.boundVersion
+        report.isStable = assignment.notes?.stableSince == report.since ? true : nil
         guard assignment.run else {
             report.state = .stopped
             return holding.latest?.state.isLive == true ? report : nil
