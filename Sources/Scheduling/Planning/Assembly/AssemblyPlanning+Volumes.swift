@@ -112,7 +112,7 @@ extension AssemblyPlanning {
         // A report does not say which volumes its run has.
         let ending = view.reports.keys.filter { other in
             goal.wants(other)
-                ? other != holding.instance && roster[other].contains { $0.node == holding.node && $0.awaitsOldRun }
+                ? other != holding.instance && isEndingOldRun(other, on: holding.node)
                 : nodesWithFormerRun(of: other).contains(holding.node)
         }
         if let first = ending.min() { return first }
@@ -125,5 +125,11 @@ extension AssemblyPlanning {
             ?? group.members.map(\.instance).first { other in
                 !nodesWithFormerRun(of: other).isEmpty || roster[other].contains { $0.isScheduled && !$0.hasEnded }
             }
+    }
+
+    /// Whether an instance that is assigned to a node still has the run of an earlier revision or assignment there.
+    private func isEndingOldRun(_ instance: InstanceID, on node: String) -> Bool {
+        guard let report = view.reports[instance]?[node]?.value, report.state.isLive else { return false }
+        return roster[instance].contains { $0.node == node && ($0.awaitsOldRun || $0.token != report.token) }
     }
 }
