@@ -15,9 +15,11 @@ from variant import Variant, VariantError, chooser, edited, edits_by_file, read_
 
 # Each target may import the ones before it.
 FOLDERS = {
-    **{name: f"Sources/Shared/{name}" for name in ["COpenSSL", "Digests", "HostPort", "Release", "Retry", "SeededRandom"]},
+    **{name: f"Sources/Shared/{name}" for name in ["CChecksum", "COpenSSL", "ByteCoding", "Digests", "HostPort", "Release", "Retry", "SeededRandom"]},
     **{name: f"Sources/Launch/{name}" for name in ["LaunchRecords", "LaunchModel", "CloudModel", "HostModel", "SecretHiding", "Timetable"]},
     **{name: f"Sources/Scheduling/{name}" for name in ["Planning", "PoolPlanning", "Incidents"]},
+    **{name: f"Sources/Node/{name}" for name in ["RunModel", "AgentCore"]},
+    "Store": "Sources/Core/Store",
     "PoolSimulation": "Tests/Scheduling/SchedulingLogicTests/PoolPlanning/Simulation",
     "simulate": "Tests/Scheduling/PlanningTests/Simulation",
 }
@@ -44,7 +46,7 @@ print(#"{"seed": \#(seed), "failure": \#(failure)}"#)
 
 def sources(folder: str) -> dict[str, str]:
     """The texts of a module's files in the copy, by path."""
-    paths = {str(path.relative_to(ROOT)): path for path in (ROOT / folder).rglob("*") if path.suffix in (".swift", ".h", ".modulemap")}
+    paths = {str(path.relative_to(ROOT)): path for path in (ROOT / folder).rglob("*") if path.suffix in (".swift", ".c", ".h", ".modulemap")}
     return {file: path.read_text() for file, path in paths.items() if file not in LEFT_OUT}
 
 

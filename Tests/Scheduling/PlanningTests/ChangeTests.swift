@@ -24,7 +24,7 @@ extension SimulatedCluster {
             sourceLocation: place)
     }
 
-    var starts: [String] { agents.flatMap(\.starts).sorted() }
+    var starts: [String] { agents.flatMap(\.machine.starts).sorted() }
     var places: String { runs("a").map { "\($0.instance.component) \($0.node)" }.joined(separator: ", ") }
     var retired: Int { agents.flatMap(\.retired).count }
     func told(_ words: String) -> Int { oracle.events.count { $0.contains(words) } }
@@ -47,7 +47,7 @@ extension SimulatedCluster {
     @Test func anUpdateThatCannotRunGoesBackAndSaysWhy() {
         let cases: [(String, (inout ComponentSpecification) -> Void)] = [
             ("not healthy after 5s: status 500", { $0.command = "sick" }),
-            ("failed: it broke", { $0.command = "crash" }),
+            ("ended with exit code 1", { $0.command = "crash" }),
             ("1000 millicores free", { $0.requirements.resources.millicores = 5_000 }),
             ("needs a second node", { $0.update?.maxUnavailable = 0 }),
         ]
@@ -67,10 +67,10 @@ extension SimulatedCluster {
 
     @Test func aWayBackThatFailsGoesNoFurther() {
         var cluster = SimulatedCluster.calm(nodes: 1, [part("web")])
-        cluster.agents[0].sick = InstanceID("a.web.0")
+        cluster.agents[0].machine.sick = InstanceID("a.web.0")
         cluster.revise("a") { $0.components[0].arguments = ["2"] }
         cluster.expect(.failed, "this is already the rollback")
-        cluster.agents[0].sick = nil
+        cluster.agents[0].machine.sick = nil
         cluster.run(atMost: 1_000)
         #expect(cluster.state("a")?.settledRevision == 3)
     }
@@ -169,12 +169,12 @@ extension SimulatedCluster {
 
     @Test func policiesDoNotWaitForAnUpdateThatWaitsForThem() {
         var cluster = SimulatedCluster.calm(nodes: 1, [part("db"), part("web", binds: ["db"])])
-        cluster.agents[0].sick = InstanceID("a.db.0")
+        cluster.agents[0].machine.sick = InstanceID("a.db.0")
         cluster.run(atMost: 500)
         cluster.revise("a") { $0.components[1].arguments = ["2"] }
         cluster.run(atMost: 1_000)
         #expect(cluster.state("a")?.isRolloutStuck == true)
-        cluster.agents[0].sick = nil
+        cluster.agents[0].machine.sick = nil
         cluster.expect(.done)
     }
 
@@ -183,8 +183,8 @@ extension SimulatedCluster {
         var web = part("web")
         web.stopGraceMilliseconds = 60_000
         var cluster = SimulatedCluster.calm(nodes: nodes, [web, part("alone")])
-        cluster.agents[0].stopDelay = 40_000
-        cluster.agents[nodes - 1].sick = InstanceID("a.alone.0")
+        cluster.agents[0].machine.stopDelay = 40_000
+        cluster.agents[nodes - 1].machine.sick = InstanceID("a.alone.0")
         cluster.revise("a") { $0.components[0].arguments = ["2"] }
         cluster.expect(.done)
     }
@@ -229,7 +229,7 @@ extension SimulatedCluster {
 
     @Test func aChangedBindingRollsPastAnUnhealthyInstance() {
         var cluster = SimulatedCluster.calm([part("cache"), part("web", count: 3, binds: ["cache"])])
-        for index in 0...2 { cluster.agents[index].sick = InstanceID("a.web.0") }
+        for index in 0...2 { cluster.agents[index].machine.sick = InstanceID("a.web.0") }
         cluster.revise("a") { $0.components[0].arguments = ["2"] }
         var isServed = true
         cluster.run(atMost: 10_000) { cluster in
@@ -246,9 +246,9 @@ extension SimulatedCluster {
     }
 
     @Test func flappingHealthIsSummedUp() {
-        var cluster = SimulatedCluster.calm(nodes: 1, [part("alone")])
+        var cluster = SimulatedCluster.calm(nodes: 1, [part("web")])
         for round in 0..<30 {
-            cluster.agents[0].sick = round % 2 == 0 ? InstanceID("a.alone.0") : nil
+            cluster.agents[0].machine.sick = round % 2 == 0 ? InstanceID("a.web.0") : nil
             cluster.run(atMost: 500)
         }
         cluster.now += StepDraft.unrestWindow
@@ -266,7 +266,7 @@ extension SimulatedCluster {
             cluster.elect()
             cluster.run(atMost: 1_500)
         }
-        #expect([cluster.told("its last lines: out of luck"), cluster.told("policy")] == [1, 0])
+        #expect([cluster.told("its last lines: out of luck"), cluster.told("policy p")] == [1, 0])
     }
 
     @Test func anAssemblyOfTheFirstReleaseIsUpdatedOnItsOldAgent() throws {

@@ -72,7 +72,7 @@ import Testing
         let job = InstanceID(assembly: "a", component: "job", index: 0)
         #expect(cluster.store.assigned.values.first { $0.instance == job }?.node == "n1" && cluster.places == "web n3")
         cluster.agents[0].die(at: cluster.now)
-        cluster.agents[2].stopDelay = 5_000
+        cluster.agents[2].machine.stopDelay = 5_000
         cluster.run(atMost: 11_000)
         cluster.want("a", .destroyed)
         cluster.run(atMost: 2_000)

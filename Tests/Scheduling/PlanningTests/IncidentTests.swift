@@ -189,7 +189,7 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         cluster.agents[lost].die(at: cluster.now)
         cluster.run(atMost: 20_000)
         #expect(symptoms() == ["degraded a endless", "node-lost \(runs[0].node) brief"])
-        for index in cluster.agents.indices { cluster.agents[index].sick = sick }
+        for index in cluster.agents.indices { cluster.agents[index].machine.sick = sick }
         cluster.run(atMost: 2_000)
         #expect(symptoms().first == "degraded a brief")
     }
@@ -361,7 +361,7 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
 
     /// A planner on a store that is always current.
     private struct Desk {
-        var store = SimulatedStore()
+        var store = StandaloneStore()
         var planner = IncidentPlanner(unit: 1_000) { text, _ in text }
         var book = IncidentBook()
         private var cursor = 0

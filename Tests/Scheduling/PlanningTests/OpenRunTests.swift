@@ -28,7 +28,7 @@ import Testing
         for index in cluster.agents.indices { cluster.agents[index].becomeSecure() }
         cluster.run { $0.starts.count == 4 }
         let replaced = cluster.runs("a").first { $0.run.isOpenRun == nil }?.instance
-        for index in cluster.agents.indices { cluster.agents[index].sick = replaced }
+        for index in cluster.agents.indices { cluster.agents[index].machine.sick = replaced }
         cluster.run(atMost: 20_000)
         #expect(cluster.starts.count == 4 && cluster.runs("a").count { $0.run.isOpenRun == true } == 2)
     }

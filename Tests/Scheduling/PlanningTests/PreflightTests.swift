@@ -65,7 +65,8 @@ import Testing
         cluster.expect(.done)
     }
 
-    /// Without the drain, a second update finds a run that is on trial. Such a run is protected until it has ended.
+    /// Without the drain, a second update finds a run that is on trial. Such a run is protected until its agent
+    /// reports that it restarts.
     @Test(arguments: [false, true]) func aRestartByAPolicyDoesNotSkipThePreflight(isDrained: Bool) throws {
         var cluster = SimulatedCluster.calm([part("front")])
         if !isDrained {
@@ -74,7 +75,7 @@ import Testing
                 $0.components[0].update?.stableForMilliseconds = 60_000
             }
             cluster.run(atMost: 4_000)
-            cluster.agents[0].stopDelay = 10_000
+            cluster.agents[0].cut(at: cluster.now)
         }
         let token = try #require(cluster.runs("a").first?.run.token)
         cluster.preflights.hangs = true

@@ -31,7 +31,7 @@ struct PrimaryTests {
         let nodes = cluster.runs("a").map(\.node)
         #expect(cluster.named("db") == [nodes[0]] && cluster.named("db-replicas") == nodes.dropFirst().sorted())
         cluster.change(nodes[0]) { [now = cluster.now] in $0.cut(at: now) }
-        cluster.change(nodes[2]) { $0.primary = Self.member(2) }
+        cluster.change(nodes[2]) { $0.machine.primary = Self.member(2) }
         cluster.run(atMost: 1_000)
         #expect(cluster.named("db") == [nodes[2]])
         #expect(cluster.told("a.db.2 on \(nodes[2]) is the primary") == 1 && cluster.told("is the primary") == 2)
@@ -72,7 +72,7 @@ struct PrimaryTests {
         var cluster = launched()
         let home = try #require(cluster.runs("a").first?.node)
         cluster.change(home) { [now = cluster.now] in $0.die(at: now) }
-        cluster.run(atMost: SimulatedAgent.leaseTime + 10_000)
+        cluster.run(atMost: SimulatedNode.leaseTime + 10_000)
         #expect(
             cluster.state("a")?.blockers?["a.db.0"]?.kind == .awaitsSuccessor && cluster.state("a")?.state != .posterror
         )
@@ -88,7 +88,7 @@ struct PrimaryTests {
         var cluster = launched()
         let home = try #require(cluster.runs("a").last?.node)
         cluster.change(home) { [now = cluster.now] in $0.die(at: now) }
-        cluster.run(atMost: SimulatedAgent.leaseTime + 15_000)
+        cluster.run(atMost: SimulatedNode.leaseTime + 15_000)
         cluster.change(home) { $0.comeBack() }
         cluster.run(atMost: 60_000)
         #expect(cluster.runs("a").last?.node == home && cluster.store.keys(Keys.volumes).count == 3)
@@ -107,12 +107,12 @@ struct PrimaryTests {
 }
 
 extension SimulatedCluster {
-    fileprivate mutating func change(_ node: String, _ change: (inout SimulatedAgent) -> Void) {
+    fileprivate mutating func change(_ node: String, _ change: (inout SimulatedNode) -> Void) {
         for index in agents.indices where agents[index].name == node { change(&agents[index]) }
     }
 
     fileprivate mutating func promote(_ instance: InstanceID) {
-        for index in agents.indices { agents[index].primary = instance }
+        for index in agents.indices { agents[index].machine.primary = instance }
     }
 
     /// The nodes to which a name leads.

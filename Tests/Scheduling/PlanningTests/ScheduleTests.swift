@@ -78,7 +78,7 @@ extension SimulatedCluster {
         cluster.pass(toSecond: 62)
         cluster.agents[0].die(at: cluster.now)
         cluster.pass(toSecond: 125)
-        #expect(cluster.history == ["1 lost", "2 running"] && cluster.agents.flatMap(\.dueTimes).count == 2)
+        #expect(cluster.history == ["1 lost", "2 running"] && cluster.agents.flatMap(\.machine.dueTimes).count == 2)
     }
 
     @Test(arguments: [true, false]) func aPauseEndsTheRunAndMissesNothing(byStop: Bool) {

@@ -20,7 +20,7 @@ struct SeedTests {
         cluster.expect(.done, "is on \(node)")
         cluster.run(atMost: 2_000)
         #expect(cluster.places == "db \(node)" && cluster.runs("a").first?.run.token != run.token)
-        #expect(cluster.agents.flatMap(\.starts).count == 2 && cluster.told("an archive is imported") == 1)
+        #expect(cluster.agents.flatMap(\.machine.starts).count == 2 && cluster.told("an archive is imported") == 1)
         #expect(cluster.store.value(Keys.assignment(node, db), Assignment.self)?.seed == nil)
     }
 
@@ -31,6 +31,6 @@ struct SeedTests {
         cluster.revise("a") { $0.components[0].backup = backup }
         cluster.expect(.done)
         #expect(cluster.store.value(Keys.assignment(node, db), Assignment.self)?.component.backup == backup)
-        #expect(cluster.agents.flatMap(\.starts).count == 1)
+        #expect(cluster.agents.flatMap(\.machine.starts).count == 1)
     }
 }

@@ -143,7 +143,7 @@ struct SharedVolumeTests {
         #expect(cluster.runs("a").map(\.instance.index) == [0] && cluster.told("stands in while") == 1)
         #expect(cluster.lastRequest?.state == (command == "run" ? .done : .failed))
         // A release that fails as the stand-in never touches the old run.
-        #expect(cluster.agents.flatMap(\.starts).count == (command == "run" ? 3 : 2))
+        #expect(cluster.agents.flatMap(\.machine.starts).count == (command == "run" ? 3 : 2))
     }
 
     @Test(arguments: [true, false])

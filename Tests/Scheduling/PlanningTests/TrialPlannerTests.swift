@@ -19,7 +19,7 @@ private let day: Int64 = 86_400_000
 
     private mutating func makeSick(_ id: TrialID) {
         let web = InstanceID(assembly: id.name(ofCopyOf: "shop"), component: "web", index: 0)
-        for index in world.cluster.agents.indices { world.cluster.agents[index].sick = web }
+        for index in world.cluster.agents.indices { world.cluster.agents[index].machine.sick = web }
     }
 
     /// Waits until all of the copy runs, and replaces the report of one instance.
@@ -184,7 +184,7 @@ private let day: Int64 = 86_400_000
         let ended = world.awaitResult(of: id)
         let result = try #require(ended)
         #expect(result.outcome == .checked && result.problem == nil)
-        #expect(result.restored == SimulatedAgent.restoredSize)
+        #expect(result.restored == ScriptedMachine.restoredSize)
         #expect(result.backupTime == Timestamp(milliseconds: 0))
         #expect(world.drill(of: "shop")?.verdict == result)
 

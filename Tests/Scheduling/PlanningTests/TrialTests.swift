@@ -39,7 +39,7 @@ import Testing
 
     @Test func aJobHasAnHourUnlessItsFileSetsADeadline() {
         var cluster = SimulatedCluster.calm([job(isDeclared: true)])
-        cluster.agents[0].sick = InstanceID("a.job.0")
+        cluster.agents[0].machine.sick = InstanceID("a.job.0")
         cluster.revise("a") { $0.components[0].arguments = ["2"] }
         cluster.expect(.failed, "has not completed after 5s")
         cluster.revise("a") { ($0.components[0].arguments, $0.components[0].update) = (["3"], nil) }

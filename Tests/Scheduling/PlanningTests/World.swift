@@ -4,7 +4,7 @@ import LaunchModel
 
 /// A store and one engine, with agents played by hand.
 struct World {
-    var store = SimulatedStore()
+    var store = StandaloneStore()
     var engine: SimulatedEngine
     private var dice = Dice(seed: 1)
     private(set) var now: Int64 = 0

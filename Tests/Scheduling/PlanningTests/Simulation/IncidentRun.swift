@@ -57,7 +57,7 @@ struct IncidentRun {
         case .plannedWork: doPlannedWork(on: index)
         case .blip:
             cluster.agents[index].cut(at: cluster.now)
-            pass(SimulatedAgent.leaseTime + Self.unit / 3)
+            pass(SimulatedNode.leaseTime + Self.unit / 3)
         case .lostNode:
             if dice.one(in: 2) {
                 cluster.agents[index].die(at: cluster.now)
@@ -69,16 +69,16 @@ struct IncidentRun {
             // No absence lasts as long as a fault must, and no return as long as an end.
             for _ in 0..<7 {
                 cluster.agents[index].cut(at: cluster.now)
-                pass(SimulatedAgent.leaseTime + Self.unit * 7 / 10, elects: false)
+                pass(SimulatedNode.leaseTime + Self.unit * 7 / 10, elects: false)
                 cluster.agents[index].comeBack()
                 pass(Self.unit / 5, elects: false)
             }
         case .sickInstance, .relapse:
             for round in 0..<(scene == .relapse ? 2 : 1) {
                 if round > 0 { settle() }
-                for agent in cluster.agents.indices { cluster.agents[agent].sick = InstanceID("b.cache.0") }
+                for agent in cluster.agents.indices { cluster.agents[agent].machine.sick = InstanceID("b.cache.0") }
                 pass(Self.unit * Int64(dice.number(4...7)))
-                for agent in cluster.agents.indices { cluster.agents[agent].sick = nil }
+                for agent in cluster.agents.indices { cluster.agents[agent].machine.sick = nil }
             }
         case .failedRelease:
             cluster.revise("b") { $0.components[0].command = "crash" }

@@ -4,7 +4,7 @@ import LaunchModel
 
 /// Judges a transaction by the permissions and quotas that the store has at its commit.
 extension Oracle {
-    mutating func judgeRules(of name: String, old: [Seat], new: [Seat], before: SimulatedStore) {
+    mutating func judgeRules(of name: String, old: [Seat], new: [Seat], before: StandaloneStore) {
         let organisation = before.organisation(of: name)
         let rules = before.value(Keys.rules(of: organisation)) ?? OrganisationRules()
         func sum(_ seats: [Seat], _ amount: (Seat) -> Int64) -> Int64 {
@@ -32,7 +32,7 @@ extension Oracle {
     }
 }
 
-extension SimulatedStore {
+extension StandaloneStore {
     func organisation(of name: String) -> String {
         value(Keys.organisation(name), Ownership.self)?.organisation ?? Ownership.standard
     }

@@ -27,16 +27,16 @@ struct Oracle {
     /// The arguments, which identify a version, of the jobs that a rollback has counted as completed.
     private var keptJobs: [String: Set<[String]>] = [:]
     private var completedJobs: Set<InstanceID> = []
-    private var (before, after) = (SimulatedStore(), SimulatedStore())
+    private var (before, after) = (StandaloneStore(), StandaloneStore())
     private var now: Int64 = 0
 
     mutating func require(_ holds: Bool, _ text: @autoclosure () -> String) {
         if !holds { complaints.append("at \(now) ms: \(text())") }
     }
 
-    mutating func judge(_ step: Step, before: SimulatedStore, after: SimulatedStore, at now: Int64) {
+    mutating func judge(_ step: Step, before: StandaloneStore, after: StandaloneStore, at now: Int64) {
         (self.before, self.after, self.now) = (before, after, now)
-        defer { (self.before, self.after) = (SimulatedStore(), SimulatedStore()) }
+        defer { (self.before, self.after) = (StandaloneStore(), StandaloneStore()) }
         for put in step.puts { judge(put: put.key) }
         guard case .assembly(let name) = step.subject else { return }
         if let record: AssemblyRecord = after.value(Keys.state(name)) {
@@ -64,7 +64,7 @@ struct Oracle {
         for seat in old where seat.serves && wanted.state == .running { judgeEnd(of: seat, old: old, new: new, goal) }
     }
 
-    private func seats(_ store: SimulatedStore, of name: String? = nil) -> [Seat] {
+    private func seats(_ store: StandaloneStore, of name: String? = nil) -> [Seat] {
         store.assigned.compactMap { key, place in
             guard name ?? place.instance.assembly == place.instance.assembly,
                 let assignment: Assignment = store.value(key),
@@ -255,7 +255,7 @@ extension AssemblySpecification {
     }
 }
 
-extension SimulatedStore {
+extension StandaloneStore {
     /// The specification with the counts that hold now.
     func goal(_ name: String) -> AssemblySpecification? {
         value(Keys.specification(name), AssemblySpecification.self)?.steered(by: value(Keys.steering(name)))

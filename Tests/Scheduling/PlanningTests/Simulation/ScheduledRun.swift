@@ -17,7 +17,7 @@ struct ScheduledRun {
     private let fault: Fault
     private var jump: Int64 = 0
     private var skew: Int64 = 0
-    private var snapshot: SimulatedStore?
+    private var snapshot: StandaloneStore?
     private var restarts = 0
 
     /// Returns the first broken rule; nil if the run passes.
@@ -78,7 +78,8 @@ struct ScheduledRun {
     }
 
     private mutating func checkEnd() {
-        let minutes = cluster.agents.flatMap(\.dueTimes).map { ($0.milliseconds - Self.epoch) / 60_000 }.sorted()
+        let minutes = cluster.agents.flatMap(\.machine.dueTimes).map { ($0.milliseconds - Self.epoch) / 60_000 }
+            .sorted()
         cluster.oracle.require(Set(minutes).count == minutes.count, "a due time has two runs: \(minutes)")
         cluster.oracle.require(minutes.contains(9), "the job does not run after the faults: \(minutes)")
         guard fault == .none else { return }
@@ -86,7 +87,7 @@ struct ScheduledRun {
         let runs = cluster.state("a")?.schedules?["job"]?.runs ?? []
         cluster.oracle.require(
             runs.map(\.state) == minutes.map { _ in .succeeded }, "the history differs from the runs: \(runs)")
-        let starts = cluster.agents.flatMap(\.starts).count { $0.hasPrefix("a.web") }
+        let starts = cluster.agents.flatMap(\.machine.starts).count { $0.hasPrefix("a.web") }
         let expected = 2 + 2 * restarts
         cluster.oracle.require(starts == expected, "the restarts have made \(starts) runs, not \(expected)")
     }

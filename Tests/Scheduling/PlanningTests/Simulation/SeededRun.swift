@@ -150,7 +150,7 @@ struct SeededRun {
     private mutating func calmDown() {
         cluster.isCalm = true
         if hasRules { cluster.changeRules { $0 = OrganisationRules(permissions: [.root]) } }
-        cluster.agents.append(SimulatedAgent(name: "n9", millicores: 0))
+        cluster.agents.append(SimulatedNode(name: "n9", millicores: 0))
         for index in cluster.agents.indices { cluster.agents[index].enlarge(&cluster.store) }
         for name in Self.names where wanted(name) == .running { cluster.want(name, .running) }
         awaitQuiet()
@@ -197,7 +197,7 @@ struct SeededRun {
                     && !$0.hasPrefix(Keys.reports("liar"))
                     && !($0.hasPrefix(Keys.formerAssignments) && $0.contains(".db."))
             }
-            let directories = cluster.agents.flatMap(\.directories).filter { $0.instance.assembly == name }
+            let directories = cluster.agents.flatMap(\.machine.directories).filter { $0.instance.assembly == name }
             return require(keys.isEmpty && runs.isEmpty && directories.isEmpty, "has left \(keys) \(directories)")
         }
         let decisions = store.value(Keys.steering(name), Steering.self)?.decisions ?? []

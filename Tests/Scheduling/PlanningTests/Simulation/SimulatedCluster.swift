@@ -4,9 +4,9 @@ import LaunchModel
 
 /// A store, agents and engines, driven by a seed, in steps of 100 ms.
 struct SimulatedCluster {
-    var store = SimulatedStore()
+    var store = StandaloneStore()
     var dice: Dice
-    var agents: [SimulatedAgent]
+    var agents: [SimulatedNode]
     /// The last one leads; those before it do not know that they lead no longer.
     var engines: [SimulatedEngine] = []
     var preflights = SimulatedPreflights()
@@ -20,7 +20,7 @@ struct SimulatedCluster {
 
     init(seed: UInt64, nodes: Int = 4, millicores: Int64 = 1_000) {
         dice = Dice(seed: seed)
-        agents = (1...nodes).map { SimulatedAgent(name: "n\($0)", millicores: millicores) }
+        agents = (1...nodes).map { SimulatedNode(name: "n\($0)", millicores: millicores) }
         elect()
     }
 
@@ -61,7 +61,7 @@ struct SimulatedCluster {
     private mutating func checkRuns() {
         var live: [InstanceID: String] = [:]
         for agent in agents {
-            for (instance, run) in agent.runs where run.isLive && run.mustStop {
+            for (instance, run) in agent.runs where run.assignment.component.onDisconnect == .stop {
                 let other = live.updateValue(agent.name, forKey: instance)
                 oracle.require(other == nil, "\(instance) runs on \(other ?? "") and \(agent.name)")
                 let record = state(instance.assembly)
@@ -77,9 +77,9 @@ struct SimulatedCluster {
     var lastRequest: Request? { store.value(Keys.request("\(requests - 1)")) }
 
     /// The live runs of an assembly, in the order of their instances.
-    func runs(_ name: String) -> [(instance: InstanceID, node: String, run: SimulatedAgent.Run)] {
+    func runs(_ name: String) -> [(instance: InstanceID, node: String, run: SimulatedNode.Run)] {
         agents.flatMap { agent in
-            agent.runs.filter { $0.key.assembly == name && $0.value.isLive }.map { ($0.key, agent.name, $0.value) }
+            agent.runs.filter { $0.key.assembly == name }.map { ($0.key, agent.name, $0.value) }
         }.sorted { $0.0 < $1.0 }
     }
 }
@@ -160,6 +160,8 @@ extension SimulatedCluster {
 func part(_ name: String, count: Int = 1, binds: [String] = [], millicores: Int64 = 100) -> ComponentSpecification {
     var part = ComponentSpecification(name: name, command: "run", count: count, readyAfterMilliseconds: 300)
     part.requirements.resources.millicores = millicores
+    part.health = HealthCheck(.command, command: ["check"])
+    part.restart.backoffMilliseconds = 100
     part.update = UpdateRule()
     part.update?.lingerMilliseconds = 500
     part.update?.healthyWithinMilliseconds = 5_000

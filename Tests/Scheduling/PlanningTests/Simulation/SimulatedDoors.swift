@@ -12,7 +12,7 @@ struct SimulatedDoors {
     /// The doors have dice of their own, so that they do not change the course of a seed without them.
     private var dice = Dice(seed: 7)
 
-    mutating func tick(_ store: inout SimulatedStore, agents: [SimulatedAgent], lags: Bool) {
+    mutating func tick(_ store: inout StandaloneStore, agents: [SimulatedNode], lags: Bool) {
         for agent in agents where agent.isDoor && agent.link == .up && !stuck.contains(agent.name) {
             // A door lags for longer than a run lingers, or the wait for it would prove nothing.
             guard !lags || dice.one(in: 12), let lease = store.entries[Keys.alive(agent.name)]?.lease else { continue }

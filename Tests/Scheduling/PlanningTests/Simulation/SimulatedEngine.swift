@@ -27,12 +27,12 @@ struct SimulatedEngine {
     /// A refused step has shown it that it leads no longer.
     private(set) var hasResigned = false
 
-    typealias Witness = (Step, _ before: SimulatedStore, _ after: SimulatedStore) -> Void
+    typealias Witness = (Step, _ before: StandaloneStore, _ after: StandaloneStore) -> Void
 
     var stepsInFlight: [Step] { onTheirWay.map(\.step) }
 
     /// Is elected: puts its key, and reads.
-    init(name: String, _ store: inout SimulatedStore, at now: Int64) {
+    init(name: String, _ store: inout StandaloneStore, at now: Int64) {
         self.name = name
         electedAt = now
         let key = "\(Keys.engineElection)/\(name)-\(now)"
@@ -55,13 +55,13 @@ struct SimulatedEngine {
         }
     }
 
-    func isLeader(_ store: SimulatedStore) -> Bool { store.entries[leadership.key] != nil }
+    func isLeader(_ store: StandaloneStore) -> Bool { store.entries[leadership.key] != nil }
 
     /// Its lease ends.
-    func depose(_ store: inout SimulatedStore) { store.endLease(leadership.key) }
+    func depose(_ store: inout StandaloneStore) { store.endLease(leadership.key) }
 
     mutating func tick(
-        _ store: inout SimulatedStore, _ dice: inout Dice, at now: Int64, isCalm: Bool, witness: Witness? = nil
+        _ store: inout StandaloneStore, _ dice: inout Dice, at now: Int64, isCalm: Bool, witness: Witness? = nil
     ) {
         if !isCalm, reading == nil, dice.one(in: 150) {
             beginReading(store, until: now + Int64(dice.number(1...10) * 100))
@@ -113,12 +113,12 @@ struct SimulatedEngine {
     }
 
     /// Its watch was compacted: it reads as of this moment, and hears nothing until it has done.
-    mutating func beginReading(_ store: SimulatedStore, until end: Int64) {
+    mutating func beginReading(_ store: StandaloneStore, until end: Int64) {
         reading = (store.readAll(), store.history.count, end)
     }
 
     /// Hears of what has happened, up to now or to some revision before.
-    private mutating func follow(_ store: SimulatedStore, _ dice: inout Dice, isCalm: Bool) {
+    private mutating func follow(_ store: StandaloneStore, _ dice: inout Dice, isCalm: Bool) {
         guard !isDeaf, cursor < store.history.count, isCalm || !dice.one(in: 4) else { return }
         var end = isCalm || dice.one(in: 2) ? store.history.count : dice.number(cursor...store.history.count)
         // All changes of one revision come together.
@@ -132,7 +132,7 @@ struct SimulatedEngine {
         hasNews = true
     }
 
-    private mutating func execute(_ store: inout SimulatedStore, at now: Int64, _ witness: Witness?) {
+    private mutating func execute(_ store: inout StandaloneStore, at now: Int64, _ witness: Witness?) {
         let due = onTheirWay.filter { $0.executedAt <= now }
         onTheirWay.removeAll { $0.executedAt <= now }
         for (step, _, isAnswered) in due {

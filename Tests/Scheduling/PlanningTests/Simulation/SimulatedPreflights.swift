@@ -12,7 +12,7 @@ struct SimulatedPreflights {
     private var orders: [String: Preflight.ID] = [:]
 
     /// - Parameter isFlaky: attempts take a while, and some fail that would pass later.
-    mutating func tick(_ store: inout SimulatedStore, _ dice: inout Dice, agents: [SimulatedAgent], isFlaky: Bool) {
+    mutating func tick(_ store: inout StandaloneStore, _ dice: inout Dice, agents: [SimulatedNode], isFlaky: Bool) {
         for (_, key, change) in store.history[cursor...] {
             if let id = Preflight.ID(key: key) { orders[key] = change == .delete ? nil : id }
         }

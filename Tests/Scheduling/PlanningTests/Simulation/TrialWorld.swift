@@ -21,7 +21,7 @@ struct TrialWorld {
     var skippedMilliseconds: Int64 = 0
     var commandEnd = TrialPlanner.CommandEnd(code: 0)
     /// The size that the shop's backup has read.
-    var savedSize = SimulatedAgent.restoredSize
+    var savedSize = ScriptedMachine.restoredSize
     /// The keys that a trial's step has changed, although they are not its own.
     private(set) var complaints: [String] = []
     private var onTheirWay: [(step: Step, at: Int64)] = []
@@ -51,6 +51,7 @@ struct TrialWorld {
         var image = ContainerSpecification(image: "app")
         image.network = .bridge
         component.kind = .container
+        component.health = nil
         component.container = image
         return component
     }
@@ -232,7 +233,7 @@ struct TrialWorld {
         }
     }
 
-    private static func isOfTrial(_ key: String, in store: SimulatedStore) -> Bool {
+    private static func isOfTrial(_ key: String, in store: StandaloneStore) -> Bool {
         if key.hasPrefix(Keys.trials) || key.hasPrefix(Keys.trialRevisions) { return true }
         if key == Keys.drill("shop") || key == Keys.drill("pg") { return true }
         guard let segment = key.split(separator: "/").first(where: { $0.contains("--trial-") }) else { return false }
