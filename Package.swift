@@ -373,7 +373,8 @@ addWing(
         .tests(
             "PlanningTests",
             imports: """
-                CloudModel HostModel Incidents LaunchModel Planning PoolPlanning SecretHiding SeededRandom Timetable
+                AgentCore CloudModel HostModel Incidents LaunchModel Planning PoolPlanning RunModel SecretHiding
+                SeededRandom Store Timetable
                 """),
         .tests(
             "SchedulingLogicTests",
@@ -758,9 +759,9 @@ package.targets += [
         "simulate-platform", at: "Tests/Simulator/Program",
         imports: """
             Agent AgentCalls AgentCore AgentParts ArgumentParser AssemblySources CVirtualOS Caretaker
-            CloudOperations Deployments DoorCore Engine EtcdAPI EtcdClient GRPC Incidents Isolation LaunchModel
-            Logging MemberRuntime NIOCore NIOPosix NodeKit Notifier Operations Replica RunModel Simulation
-            SwiftProtobuf Waiting
+            CloudModel CloudOperations Deployments DoorCore Engine EtcdAPI EtcdClient GRPC Incidents Isolation
+            LaunchModel Logging MachineBoot MemberRuntime NIOCore NIOPosix NodeKit Notifier Operations PoolManager
+            Replica RunModel Simulation SwiftProtobuf Trust Waiting
             """),
     .program("fuzz", at: "Tests/Fuzz/Program", imports: "FuzzTargets"),
     .tests("FuzzTests", at: "Tests/Fuzz/Tests", imports: "FuzzTargets"),

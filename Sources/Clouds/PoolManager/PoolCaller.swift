@@ -8,7 +8,6 @@ import Logging
 import MachineBoot
 import Operations
 import PoolPlanning
-import Provisioners
 import Synchronization
 
 /// Makes the planners' calls. It keeps each cloud's driver until the cloud's settings or credentials change.
@@ -154,8 +153,7 @@ actor PoolCaller {
             if let credentials = try? CloudCredentials(json: record.value) { return credentials }
             throw CloudError(.credentials, detail: "the stored ones cannot be read")
         }
-        let driver = try await Provisioners.provisioner(
-            for: cloud, credentials: credentials, owner: owner(), environment: manager.environment)
+        let driver = try await manager.makeDriver(cloud, credentials, owner())
         connections[cloud.name] = Connection(revision: revision, driver: driver, credentials: credentials)
         return driver
     }

@@ -3,6 +3,7 @@ import Engine
 import Logging
 import MachineBoot
 import Prometheus
+import Provisioners
 import Synchronization
 
 /// # PoolManager: pools at work in the leading engine
@@ -26,15 +27,24 @@ package final class PoolManager: Sendable {
         var calls: [String: (all: Int, failed: Int)] = [:]
     }
 
+    /// Makes a cloud's driver. The credentials are nil in an open cluster.
+    typealias DriverFactory = @Sendable (Cloud, CloudCredentials?, CloudOwner) throws -> any Provisioner
+
     let boot: MachineBoot
-    /// An open cluster takes its clouds' credentials from here.
-    let environment: [String: String]
+    let makeDriver: DriverFactory
     let logger: Logger
     let figures = Mutex(Figures())
 
-    package init(boot: MachineBoot, environment: [String: String], logger: Logger) {
+    /// - Parameter environment: an open cluster takes its clouds' credentials from here.
+    package convenience init(boot: MachineBoot, environment: [String: String], logger: Logger) {
+        self.init(boot: boot, logger: logger) { cloud, credentials, owner in
+            try Provisioners.provisioner(for: cloud, credentials: credentials, owner: owner, environment: environment)
+        }
+    }
+
+    init(boot: MachineBoot, logger: Logger, makeDriver: @escaping DriverFactory) {
         self.boot = boot
-        self.environment = environment
+        self.makeDriver = makeDriver
         self.logger = logger
     }
 

@@ -177,20 +177,3 @@ def test_the_only_node_is_replaced_when_it_dies_though_the_engine_brakes(site: S
     assert pool.wait_states("ready")[0]["name"] == second["name"]
     site.wait_state(name, "running")
     destroy_and_see_the_machine_go(pool, name)
-
-
-@pytest.mark.long("clouds")
-def test_an_engine_that_is_killed_while_it_creates_leaves_no_machine_twice(site: Site) -> None:
-    pool = Pool(site, "killed")
-    with pool.cloud.edit() as state:
-        state["faults"].append({"call": "create", "do": "lose-answer", "times": 2})
-        state["faults"].append({"call": "create", "do": "crash", "times": 2})
-    pool.set(8)
-    wait_until(lambda: pool.cloud.machines(), "the first machine")
-    site.engines[0].kill().start()
-    machines = pool.wait_states(*["booting"] * 8)
-    assert sorted(machine["name"] for machine in pool.cloud.machines()) == [machine["name"] for machine in machines]
-    pool.set(0)
-    wait_until(lambda: len(pool.cloud.machines()) != 8, "the first deletion")
-    site.engines[0].kill().start()
-    pool.wait_nothing_left()

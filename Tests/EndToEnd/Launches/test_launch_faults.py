@@ -83,23 +83,6 @@ def test_agents_killed_or_frozen_beyond_their_lease_lose_their_components_to_oth
     assert all(overlaps(stamped[i]) for i, run in before.items() if ".keep." in i and run.node == dead.name)
 
 
-@pytest.mark.long("launches")
-def test_an_agent_back_before_its_lease_ends_takes_up_what_it_ran(server, programs, processes):
-    with running_site(server, programs, processes, agents=2, engines=1, lease=AGENT_LEASE_SECONDS) as site:
-        name, before = launch_both(site, "back", 2)
-        victim, other = agents_with_both(site, before, 2)
-        for _ in range(2):
-            victim.kill().start()
-            assert other.stop() == 0
-            other.start()
-            wait_until(lambda: no_complaint(site.missing()), "the agents to be registered")
-            wait_until(lambda: no_complaint(site.unsettled(name)), "one of each to run")
-        # Past the lease that the dead ones left behind.
-        holds_for(lambda: site.unsettled(name), site.lease + 1, "the agents that are back keep what they run")
-        assert_uninterrupted(before, site.runs(name))
-        assert_no_overlap(site.stamps, f"{name}.stop")
-
-
 def test_a_machine_back_before_its_lease_ends_runs_again_what_it_ran(site):
     name, before = launch_both(site, "reboot", 10)
     (agent,) = agents_with_both(site, before, 1)
@@ -190,17 +173,13 @@ def test_guards_and_components_killed_are_run_again_and_frozen_ones_are_left_alo
         assert_no_overlap(site.stamps, f"{name}.{component}")
 
 
-@pytest.mark.parametrize("strike", ["killed", pytest.param("frozen", marks=pytest.mark.long("launches"))])
-def test_the_leading_engine_killed_or_frozen_is_followed_by_another_that_goes_on(site, strike):
-    name, before = launch_both(site, f"engine-{strike}", 3)
+def test_the_leading_engine_killed_is_followed_by_another_that_goes_on(site):
+    name, before = launch_both(site, "engine", 3)
     old = site.leading_engine()
     # A launch that it may or may not have seen, and one that it cannot have.
-    first = site.launch(f"first-{strike}", site.stamper("stop", 2, on_disconnect="stop"), wait=False)
-    if strike == "killed":
-        old.kill()
-    else:
-        old.freeze()
-    second = site.launch(f"second-{strike}", site.stamper("stop", 2, on_disconnect="stop"), wait=False)
+    first = site.launch("first", site.stamper("stop", 2, on_disconnect="stop"), wait=False)
+    old.kill()
+    second = site.launch("second", site.stamper("stop", 2, on_disconnect="stop"), wait=False)
 
     def same_leader():
         leader = site.leading_engine()
@@ -210,10 +189,7 @@ def test_the_leading_engine_killed_or_frozen_is_followed_by_another_that_goes_on
     for other in (first, second):
         wait_until(lambda: no_complaint(site.unsettled(other)), f"{other} to run")
     new = site.leading_engine()
-    if strike == "killed":
-        old.start()
-    else:
-        old.thaw()
+    old.start()
 
     def disturbed():
         if site.leading_engine() is not new:
@@ -285,23 +261,4 @@ def test_nine_of_ten_agents_silenced_at_once_hold_the_brake(site):
     after = site.wait_settled(name)
     assert set(site.assignments(name)) == places
     assert_uninterrupted({i: run for i, run in before.items() if ".keep." in i}, after)
-    assert_no_overlap(site.stamps, f"{name}.stop")
-
-
-@pytest.mark.long("launches")
-def test_two_of_ten_agents_silenced_at_once_lose_their_components_to_others(site):
-    name, before = launch_both(site, "two", 10)
-    silent = agents_with_both(site, before, 2)
-    for agent in silent:
-        agent.freeze()
-
-    def not_moved():
-        assert not brake(site), f"the brake holds: {brake(site)}"
-        return site.moved(name, silent)
-
-    wait_until(lambda: no_complaint(not_moved()), f"all of {silent} to run elsewhere")
-    for agent in silent:
-        agent.thaw()
-    after = site.wait_settled(name)
-    assert_uninterrupted(before, after, but_on=silent)
     assert_no_overlap(site.stamps, f"{name}.stop")

@@ -106,7 +106,7 @@ package final class TrialWalls: AgentPart {
         throws(AgentError)
     {
         guard instance.trial != nil else { return }
-        guard let walls = parts.compactMap({ $0 as? TrialWalls }).first else {
+        guard let walls = parts.compactMap({ $0 as? any CopyIsolating }).first else {
             throw AgentError(
                 "this node cannot isolate a trial copy; that needs a secure cluster, root, nftables and a container engine"
             )
@@ -114,7 +114,7 @@ package final class TrialWalls: AgentPart {
         try walls.check(component)
     }
 
-    private func check(_ component: ComponentSpecification) throws(AgentError) {
+    func check(_ component: ComponentSpecification) throws(AgentError) {
         if let obstacle { throw AgentError("this node cannot isolate a trial copy: \(obstacle)") }
         guard component.kind == .container, component.container?.network == .bridge else {
             throw AgentError("\(component.name) uses its node's network, so it cannot run in a trial copy")

@@ -1,5 +1,7 @@
 import LaunchModel
 
+@testable import Simulation
+
 /// Passes the events of a run to the checks. They compare the store's committed keys with what really runs on the machines.
 final class Checks {
     private unowned let world: World
@@ -7,6 +9,7 @@ final class Checks {
     let data: DataCheck
     let releases: ReleaseCheck
     let outages: OutageCheck
+    let trials: TrialCheck
     private let primaries: PrimaryCheck
     private var ticks = 0
 
@@ -15,6 +18,7 @@ final class Checks {
         data = DataCheck(in: world)
         releases = ReleaseCheck(in: world, records)
         outages = OutageCheck(in: world, records)
+        trials = TrialCheck(in: world, records)
         primaries = PrimaryCheck(in: world, records)
     }
 
@@ -27,6 +31,7 @@ final class Checks {
         case .state(let name): Application(rawValue: name).map(releases.stateChanged)
         case .other(.incident) where isNew: world.timeline.count(.incidents)
         case .other(.deployment): releases.deploymentChanged(at: change.key)
+        case _ where change.key.hasPrefix(Keys.trials): trials.trialChanged(at: change.key)
         default: break
         }
     }
@@ -44,7 +49,18 @@ final class Checks {
         releases.noteOrder(step)
     }
 
+    /// Requires that an application has the same runs, and some, now and after the duration.
+    func watch(_ application: Application, for duration: Microseconds) {
+        let before = world.liveRuns.filter { $0.application == application }
+        world.scheduler.schedule(after: duration) { [world] in
+            let after = world.liveRuns.filter { $0.application == application }
+            guard before.isEmpty || !before.elementsEqual(after, by: ===) else { return }
+            world.fail(.undisturbed, "the runs \(before.map(\.name)) have become \(after.map(\.name))")
+        }
+    }
+
     func willStart(_ run: ScriptedRun) {
+        if let trial = run.trial { return trials.willStart(run, of: trial) }
         data.willStart(run)
         releases.willStart(run)
     }

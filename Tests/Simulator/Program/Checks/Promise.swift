@@ -6,6 +6,7 @@ enum Promise: String, CaseIterable, Codable {
     case safeRelease = "safe-release"
     case truthful
     case incident
+    case undisturbed
     case rest
     case store
     case noCrash = "no-crash"
@@ -18,6 +19,7 @@ enum Promise: String, CaseIterable, Codable {
         case .safeRelease: "a release drops no request, and one that fails leaves the former one serving"
         case .truthful: "what is reported as succeeded or running is so"
         case .incident: "an outage that lasts has an incident"
+        case .undisturbed: "no run of an application starts or ends during its step watch"
         case .rest: "after the faults everything becomes as wanted, and then nothing is written"
         case .store: "the store keeps the invariants of its own simulator"
         case .noCrash: "no program ends by an error or a trap"

@@ -1,3 +1,4 @@
+import CloudModel
 import Deployments
 import Incidents
 import LaunchModel
@@ -55,12 +56,24 @@ struct RestCheck {
         if let open = records.values(under: Keys.deployments, as: Deployment.self).first(where: { !$0.hasEnded }) {
             return unrest("deployment \(open.number) of \(open.assembly) has not ended")
         }
+        if let finding = world.checks.trials.remainder ?? differenceOfPool { return unrest(finding) }
         // An incident about a rollback or a crash loop stays for a time, so that a person sees it.
         let stale = world.checks.outages.openIncidents.first { incident in
             ![.rolledBack, .crashLoop].contains(incident.finding.kind) && incident.recoveredAt == nil
                 && incident.finding.name.flatMap(Application.init).map(isFlawed) != true
         }
         return stale.map { Breach(promise: .truthful, finding: "an incident stays open: \($0.finding.cause.sentence)") }
+    }
+
+    private var differenceOfPool: String? {
+        guard let pool: Pool = records.value(CloudKeys.pool(ScriptedCloud.poolName)) else { return nil }
+        let machines = records.values(under: CloudKeys.machines, as: PoolMachine.self)
+        let servers = world.cloud.liveServers.map(\.name).sorted()
+        if servers != machines.map(\.name) { return "the cloud has \(servers), and the store \(machines.map(\.name))" }
+        if let busy = machines.first(where: { $0.state != .ready || !records.has(Keys.alive($0.name)) }) {
+            return "\(busy.name) is \(busy.state.rawValue), or not registered"
+        }
+        return machines.count < pool.minimum ? "the pool has \(machines.count) machines of \(pool.minimum)" : nil
     }
 
     /// A launch that crashes has no revision to go back to, so its restarts are reported for ever.
@@ -86,6 +99,12 @@ struct RestCheck {
         guard wanted == .running, let component = records.component(of: application), let release = Release(component)
         else {
             if let run = runs.first { return differs("is not wanted, and \(run.name) is alive") }
+            let prefixes = [Keys.assembly(application.rawValue), Keys.routes(application.rawValue)]
+            let ofInstances = (records.keys(under: Keys.agents) + records.keys(under: Keys.reports))
+                .filter { $0.contains("/\(application.instance(0).description.dropLast())") }
+            if wanted == nil, let key = (prefixes.flatMap(records.keys) + ofInstances).first {
+                return differs("is destroyed, and has left \(key)")
+            }
             let isDone = wanted == nil || (wanted == .stopped && record?.state == .stopped)
             return isDone ? nil : differs("is wanted \(wanted?.rawValue ?? "")")
         }

@@ -7,6 +7,7 @@ import NIOCore
 import NodeKit
 
 @testable import Agent
+@testable import AgentParts
 
 /// Stands in for the programs that an agent drives: the guards, HAProxy, restic, apt and systemd. It also serves the agent's port.
 final class ScriptedEquipment: NodeEquipment, SimulatedServer, SingleThreaded, @unchecked Sendable {
@@ -27,11 +28,13 @@ final class ScriptedEquipment: NodeEquipment, SimulatedServer, SingleThreaded, @
     init(_ context: NodeContext, of agent: SimulatedProcess, emit: @escaping @Sendable (Event) -> Void) {
         self.context = context
         self.agent = agent
-        runtimes = Runtimes(process: ScriptedRuntime(data: context.data, agent: agent))
+        runtimes = Runtimes(
+            process: ScriptedRuntime(data: context.data, agent: agent, kind: .process),
+            others: [ScriptedRuntime(data: context.data, agent: agent, kind: .container)])
         collection = LogCollection(context)
         volumes = ScriptedVolumes(context: context, machine: agent.machine, emit: emit)
         door = ScriptedDoor(context: context, machine: agent.machine)
-        parts = [volumes, door, ScriptedMaintenance(context, on: agent.machine)]
+        parts = [volumes, door, ScriptedWalls(), ScriptedMaintenance(context, on: agent.machine)]
     }
 
     func receive(_ wishes: [InstanceID: Wish], areAll: Bool) {}
@@ -43,7 +46,9 @@ final class ScriptedEquipment: NodeEquipment, SimulatedServer, SingleThreaded, @
         var record = NodeRecord(
             name: machine.name, address: machine.address, agentAddress: "\(machine.address):\(port)",
             labels: configuration.labels, capacity: configuration.capacity, version: configuration.version)
-        record.features = [Feature.revisions.rawValue] + Capability.names(of: .agent)
+        record.features = [Feature.revisions.rawValue, Feature.containers.rawValue, Capability.trialWalls.name]
+        // Without `pins` nobody asks it for an image's build.
+        record.features? += Capability.names(of: .agent).filter { $0 != Capability.pins.name }
         if configuration.isDoor { record.features?.append(Capability.doors.name) }
         record.architecture = "amd64"
         return record
@@ -71,4 +76,9 @@ final class ScriptedEquipment: NodeEquipment, SimulatedServer, SingleThreaded, @
         }
         return try volumes.answer(call)
     }
+}
+
+/// Scripted runs call nothing, so their copies need no walls.
+private struct ScriptedWalls: AgentPart, CopyIsolating {
+    func check(_ component: ComponentSpecification) {}
 }

@@ -33,6 +33,8 @@ final class ScriptedRun {
     private var world: World { machine.world }
     private var scheduler: Scheduler { world.scheduler }
     var name: String { "\(key.instance) (\(release)) on \(machine.name)" }
+    /// nil for a run of production.
+    var trial: TrialID? { key.instance.trial }
     var isAlive: Bool { outcome == nil }
     var hangs: Bool { world.now < hangsUntil }
     /// Whether it has passed its start, now or before its end.
@@ -44,8 +46,11 @@ final class ScriptedRun {
     var isServing: Bool { isHealthy && !isStopping && release.flaw != .closedPort }
 
     init(_ run: PreparedRun, on machine: Machine, deadline: BootTime?) {
-        guard let application = Application(rawValue: run.key.instance.assembly), let release = Release(run.component)
-        else { preconditionFailure("\(run.key) is of no simulated application") }
+        // Only files can be copied.
+        let application = run.key.instance.trial == nil ? Application(rawValue: run.key.instance.assembly) : .files
+        guard let application, let release = Release(run.component) else {
+            preconditionFailure("\(run.key) is of no simulated application")
+        }
         let scheduler = machine.world.scheduler
         self.application = application
         self.release = release

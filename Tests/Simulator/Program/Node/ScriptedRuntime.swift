@@ -8,8 +8,8 @@ import RunModel
 struct ScriptedRuntime: Runtime {
     let data: DataDirectory
     let agent: SimulatedProcess
+    let kind: ComponentSpecification.Kind
 
-    var kind: ComponentSpecification.Kind { .process }
     private var machine: Machine { agent.machine }
     private var world: World { machine.world }
 

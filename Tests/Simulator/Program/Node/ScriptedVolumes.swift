@@ -68,7 +68,8 @@ struct ScriptedVolumes: AgentPart, VolumeSeeding {
     func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws {
         for source in order.seed?.sources ?? [] {
             guard let key = order.volumes.first(where: { $0.id.name == source.volume }),
-                store.find(key)?.token != order.key.token
+                store.find(key).map({ $0.token != order.key.token && $0.token <= order.seed?.groupSince ?? .max })
+                    != false
             else { continue }
             let content = try source.node.map { try copy(key, from: world.machine($0)) } ?? restore(key, source)
             try await Task.sleep(for: .microseconds(world.scheduler.random.below(.seconds(8))))
@@ -79,18 +80,21 @@ struct ScriptedVolumes: AgentPart, VolumeSeeding {
             let original = source.node.flatMap { node in
                 source.token.map { VolumeRecord.Original(node: node, token: $0) }
             }
-            try store.replace(key, by: stage, token: order.key.token, copyOf: original, report: report)
+            let (isCopy, size) = (key.id.instance.trial != nil, FolderSize(files: 1, bytes: Int64(content.count)))
+            try store.replace(
+                key, by: stage, token: order.key.token, copyOf: original, restored: isCopy ? size : nil, report: report)
             world.timeline.count(source.node == nil ? .volumesRestored : .volumesCopied)
             world.timeline.note(machine.name, "\(key.id) is filled from \(source.node ?? "a backup")")
-            if source.node == nil { world.checks.data.allowRestored(content) }
+            if source.node == nil, !isCopy { world.checks.data.allowRestored(content) }
         }
     }
 
     private func restore(_ key: VolumeKey, _ source: VolumeSeed.Source) throws -> [UInt8] {
-        let limit = source.newest?.upTo
+        let limit = source.newest == nil ? source.snapshot?.time : source.newest?.upTo
+        let saved = VolumeRecord.ID(source.saver ?? key.id.instance, name: key.id.name)
         guard
             let backup = world.bucket.last(where: {
-                $0.volume == key.id && $0.snapshot.time <= limit ?? $0.snapshot.time
+                $0.volume == saved && $0.snapshot.time <= limit ?? $0.snapshot.time
             })
         else { throw AgentError("\(key.id) has no backup") }
         return backup.content

@@ -6,7 +6,7 @@ enum Application: String, CaseIterable {
     case web
     /// Three instances with a primary, whose volumes are copies.
     case db
-    /// One instance with a volume and backups.
+    /// One container with a volume and backups.
     case files
 
     /// The commands that an agent runs in an instance.
@@ -61,8 +61,10 @@ enum Application: String, CaseIterable {
             """
         case .files:
             """
+                image: files:1
+                network: bridge
                 on-disconnect: stop
-                volumes: [\(Self.volumeName)]
+                volumes: {\(Self.volumeName): /data}
                 backup:
                   schedule: "0 3 * * *"
                   to: "\(Self.repository)"

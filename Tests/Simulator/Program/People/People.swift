@@ -16,12 +16,12 @@ final class People: SingleThreaded, @unchecked Sendable {
     private unowned let world: World
     /// The release of each deployment, by its token.
     private(set) var releases: [String: Release] = [:]
-    private var upgrades = 0
     private(set) var openCommands = 0
 
     init(in world: World) { self.world = world }
 
     func perform(_ step: Step) {
+        if step.verb == .watch { return world.checks.watch(step.application, for: step.duration) }
         command(step.action) { [self] store in
             world.checks.willOrder(step)
             defer { world.checks.willOrder(step) }
@@ -85,33 +85,28 @@ final class People: SingleThreaded, @unchecked Sendable {
             var order = RebootOrder()
             if step.verb == .rebootAll { order.all = true } else { order.nodes = step.machines }
             _ = try await CloudStore(store, environment: [:]).reboot(order)
-        case .upgrade: try await upgrade(store)
+        case .upgrade: try await upgrade(to: Int(step.time / 1_000), store)
+        case .secure: try await admitMachines(store)
+        case .drill: _ = try await store.orderDrill(of: Application.files.rawValue, command: nil, keepsFailed: false)
+        case .rehearse: try await deploy(.files, step.flaw, rehearses: true, store)
+        case .pool: try await changePool(store) { $0.minimum = step.number }
+        case .replacePool: try await changePool(store) { $0.labels = ["changed-at": "\(step.time)"] }
         default: preconditionFailure("\(step.verb) is no command")
         }
     }
 
-    private func deploy(_ application: Application, _ flaw: Release.Flaw, _ store: LaunchStore) async throws {
+    private func deploy(_ application: Application, _ flaw: Release.Flaw, rehearses: Bool? = nil, _ store: LaunchStore)
+        async throws
+    {
         let release = Release(version: releases.count + 1, flaw: flaw)
         let token = "release-\(release.version)"
         releases[token] = release
         let excerpt = Excerpt(
             fileName: "\(application.rawValue).yaml", content: Data(application.file(for: release).utf8))
-        let order = DeploymentOrder(RevisionOrder(excerpt: excerpt))
+        var order = DeploymentOrder(RevisionOrder(excerpt: excerpt))
+        order.rehearses = rehearses
         _ = try await store.submitDeployment(
             order, of: application.rawValue, in: Ownership.standard, source: Deployment.Source(.folder), token: token,
             prepare: {})
-    }
-
-    private func upgrade(_ store: LaunchStore) async throws {
-        upgrades += 1
-        let digest = String(repeating: "0", count: 64)
-        var order = UpgradeOrder()
-        order.allowUntrusted = true
-        order.files = [PackageSet.agent, PackageSet.services[0]].map { package in
-            PackageSet.File(
-                name: "\(package)_1.\(upgrades)_amd64.deb", sha256: digest, bundle: FileBundle(digest: digest, bytes: 1)
-            )
-        }
-        _ = try await CloudStore(store, environment: [:]).upgrade(order)
     }
 }

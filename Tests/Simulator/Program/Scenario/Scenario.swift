@@ -67,25 +67,32 @@ extension Scenario {
         steps.append(Step(time: .seconds(35), verb: .backUp, arguments: [], duration: 0))
         // Some promises can be judged only without faults.
         let faultShare = random.pick([0, 150, 400, 400])
-        let known = Verb.allCases.filter { $0 == .deploy || random.chance(perMille: $0.isFault ? faultShare : 400) }
+        var known = Verb.allCases.filter { $0 == .deploy || random.chance(perMille: $0.isFault ? faultShare : 400) }
+        let subject = random.pick([Verb.ofTrials, Verb.ofPools, [], []])
+        known.removeAll(where: (Verb.ofTrials + Verb.ofPools).contains)
+        known += subject.filter { !$0.isFault || faultShare > 0 }
+        if subject == Verb.ofTrials {
+            steps.insert(Step(time: .seconds(6), verb: .secure, arguments: [], duration: 0), at: 0)
+        }
+        if subject == Verb.ofPools {
+            steps.insert(Step(time: .seconds(6), verb: .pool, arguments: ["1"], duration: 0), at: 0)
+        }
         let verbs = known.flatMap { Array(repeating: $0, count: $0.form.weight) }
         let longestGap = Microseconds.seconds(random.pick([10, 20, 40]))
         var time = Self.firstDraw
         while time < Self.firstDraw + Self.drawingTime {
-            steps.append(Self.draw(random.pick(verbs), at: time, withFaults: faultShare > 0, &random))
+            steps.append(Self.draw(random.pick(verbs), at: time, &random))
             let isAtOnce = random.chance(perMille: 200)
             time += random.below(isAtOnce ? .milliseconds(100) : longestGap) / 1_000 * 1_000
         }
     }
 
-    private static func draw(_ verb: Verb, at time: Microseconds, withFaults: Bool, _ random: inout SimulationRandom)
-        -> Step
-    {
+    private static func draw(_ verb: Verb, at time: Microseconds, _ random: inout SimulationRandom) -> Step {
         var arguments = verb.form.parameters.map { random.pick($0.choices) }
-        if verb == .deploy {
-            // A closed port, and a late crash during a fault, show known faults: see the scenarios with `breaks`.
-            let flaws: [Release.Flaw] = [.crashes, withFaults ? .crashes : .crashesLate, .neverReady]
-            arguments[1] = random.pick([.sound, .sound, .sound] + flaws).rawValue
+        if let place = verb.form.parameters.firstIndex(of: .flaw) {
+            // A closed port shows a known fault: see scenarios/closed-port.txt.
+            let flaws: [Release.Flaw] = [.sound, .sound, .sound, .crashes, .crashesLate, .neverReady]
+            arguments[place] = random.pick(flaws).rawValue
         }
         // A scale of the one instance with data would only add another like it.
         if verb == .scale, arguments[0] == Application.files.rawValue { arguments[0] = Application.web.rawValue }

@@ -12,7 +12,7 @@ struct Step: CustomStringConvertible {
     var application: Application { value(of: [.application], Application.init) }
     var flaw: Release.Flaw { value(of: [.flaw], Release.Flaw.init) }
     var sickness: FaultKind { value(of: [.sickness], FaultKind.init) }
-    var number: Int { value(of: [.count, .index]) { Int($0) } }
+    var number: Int { value(of: [.count, .index, .minimum]) { Int($0) } }
     var offset: Microseconds { .seconds(value(of: [.offset]) { Int($0) }) }
     var machines: [String] { arguments(for: [.machine, .voter, .engineHost]) }
 

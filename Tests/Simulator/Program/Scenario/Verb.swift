@@ -2,7 +2,9 @@ import Simulation
 
 /// What a step of a scenario does: a person's command, or a fault.
 enum Verb: String, CaseIterable {
-    case deploy, scale, restart, stop, destroy, restore, move, drain, reboot, upgrade
+    case deploy, scale, restart, stop, destroy, restore, move, drain, reboot, upgrade, secure, drill, rehearse, pool,
+        watch
+    case replacePool = "replace-pool"
     case rollBack = "roll-back"
     case destroyVolumes = "destroy-with-volumes"
     case backUp = "back-up"
@@ -17,11 +19,13 @@ enum Verb: String, CaseIterable {
     case pauseEngine = "pause-engine"
     case loseAnswers = "lose-answers"
     case loseReplies = "lose-people's-answers"
+    case loseCloudAnswers = "lose-cloud's-answers"
+    case killPoolMachine = "kill-pool-machine"
     case setClock = "set-clock"
 
     /// A word that follows a verb.
     enum Parameter: String {
-        case application, flaw, count, index, machine, voter, sickness, offset
+        case application, flaw, count, index, minimum, machine, voter, sickness, offset
         case engineHost = "engine"
 
         var choices: [String] {
@@ -29,7 +33,7 @@ enum Verb: String, CaseIterable {
             case .application: Application.allCases.map(\.rawValue)
             case .flaw: Release.Flaw.allCases.map(\.rawValue)
             case .count: ["1", "2", "3", "4"]
-            case .index: ["0", "1", "2"]
+            case .index, .minimum: ["0", "1", "2"]
             case .machine: Machine.names
             case .voter: Machine.voters
             case .engineHost: Machine.engineHosts
@@ -50,6 +54,11 @@ enum Verb: String, CaseIterable {
     }
 
     var isFault: Bool { form.isFault }
+
+    /// These need `secure`.
+    static let ofTrials: [Verb] = [.drill, .rehearse]
+    /// These need an open cluster, because the simulated authority admits no further machine.
+    static let ofPools: [Verb] = [.pool, .replacePool, .loseCloudAnswers, .killPoolMachine]
 
     var form: Form {
         func command(_ parameters: Parameter..., lasts: Bool = false, weight: Int = 2, means meaning: String) -> Form {
@@ -74,6 +83,12 @@ enum Verb: String, CaseIterable {
         case .reboot: command(.machine, means: "orders a reboot")
         case .rebootAll: command(weight: 1, means: "orders a round of reboots")
         case .upgrade: command(weight: 1, means: "orders an upgrade of all machines")
+        case .secure: command(weight: 0, means: "gives the cluster an authority, which trial copies need")
+        case .drill: command(weight: 4, means: "drills the backup of files")
+        case .rehearse: command(.flaw, weight: 4, means: "deploys files after a rehearsal")
+        case .pool: command(.minimum, weight: 4, means: "sets the minimum of a pool of workers")
+        case .replacePool: command(means: "changes the pool's template")
+        case .watch: command(.application, lasts: true, weight: 0, means: "none of its runs may start or end meanwhile")
         case .kill: fault(.machine, weight: 4, means: "a machine loses its power")
         case .isolate: fault(.machine, weight: 4, means: "a machine loses all its links")
         case .cut: fault(.machine, .machine, means: "one link breaks")
@@ -88,6 +103,8 @@ enum Verb: String, CaseIterable {
         case .pauseEngine: fault(.engineHost, means: "SIGSTOP of an engine")
         case .loseAnswers: fault(.machine, means: "a machine's connections often break just before an answer")
         case .loseReplies: fault(weight: 1, means: "so do those of people's commands")
+        case .loseCloudAnswers: fault(means: "so do those of the cloud")
+        case .killPoolMachine: fault(means: "the pool's oldest machine loses its power")
         case .setClock: fault(.machine, .offset, means: "a machine's wall clock is off by so many seconds")
         }
     }

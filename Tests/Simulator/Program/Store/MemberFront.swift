@@ -96,8 +96,8 @@ final class MemberFront: SimulatedServer {
             let isLinearizable = try decode(Etcdserverpb_MemberListRequest.self, message).linearizable
             request = .read(.leases, isSerializable: !isLinearizable)
         case "Status": return call.respond(encoded(status))
-        // The cluster is open, so it seals nothing.
-        case "ScopeKeys": throw GRPCStatus(.unimplemented, "unknown service")
+        // No member has an authority's keys, so nothing is sealed, and machines need no tickets.
+        case _ where call.path.hasPrefix("/gulp.Trust/"): throw GRPCStatus(.unimplemented, "unknown service")
         default: preconditionFailure("the simulated member does not serve \(call.path)")
         }
         call.onEnd = store.submit(request, to: life) { [self] reply in

@@ -1,12 +1,15 @@
 import Caretaker
 import EtcdClient
 import LaunchModel
+import Logging
+import MachineBoot
 import Notifier
 
 @testable import Agent
 @testable import AgentCore
 @testable import Engine
 @testable import NodeKit
+@testable import PoolManager
 
 /// A computer with its programs, which start again by themselves as under systemd.
 final class Machine: SingleThreaded, @unchecked Sendable {
@@ -20,9 +23,11 @@ final class Machine: SingleThreaded, @unchecked Sendable {
     static let doors = ["n2", "n3"]
     static let storePort = 2379
     static let agentPort = 2381
+    static let capacity = Resources(millicores: 4_000)
 
     let name: String
     let address: String
+    let labels: [String: String]
     /// The agent's data directory. It is a real one, and outlasts a crash with all that was written.
     let directory: String
     unowned let world: World
@@ -47,10 +52,13 @@ final class Machine: SingleThreaded, @unchecked Sendable {
     /// The place of its member in the store's simulation; nil for a worker.
     var place: Int? { Self.voters.firstIndex(of: name) }
 
-    init(_ name: String, number: Int, in world: World) {
+    init(_ name: String, number: Int, pool: String? = nil, in world: World) {
         self.name = name
         self.world = world
         address = "10.0.0.\(number)"
+        labels =
+            pool.map { [NodeRecord.poolLabel: $0] }
+            ?? (Self.doors.contains(name) ? [NodeRecord.doorLabel: "true"] : [:])
         directory = "\(world.folder)/\(name)"
         if Self.engineHosts.contains(name) { system.services[PackageSet.services[0]] = system.build }
     }
@@ -97,8 +105,7 @@ final class Machine: SingleThreaded, @unchecked Sendable {
     private func startAgent() {
         let configuration = AgentConfiguration(
             nodeName: name, dataDirectory: directory, endpoints: world.endpoints, guardExecutable: "/bin/true",
-            advertiseHost: address, labels: Self.doors.contains(name) ? [NodeRecord.doorLabel: "true"] : [:],
-            capacity: Resources(millicores: 4_000), version: "simulated")
+            advertiseHost: address, labels: labels, capacity: Self.capacity, version: "simulated")
         agent = world.spawn("agent", on: self) { [self] process, logger in
             let agent = try Agent(configuration, logger: logger)
             lockedDirectory = agent.data
@@ -110,17 +117,31 @@ final class Machine: SingleThreaded, @unchecked Sendable {
         var configuration = EngineConfiguration(name: name, endpoints: world.endpoints)
         configuration.standsBack = { [name] in try await Caretaker.mustStandBack(name, in: $0) }
         engine = world.spawn("engine", on: self) { [self, configuration] _, logger in
+            let pools = try makePoolManager(logger)
             let engine = Engine(configuration: configuration, logger: logger) { [self] leading in
                 world.timeline.count(.engineElections)
+                async let machines: Void = pools.run(leading)
                 async let policies: Void = PolicyManager.run(leading, logger: logger)
                 async let incidents: Void = Notifier(
                     leading, engine: name, after: configuration.incidentAfter, environment: [:], logger: logger
                 ).run()
                 await Caretaker.run(
                     leading, engine: name, containerRanges: configuration.containerRanges, logger: logger)
-                _ = await (policies, incidents)
+                _ = await (machines, policies, incidents)
             }
             try await engine.run()
         }
+    }
+
+    /// Its packages are said to be at a URL, so that it opens no port to serve them.
+    private func makePoolManager(_ logger: Logger) throws -> PoolManager {
+        let packages = "\(world.folder)/packages"
+        let sums = "\(String(repeating: "0", count: 64))  gulpd_1.0_amd64.deb"
+        try makeDirectory(packages, mode: 0o700)
+        for (file, text) in [("URL", "http://packages.example.com/"), ("BUILD", "1.0"), ("SHA256SUMS", sums)] {
+            try replaceFile("\(packages)/\(file)", Array(text.utf8))
+        }
+        let boot = MachineBoot(packageFolder: packages, logger: logger)
+        return PoolManager(boot: boot, logger: logger) { [cloud = world.cloud] _, _, _ in cloud }
     }
 }

@@ -20,6 +20,8 @@ extension World {
         case .loseAnswers: targets[0].losesAnswersUntil = now + duration
         case .loseReplies: laptop.losesAnswersUntil = now + duration
         case .setClock: shiftClock(of: targets[0], by: step.offset, for: duration)
+        case .loseCloudAnswers: cloud.losesAnswersUntil = now + duration
+        case .killPoolMachine: cloud.liveServers.lazy.compactMap(\.machine).first?.powerOff(for: duration)
         case .compact: store.compact()
         case .crash: run(of: step)?.end(.exited(code: 1), cause: .byItself)
         case .hang: run(of: step)?.hangsUntil = now + duration

@@ -5,7 +5,7 @@ import NIOPosix
 @testable import GRPC
 @testable import Simulation
 
-/// One run of a scenario: five machines, the people's laptop, and the checks that watch them.
+/// One run of a scenario: five machines, those of a pool, the people's laptop, and the checks that watch them.
 final class World: SingleThreaded, @unchecked Sendable {
     /// How often programs are started again, connections are reviewed, and the checks look at the machines.
     static let tickInterval = Microseconds.milliseconds(500)
@@ -23,6 +23,7 @@ final class World: SingleThreaded, @unchecked Sendable {
     private(set) lazy var people = People(in: self)
     private(set) lazy var database = ReplicatedDatabase(in: self)
     private(set) lazy var checks = Checks(in: self)
+    private(set) lazy var cloud = ScriptedCloud(in: self)
     /// The backups in the bucket, oldest first.
     var bucket: [Backup] = []
     /// The end of the latest fault so far. It may be in the future.
@@ -31,7 +32,8 @@ final class World: SingleThreaded, @unchecked Sendable {
     private var eventsSinceTick = 0
 
     var now: Microseconds { scheduler.now }
-    var liveRuns: [ScriptedRun] { machines.flatMap(\.runs).filter(\.isAlive) }
+    /// Without those of trial copies.
+    var liveRuns: [ScriptedRun] { machines.flatMap(\.runs).filter { $0.isAlive && $0.trial == nil } }
     var endpoints: [EtcdEndpoint] {
         Machine.voters.compactMap { try? EtcdEndpoint("\(machine($0).address):\(Machine.storePort)") }
     }
@@ -52,6 +54,12 @@ final class World: SingleThreaded, @unchecked Sendable {
         guard let machine = machines.first(where: { $0.name == name }) else {
             preconditionFailure("no machine \(name)")
         }
+        return machine
+    }
+
+    func addMachine(_ name: String, of pool: String) -> Machine {
+        let machine = Machine(name, number: machines.count + 1, pool: pool, in: self)
+        machines.append(machine)
         return machine
     }
 
