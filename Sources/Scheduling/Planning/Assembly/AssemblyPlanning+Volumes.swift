@@ -111,9 +111,7 @@ extension AssemblyPlanning {
         guard component.sharesVolumes || goal.isRestoring else { return nil }
         // A report does not say which volumes its run has.
         let ending = view.reports.keys.filter { other in
-            goal.wants(other)
-                ? other != holding.instance && isEndingOldRun(other, on: holding.node)
-                : nodesWithFormerRun(of: other).contains(holding.node)
+            other != holding.instance && isEndingOldRun(other, on: holding.node)
         }
         if let first = ending.min() { return first }
         guard let group = volumeGroups[component.name] else { return nil }
@@ -127,9 +125,12 @@ extension AssemblyPlanning {
             }
     }
 
-    /// Whether an instance that is assigned to a node still has the run of an earlier revision or assignment there.
+    /// Whether an instance may still have the run of an earlier revision or assignment on a node.
     private func isEndingOldRun(_ instance: InstanceID, on node: String) -> Bool {
-        guard let report = view.reports[instance]?[node]?.value, report.state.isLive else { return false }
+        if nodesWithFormerRun(of: instance).contains(node) { return true }
+        guard goal.wants(instance), let report = view.reports[instance]?[node]?.value, report.state.isLive else {
+            return false
+        }
         return roster[instance].contains { $0.node == node && ($0.awaitsOldRun || $0.token != report.token) }
     }
 }
