@@ -12,9 +12,6 @@ final class DataCheck {
         let content: Content
     }
 
-    /// A command whose answer is lost may still take effect this much later.
-    private static let longestCommit = Microseconds.seconds(15)
-
     private unowned let world: World
     /// The machine of each volume that a run has used, by its directory.
     private var volumes: [String: Holding<Machine>] = [:]
@@ -33,7 +30,7 @@ final class DataCheck {
     func noteOrder(_ step: Step) {
         if step.verb == .drainData { drainedWithData.insert(step.machines[0]) }
         guard step.verb == .destroyVolumes else { return }
-        for delay in [0, Self.longestCommit] {
+        for delay in [0, People.longestCommit] {
             world.scheduler.schedule(after: delay) { [self] in
                 deletableBelow[step.application] = world.store.revision + 1
             }

@@ -60,6 +60,7 @@ struct RestCheck {
         // An incident about a rollback or a crash loop stays for a time, so that a person sees it.
         let stale = world.checks.outages.openIncidents.first { incident in
             ![.rolledBack, .crashLoop].contains(incident.finding.kind) && incident.recoveredAt == nil
+                && !(incident.finding.kind == .drillFailed && world.checks.trials.hasTriedFlaw)
                 && incident.finding.name.flatMap(Application.init).map(isFlawed) != true
         }
         return stale.map { Breach(promise: .truthful, finding: "an incident stays open: \($0.finding.cause.sentence)") }

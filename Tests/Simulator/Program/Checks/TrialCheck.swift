@@ -15,6 +15,9 @@ final class TrialCheck {
         self.records = records
     }
 
+    /// Whether a copy has run a flawed release, which is the only reason for a drill to fail.
+    var hasTriedFlaw: Bool { runs.values.joined().contains { $0.run.release.flaw != .sound } }
+
     func willStart(_ run: ScriptedRun, of trial: TrialID) {
         let content = try? readSmallFile("\(run.volume ?? "")/\(Application.dataFile)")
         runs[trial, default: []].append((run, world.bucket.contains { $0.content == content }))

@@ -7,9 +7,12 @@ import Operations
 import Waiting
 
 @testable import AssemblySources
+@testable import Simulation
 
 /// Gives people's commands, each from a process of its own, by the calls that `megam` makes.
 final class People: SingleThreaded, @unchecked Sendable {
+    /// A command whose answer is lost may still take effect this much later.
+    static let longestCommit = Microseconds.seconds(15)
     /// A person interrupts a command that takes longer.
     private static let patience = Duration.seconds(60)
 
@@ -22,13 +25,21 @@ final class People: SingleThreaded, @unchecked Sendable {
 
     func perform(_ step: Step) {
         if step.verb == .watch { return world.checks.watch(step.application, for: step.duration) }
+        let end = world.now + step.duration
         command(step.action) { [self] store in
             world.checks.willOrder(step)
             defer { world.checks.willOrder(step) }
             try await call(step, store)
+        } then: { [self] isAnswered in
+            guard step.duration > 0 else { return }
+            // The command must not take effect after its own end.
+            let earliest = isAnswered ? 0 : Self.longestCommit
+            openCommands += 1
+            world.scheduler.schedule(after: max(earliest, end - world.now)) { [self] in
+                openCommands -= 1
+                undo(step)
+            }
         }
-        guard step.duration > 0 else { return }
-        world.scheduler.schedule(after: step.duration) { [self] in undo(step) }
     }
 
     /// Ends a drain or a stop.
@@ -40,14 +51,14 @@ final class People: SingleThreaded, @unchecked Sendable {
             } else {
                 try await store.endDrain(of: step.machines[0])
             }
-        } ifUnanswered: { [self] in
-            undo(step)
+        } then: { [self] isAnswered in
+            if !isAnswered { undo(step) }
         }
     }
 
     private func command(
         _ text: String, _ body: @escaping @Sendable (LaunchStore) async throws -> Void,
-        ifUnanswered: @escaping @Sendable () -> Void = {}
+        then goOn: @escaping @Sendable (_ isAnswered: Bool) -> Void
     ) {
         openCommands += 1
         world.spawn("megam", on: world.laptop) { [self] process, _ in
@@ -57,10 +68,11 @@ final class People: SingleThreaded, @unchecked Sendable {
                 guard isAnswered else { throw CancellationError() }
                 world.timeline.count(.commandsDone)
                 world.timeline.note("person", "\(text): done")
+                goOn(true)
             } catch {
                 world.timeline.count(.commandsRefused)
                 world.timeline.note("person", "\(text): \(error)")
-                if (error as? OperationError)?.kind ?? .unreachable == .unreachable { ifUnanswered() }
+                goOn((error as? OperationError)?.kind ?? .unreachable != .unreachable)
             }
             openCommands -= 1
             process.isAlive = false
