@@ -169,6 +169,8 @@ package enum DeploymentPlanner {
         guard let request = facts.request else { return state(of: revision, assembly, hasRun: false) }
         let cause = Cause.of(request.reason, stored: request.cause)
         switch request.state {
+        // The assembly may have been started since, and its new runs have not passed their trial.
+        case .done where cause?.kind == .revisionDeferred: return .end(.stored, nil)
         case .done: return state(of: revision, assembly, hasRun: true)
         case .failed:
             let text = request.reason ?? "the engine has given up revision \(revision)"

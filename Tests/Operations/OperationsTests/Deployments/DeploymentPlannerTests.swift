@@ -160,6 +160,13 @@ private struct World {
         #expect(ending(next(deployment(revision: 2), stopped, request(.superseded))) == "stored")
     }
 
+    @Test func aStoredRevisionIsNoSuccessAlthoughTheAssemblyIsStartedAtOnce() {
+        var deferred = request(.done)
+        deferred.cause = Cause.revisionDeferred(revision: 2)
+        deferred.reason = deferred.cause?.sentence
+        #expect(ending(next(deployment(revision: 2), rollingOut, deferred)) == "stored")
+    }
+
     @Test func withoutARequestTheAssemblysStateDecides() {
         let own = deployment(revision: 2)
         #expect(next(own, settled) == .check)
