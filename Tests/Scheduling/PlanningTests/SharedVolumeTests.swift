@@ -38,6 +38,20 @@ struct SharedVolumeTests {
         #expect(nodes(cluster) == [home])
     }
 
+    @Test func aVolumesNextUserWaitsForTheRunOfOneThatHasMovedAway() throws {
+        var cluster = SimulatedCluster.calm([sharer("web", of: ["media": "web"])])
+        cluster.oracle.isGentle = false
+        let home = try #require(cluster.agents.firstIndex { !$0.runs.isEmpty })
+        cluster.agents[home].machine.stopDelay = 3_000
+        cluster.revise("a") {
+            $0.components = [part("web", millicores: 1_000), sharer("worker", of: ["media": "web"])]
+        }
+        let hasOverlapped = cluster.run(atMost: 15_000) { cluster in
+            cluster.runs("a").count { $0.run.assignment.component.hasVolumes } > 1
+        }
+        #expect(!hasOverlapped && cluster.lastRequest?.state == .done && nodes(cluster).count == 2)
+    }
+
     @Test(arguments: ["run", "sick"])
     func aRenamedComponentNeverRunsBesideItsFormerSelf(command: String) throws {
         var cluster = SimulatedCluster.calm([part("db")])
