@@ -23,7 +23,7 @@ extension CloudStore {
             throw OperationError(
                 .refused,
                 "\(instance) has volumes on \(name); first run megam move \(instance) --with-data, "
-                    + "or megam backups restore \(instance) if the machine is lost, or megam destroy \(instance.assembly)",
+                    + "or megam destroy \(instance.assembly). If the machine is lost, megam why \(instance.assembly) has the next step",
                 cause: .init(.inUse, .instance, "\(instance)"))
         }
         let kept = summary.volumes.filter { !volumes.contains($0) }

@@ -78,11 +78,13 @@ package struct PoolReason: Record, CustomStringConvertible {
         let remove = "megam machines rm \(machine)"
         switch kind {
         case .volumes:
+            // Without the node, both commands would take another node's volume of that name.
             return
-                "it keeps the volumes \(list); save them by megam volumes export, then delete them by megam volumes rm, or give them up by \(remove) --volumes"
+                "it keeps the volumes \(list); save each by megam volumes export VOLUME FILE --node \(machine), then "
+                + "delete it by megam volumes rm VOLUME --node \(machine), or give them up by \(remove) --volumes"
         case .volumeInUse:
-            return "\(id) has volumes on it; free it by megam drain \(machine) --with-data or, if the machine is lost, "
-                + "by megam backups restore \(id)"
+            return "\(id) has volumes on it; free it by megam drain \(machine) --with-data. If the machine is lost, "
+                + "megam why \(instance?.assembly ?? "NAME") has the next step"
         case .backups:
             return "it keeps the backups of \(list); give them another backup.to, or give them up by \(remove)"
         case .founder: return "it has founded the cluster and holds the gateway's database; only \(remove) deletes it"

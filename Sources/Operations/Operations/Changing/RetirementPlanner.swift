@@ -89,7 +89,7 @@ struct RetirementPlanner {
             throw OperationError(
                 .refused,
                 "\(instance) has volumes on \(node); first run megam move \(instance) --with-data, or megam destroy \(instance.assembly). "
-                    + "If the machine is lost, run megam backups restore \(instance), or without a backup the move with --without-data",
+                    + "If the machine is lost, megam why \(instance.assembly) has the next step",
                 cause: .init(.inUse, .instance, "\(instance)"))
         }
         guard !abandonsVolumes, !volumes.isEmpty else { return }
