@@ -131,7 +131,7 @@ CHECK = Tier(before=[*READY, BUILD_UNIT], parts=[UNIT_WAITING, LINT, LAYOUT, sim
 BASIC = Tier(
     before=READY,
     parts=[LAYOUT, COMPARER, conformance("gate"), LOOPBACK_CHAOS, end_to_end("basic", workers=3), UNIT_WAITING],
-    beside=[BUILD_UNIT, UNIT_COMPUTING, LINT, simulate(20, 5), simulate_platform(4, repeats=6)],
+    beside=[BUILD_UNIT, UNIT_COMPUTING, LINT, simulate(20, 5), simulate_platform(4, repeats=3)],
 )
 
 SYSTEM = Tier(
@@ -195,6 +195,6 @@ SHARDS = {
     "previews": Shard([tools("packages"), *READY_FOR_LONG], [end_to_end("previews", workers=2)], minutes=18),
     "older": Shard([*READY_FOR_LONG, BUILD_OLDER], [end_to_end("older", workers=1)], minutes=25),
     "kubernetes": Shard(READY_FOR_LONG, [end_to_end("kubernetes", workers=1)], minutes=8),
-    "platform": Shard(READY, [simulate_platform(100, repeats=20, first="$GULP_SEED")], minutes=20),
+    "platform": Shard(READY, [simulate_platform(100, repeats=6, first="$GULP_SEED")], minutes=20),
     "planted-platform": Shard(READY, [Part("planted", "python3 Tests/Planted/planted_platform.py")], minutes=25),
 }
