@@ -38,6 +38,7 @@ public struct Preflight: Record {
             public static let user = Kind(rawValue: "user")
             public static let program = Kind(rawValue: "program")
             public static let directory = Kind(rawValue: "directory")
+            public static let backup = Kind(rawValue: "backup")
             /// The node cannot run such a component at all.
             public static let node = Kind(rawValue: "node")
         }
@@ -84,6 +85,8 @@ public struct Preflight: Record {
     public var permissions: Permissions?
     /// See ``Assignment/registryLogin``.
     public var registryLogin: RegistryCredentials?
+    /// Set for a restore. The node then fetches these backups beside its volumes, and checks nothing else.
+    public var seed: VolumeSeed?
     /// nil until the agent has something to report.
     public var result: Result?
 

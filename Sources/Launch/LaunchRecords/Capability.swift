@@ -10,6 +10,8 @@ public struct Capability: Hashable, Sendable {
     public static let trials = Capability(name: "trials", program: .engine)
     /// The agent reports ``Report/isStable``. Without it a trial ends by the engine's clock alone.
     public static let confirmsTrials = Capability(name: "confirms-trials", program: .agent)
+    /// The agent knows ``Preflight/seed``. Without it a restore stops the run before it fetches.
+    public static let fetchesFirst = Capability(name: "fetches-first", program: .agent)
     /// The agent knows `health.host` and `health.headers`.
     public static let healthHeaders = Capability(name: "health-headers", program: .agent)
     /// The agent answers a ``Preflight``. Without it the engine replaces a run unchecked.
@@ -151,7 +153,7 @@ public struct Capability: Hashable, Sendable {
         builds, buildsInEngine, walledBuilds, buildKit, buildKitInEngine,
         schedules, schedulesInEngine,
         routes, routeRules, routeRulesInEngine,
-        confirmsTrials,
+        confirmsTrials, fetchesFirst,
         trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,
         organisations, ownMachines, pools, publicDoors,
         scriptInputs, scriptInputsInEngine, names, namesInEngine, servesNames,

@@ -1,4 +1,5 @@
 import AgentCore
+import LaunchModel
 
 /// A part that fills volumes from a backup, an import or another node.
 package protocol VolumeSeeding: Sendable {
@@ -6,4 +7,7 @@ package protocol VolumeSeeding: Sendable {
     ///
     /// - Parameter owner: the user of the run.
     func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws
+
+    /// Fetches a restore's backups while the instance runs, so that ``seed(_:owner:progress:)`` only has to swap them in.
+    func fetch(_ seed: VolumeSeed, for instance: InstanceID, progress: PreparedRun.Progress) async throws
 }

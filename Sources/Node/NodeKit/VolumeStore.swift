@@ -133,6 +133,13 @@ package struct VolumeStore: Sendable {
         try removeIfPresent(doomed)
     }
 
+    /// Deletes a stage. It loses its name first, so that nobody takes the rest of it for the whole.
+    package func discard(_ stage: String) throws {
+        let doomed = "\(stage)-\(randomHexName())\(Self.deleted)"
+        guard rename(stage, doomed) == 0 || errno == ENOENT else { throw AgentError(cannot: "rename", stage) }
+        try removeIfPresent(doomed)
+    }
+
     /// Marks the stages that a kill has cut off for ``finishRemovals()``. Call it before any new one begins.
     package func abandonStages() {
         for (cluster, name) in entries where name.contains(Self.partial) && !name.hasSuffix(Self.deleted) {

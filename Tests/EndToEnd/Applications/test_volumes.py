@@ -228,8 +228,15 @@ def test_backups_on_another_node_are_pruned_verified_and_restored(platform: Plat
     pack = max(paths_in(repository, "data/*/*"), key=lambda each: each.stat().st_size)
     pack.write_bytes(bytes(pack.stat().st_size))
     assert "verification" in site.megam("backups", "run", db, "--wait", expect=1, deadline=200).err
-    present = content(folder(site, db))
+    present, pid = content(folder(site, db)), site.report(name, db)["pid"]
+    assert "its data is unchanged" in site.megam("backups", "restore", db, "--wait", expect=3, deadline=200).err
+    assert site.report(name, db)["pid"] == pid and content(folder(site, db)) == present
+    wait_until(lambda: not paths_in(site.agent("n2").data, "volumes/*/*+partial-*"), "the fetched files to be deleted")
+
+    # For a stopped instance there is no run to protect, so its restore waits.
+    site.megam("stop", name, "--wait")
     site.megam("backups", "restore", db)
+    site.megam("start", name)
     wait_until(lambda: "volumes cancel" in site.megam("why", name, expect=None).out, "the restore to fail", seconds=200)
     site.megam("volumes", "cancel", db, "--wait")
     assert content(folder(site, db)) == present

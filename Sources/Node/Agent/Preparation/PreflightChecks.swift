@@ -35,6 +35,7 @@ struct PreflightChecks: Sendable {
     private func check(_ order: Preflight, _ instance: InstanceID, _ progress: @escaping PreparedRun.Progress)
         async throws(Preflight.Failure)
     {
+        if let seed = order.seed { return try await fetch(seed, for: instance, progress) }
         let component = order.component
         // Anybody may have written the order.
         if let complaint = component.complaint { throw .init(.node, component.name, detail: complaint.description) }
@@ -68,6 +69,17 @@ struct PreflightChecks: Sendable {
         try await (runtime as? any Preflighting)?.preflight(component, progress: progress)
         for case let part as any Preflighting in parts { try await part.preflight(component, progress: progress) }
         for case let images as NodeImages in parts { try await images.preflight(order, progress: progress) }
+    }
+
+    private func fetch(_ seed: VolumeSeed, for instance: InstanceID, _ progress: PreparedRun.Progress)
+        async throws(Preflight.Failure)
+    {
+        for case let volumes as any VolumeSeeding in parts {
+            do { try await volumes.fetch(seed, for: instance, progress: progress) } catch {
+                let reason = (error as? BackupStatus.Failure)?.detail ?? "\(error)"
+                throw .init(.backup, "", detail: "its backup cannot be fetched, so its data is unchanged: \(reason)")
+            }
+        }
     }
 
     /// Whether another program certainly listens on the port at the node's address. The old run may use a port without

@@ -49,6 +49,10 @@ extension NodeVolumes: VolumeSeeding {
                     token <= seed.groupSince ?? token
                 else { continue }
                 if let runner = runner(in: key) { throw AgentError("\(runner) still runs with \(source.volume)") }
+                if let fetched = fetchedStage(of: source, for: key), access(fetched, F_OK) == 0 {
+                    staged.append((key, fetched, source))
+                    continue
+                }
                 let backup = source.backup ?? seed.backup
                 let folder = source.upload.map { store.importFolder(key, $0) } ?? store.stage(key, VolumeStore.partial)
                 staged.append((key, folder, source))
@@ -103,7 +107,7 @@ extension NodeVolumes: VolumeSeeding {
             return try store.makeStage(key, VolumeStore.partial)
         }
         if source.isBackup, let backup {
-            let saver = repositoryOwner(of: source, for: key, order)
+            let saver = repositoryOwner(of: source, for: key, readBy: order.key.instance, of: order.organisation)
             guard try await restore(source, backup, of: saver, into: folder, under: limits, progress) else {
                 return false
             }
@@ -122,15 +126,17 @@ extension NodeVolumes: VolumeSeeding {
     }
 
     /// Only a trial copy restores the backups of another assembly.
-    private func repositoryOwner(of source: VolumeSeed.Source, for key: VolumeKey, _ order: Preparation)
+    func repositoryOwner(
+        of source: VolumeSeed.Source, for key: VolumeKey, readBy reader: InstanceID, of organisation: String?
+    )
         -> Repository.Owner
     {
         guard let saver = source.saver else { return owner(key.id.instance) }
-        if order.key.instance.trial != nil { return owner(saver, readBy: order.key.instance, of: order.organisation) }
+        if reader.trial != nil { return owner(saver, readBy: reader, of: organisation) }
         return owner(saver.assembly == key.id.instance.assembly ? saver : key.id.instance)
     }
 
-    private func restore(
+    func restore(
         _ source: VolumeSeed.Source, _ backup: BackupSpecification, of saver: Repository.Owner, into folder: String,
         under limits: ToolLimits, _ progress: PreparedRun.Progress
     ) async throws -> Bool {

@@ -154,7 +154,7 @@ struct Repository: Sendable {
         return found.mapValues { Array($0.sorted { $0.time > $1.time }.prefix(BackupStatus.mostSnapshots)) }
     }
 
-    private static func isID(_ text: String) -> Bool { !text.isEmpty && text.allSatisfy(\.isHexDigit) }
+    static func isID(_ text: String) -> Bool { !text.isEmpty && text.allSatisfy(\.isHexDigit) }
 
     /// Like ``snapshots()``, and creates the repository if there is none. restic refuses to replace one.
     func snapshotsOrCreate() async throws(BackupStatus.Failure) -> [String: [BackupStatus.Snapshot]] {

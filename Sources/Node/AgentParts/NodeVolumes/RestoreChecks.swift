@@ -4,7 +4,7 @@ import Glibc
 import LaunchModel
 import NodeKit
 
-/// The checks before and after a restore for a drill. They block.
+/// The checks before and after a restore. They block.
 enum RestoreChecks {
     private static let mostDumps = 100
     private static let mostFolders = 2
@@ -13,16 +13,21 @@ enum RestoreChecks {
 
     /// Throws if so many more bytes would make a disk count as filling. A drill must not take production's space.
     static func requireSpace(for needed: Int64, at path: String) throws {
+        guard try !leaves(.filling, after: needed, at: path) else { return }
+        throw CopyRestoreFailure(
+            fault: .noSpace,
+            description: "the data needs \(needed >> 20) MiB, which would fill the disk; free space on this node")
+    }
+
+    /// Whether a disk keeps a reserve after so many more bytes.
+    static func leaves(_ reserve: DiskSpace.Reserve, after needed: Int64, at path: String) throws -> Bool {
         var disk = statvfs()
         guard statvfs(path, &disk) == 0 else { throw AgentError(cannot: "measure", path) }
         func bytes(_ blocks: UInt) -> Int64 { Int64(clamping: UInt128(blocks) * UInt128(disk.f_frsize)) }
         let free = bytes(disk.f_bavail)
         let rest: Int64 = free - max(0, needed)
         let after = DiskSpace(path: path, bytes: (rest, bytes(disk.f_blocks)), inodes: (0, 0))
-        guard DiskSpace.fullDisk(among: [after], after: nil, below: .filling) != nil else { return }
-        throw CopyRestoreFailure(
-            fault: .noSpace,
-            description: "the data needs \(needed >> 20) MiB, which would fill the disk; free space on this node")
+        return DiskSpace.fullDisk(among: [after], after: nil, below: reserve) == nil
     }
 
     /// Counts a restored volume, and throws if a fresh dump in it is cut short.

@@ -83,9 +83,16 @@ extension LaunchStore {
         return try await capabilityComplaint(about: [("", .upkeep)]) == nil
     }
 
-    /// Takes back an order that waits for a node. Returns nil if the instance has none.
-    func cancelDeferral(of instance: InstanceID) async throws -> Moving? {
-        guard try await assembly(instance.assembly).wanted?.moves?["\(instance)"]?.deferral != nil else { return nil }
+    /// Takes back an order that has not touched the run, because it waits for a node or for its backup. Returns nil if
+    /// the instance has none.
+    func cancelWaitingOrder(of instance: InstanceID) async throws -> Moving? {
+        guard let given = try await assembly(instance.assembly).wanted?.moves?["\(instance)"] else { return nil }
+        if given.deferral == nil {
+            guard let node = given.node,
+                let stored = try await client.get(.key(Preflight.ID(instance, on: node).key)).first,
+                let fetch = try? Preflight(json: stored.value), fetch.seed != nil, fetch.result?.hasPassed != true
+            else { return nil }
+        }
         return try await order(instance) { assembly, _, dryRun in
             guard let held = dryRun.holdings(of: instance).first else {
                 throw OperationError(

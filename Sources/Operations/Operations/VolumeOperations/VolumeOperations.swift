@@ -101,7 +101,7 @@ extension LaunchStore {
     /// Gives up a restore, an import or a move that has not filled the volumes yet.
     public func cancelSeed(of instance: InstanceID) async throws -> Moving {
         try OperationError.refuseCopy(instance.assembly)
-        if let cancelled = try await cancelDeferral(of: instance) { return cancelled }
+        if let cancelled = try await cancelWaitingOrder(of: instance) { return cancelled }
         let (component, assembly, inventory) = try await component(of: instance)
         let places = component.volumeIDs(of: instance).flatMap(inventory.places)
         let newest = places.filter { $0.state != .deleting }.max { $0.record.token < $1.record.token }

@@ -42,7 +42,7 @@ extension AssemblyPlanning {
         let instance = old.instance
         // Passes on other nodes are kept, so that a choice that wavers between two nodes comes to an end.
         var orders = (view.preflights[instance] ?? [:]).compactMapValues(\.value).filter {
-            $0.value.replaces == old.token && $0.value.component.runsLike(component)
+            $0.value.replaces == old.token && $0.value.seed == nil && $0.value.component.runsLike(component)
                 && $0.value.permissions == allowance.permissions
                 && $0.value.registryLogin == registryLogin(for: component, on: $0.key)
                 && ($0.key == node || $0.value.result?.hasPassed == true)
@@ -88,7 +88,7 @@ extension AssemblyPlanning {
 }
 
 extension Preflight.Failure {
-    fileprivate var cause: Cause {
+    var cause: Cause {
         // The subject is foreign text that may hold a secret input, and only `detail` is redacted.
         switch kind {
         case .image: Cause.imageUnavailable(detail: detail)

@@ -87,6 +87,7 @@ struct AssemblyPlanning {
         publishRoutes()
         publishNames()
         outcome.waitsForRoom = progress.waitsForRoom
+        outcome.preparations = progress.preparations
         let isHeldUp = outcome.state == .posterror || progress.hasOverdue
         for found in [isHeldUp ? progress.waits : [:], progress.blockers, progress.refusals] {
             outcome.blockers.merge(found) { _, later in later }

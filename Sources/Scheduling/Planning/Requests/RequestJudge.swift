@@ -105,12 +105,15 @@ struct RequestJudge {
             }
         }
         if let wait = outcome.blockers[instance]?.first(.waitsForDoors) { return .working(wait) }
-        let fault = held.lazy.compactMap(\.fault).first
+        // A restore may be the very cure for the fault of the run that it replaces.
+        let fault = held.lazy.filter { outcome.preparations[instance] == nil || goal.wanted.moveOrder(for: $0) == nil }
+            .compactMap(\.fault).first
         // The instances that share its volumes must follow before it starts.
         let since = goal.wanted.moves?["\(instance)"]?.groupSince
         let ofSharer = outcome.blockers.inOrder.first {
             since != nil && goal.wanted.moves?["\($0.key)"]?.groupSince == since
         }
-        return (outcome.blockers[instance] ?? ofSharer?.value ?? fault).map { .blocked($0) } ?? .working(nil)
+        return (outcome.blockers[instance] ?? ofSharer?.value ?? fault).map { .blocked($0) }
+            ?? .working(outcome.preparations[instance])
     }
 }

@@ -15,6 +15,8 @@ struct Outcome {
     /// Whether the state is entered even if not all edits fit into the step.
     var isStateFirst = false
     var blockers: [InstanceID: Cause] = [:]
+    /// The work that a node does for an instance's next run, beside its present one.
+    var preparations: [InstanceID: Cause] = [:]
     var waitsForRoom = false
 
     /// How far the update has come, if one is under way.

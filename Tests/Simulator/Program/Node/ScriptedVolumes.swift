@@ -65,6 +65,13 @@ struct ScriptedVolumes: AgentPart, VolumeSeeding {
 
     // MARK: Restores and moves
 
+    func fetch(_ seed: VolumeSeed, for instance: InstanceID, progress: PreparedRun.Progress) async throws {
+        for source in seed.sources {
+            try await Task.sleep(for: .microseconds(world.scheduler.random.between(.seconds(2), .seconds(8))))
+            _ = try restore(key(of: VolumeRecord.ID(instance, name: source.volume)), source)
+        }
+    }
+
     func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws {
         for source in order.seed?.sources ?? [] {
             guard let key = order.volumes.first(where: { $0.id.name == source.volume }),

@@ -8,6 +8,7 @@ enum Verb: String, CaseIterable {
     case rollBack = "roll-back"
     case destroyVolumes = "destroy-with-volumes"
     case backUp = "back-up"
+    case cancelRestore = "cancel-restore"
     case drainData = "drain-with-data"
     case rebootAll = "reboot-all"
 
@@ -21,6 +22,7 @@ enum Verb: String, CaseIterable {
     case loseReplies = "lose-people's-answers"
     case loseCloudAnswers = "lose-cloud's-answers"
     case killPoolMachine = "kill-pool-machine"
+    case emptyBucket = "empty-bucket"
     case setClock = "set-clock"
 
     /// A word that follows a verb.
@@ -77,6 +79,7 @@ enum Verb: String, CaseIterable {
         case .rollBack: command(.application, means: "goes back to the revision before")
         case .backUp: command(means: "backs up files")
         case .restore: command(means: "restores files from its newest backup")
+        case .cancelRestore: command(weight: 0, means: "calls that off")
         case .move: command(.application, means: "moves the first instance with its data")
         case .drain: command(.machine, lasts: true, means: "drains a node")
         case .drainData: command(.machine, lasts: true, means: "drains a node with its volumes")
@@ -105,6 +108,7 @@ enum Verb: String, CaseIterable {
         case .loseReplies: fault(weight: 1, means: "so do those of people's commands")
         case .loseCloudAnswers: fault(means: "so do those of the cloud")
         case .killPoolMachine: fault(means: "the pool's oldest machine loses its power")
+        case .emptyBucket: fault(lasts: false, weight: 0, means: "all backups vanish")
         case .setClock: fault(.machine, .offset, means: "a machine's wall clock is off by so many seconds")
         }
     }

@@ -22,6 +22,7 @@ extension World {
         case .setClock: shiftClock(of: targets[0], by: step.offset, for: duration)
         case .loseCloudAnswers: cloud.losesAnswersUntil = now + duration
         case .killPoolMachine: cloud.liveServers.lazy.compactMap(\.machine).first?.powerOff(for: duration)
+        case .emptyBucket: bucket = []
         case .compact: store.compact()
         case .crash: run(of: step)?.end(.exited(code: 1), cause: .byItself)
         case .hang: run(of: step)?.hangsUntil = now + duration
