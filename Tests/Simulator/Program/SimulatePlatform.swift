@@ -27,6 +27,9 @@ struct SimulatePlatform: ParsableCommand {
             Verbs:
             \(Verb.allCases.map { "  \($0.usage): \($0.form.meaning)" }.joined(separator: "\n"))
 
+            Their words:
+            \(Verb.Parameter.allCases.map { "  \($0.rawValue.uppercased()): \($0.choices.joined(separator: ", "))" }.joined(separator: "\n"))
+
             Promises:
             \(Promise.allCases.map { "  \($0.rawValue): \($0.meaning)" }.joined(separator: "\n"))
             """)

@@ -49,13 +49,18 @@ final class Checks {
         releases.noteOrder(step)
     }
 
-    /// Requires that an application has the same runs, and some, now and after the duration.
+    /// Requires that an application has the same runs now and after the duration.
     func watch(_ application: Application, for duration: Microseconds) {
         let before = world.liveRuns.filter { $0.application == application }
+        // Another promise, so that a scenario does not shrink to this step alone.
+        if before.isEmpty { return world.fail(.rest, "\(application) has no run to watch") }
         world.scheduler.schedule(after: duration) { [world] in
-            let after = world.liveRuns.filter { $0.application == application }
-            guard before.isEmpty || !before.elementsEqual(after, by: ===) else { return }
-            world.fail(.undisturbed, "the runs \(before.map(\.name)) have become \(after.map(\.name))")
+            for run in before {
+                if let end = run.endedAt { world.fail(.undisturbed, "\(run.name) has ended at \(Timeline.clock(end))") }
+            }
+            for run in world.liveRuns where run.application == application && !before.contains(where: { $0 === run }) {
+                world.fail(.undisturbed, "\(run.name) has started")
+            }
         }
     }
 

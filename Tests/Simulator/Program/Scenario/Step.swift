@@ -44,8 +44,8 @@ extension Step {
 
     init(words: [String]) throws(ScenarioError) {
         guard words.count > 1, let verb = Verb(rawValue: words[1]) else {
-            throw ScenarioError(
-                "write SECONDS VERB, with one of \(Verb.allCases.map(\.rawValue).joined(separator: ", "))")
+            let wrong = words.count > 1 ? "\(words[1]) is no verb; " : ""
+            throw ScenarioError("\(wrong)write SECONDS VERB, with a verb that --help lists")
         }
         let form = verb.form
         let arguments = Array(words.dropFirst(2).prefix(form.parameters.count))

@@ -26,7 +26,7 @@ enum Verb: String, CaseIterable {
     case setClock = "set-clock"
 
     /// A word that follows a verb.
-    enum Parameter: String {
+    enum Parameter: String, CaseIterable {
         case application, flaw, count, index, minimum, machine, voter, sickness, offset
         case engineHost = "engine"
 
