@@ -12,7 +12,7 @@ final class ReleaseCheck {
     private var endedDeployments: Set<String> = []
     /// When a person has last ordered that fewer instances of web run.
     private var lastReduction = Microseconds.min / 2
-    /// The launch of each application in which a sound release has been reported as running.
+    /// The launch of each application in which a sound release has settled.
     private var provenLaunches: [Application: Int64] = [:]
 
     init(in world: World, _ records: StoredRecords) {
@@ -35,7 +35,9 @@ final class ReleaseCheck {
     func willStart(_ run: ScriptedRun) { startedRuns.append(run) }
 
     func stateChanged(of application: Application) {
-        guard records.record(of: application)?.state == .running,
+        let specification: AssemblySpecification? = records.value(Keys.specification(application.rawValue))
+        guard let record = records.record(of: application), record.state == .running,
+            record.lastRevisionThatRan == specification?.revisionNumber,
             records.component(of: application).flatMap(Release.init)?.flaw == .sound
         else { return }
         provenLaunches[application] = records.launch(of: application)

@@ -111,7 +111,10 @@ struct RestCheck {
         }
         guard release.flaw == .sound else {
             if world.checks.releases.hasRunSoundly(application) { return differs("stays at \(release)", .safeRelease) }
-            return world.checks.outages.hasIncident(application) ? nil : differs("has no incident", .incident)
+            // A run of a revision that has never settled may serve on.
+            let isServed = runs.contains { $0.isServing && $0.release.flaw == .sound }
+            return isServed || world.checks.outages.hasIncident(application)
+                ? nil : differs("has no incident", .incident)
         }
         let serving = runs.filter { $0.isServing && $0.release == release }
         guard runs.count == component.count, Set(serving.map(\.key.instance.index)) == Set(0..<component.count) else {
