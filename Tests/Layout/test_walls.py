@@ -25,6 +25,7 @@ AGENTS_OWN = {
     "AgentParts/Firewall/FirewallKeeper.swift": "open",
     "AgentParts/Maintenance/MaintenanceJob.swift": "rename",
     "AgentParts/Naming/NameInstaller.swift": "open",  # the instance's file `hosts`
+    "AgentParts/NodeVolumes/NodeVolumes+Fetching.swift": "rename",  # a stage, which only the agent can enter
     "AgentParts/NodeVolumes/NodeVolumes+Offsite.swift": "unlink",  # offsite-pieces/
     "AgentParts/NodeVolumes/RepositoryCache.swift": "open",  # backup-caches/
     "AgentParts/NodeVolumes/RepositoryShelf.swift": "open open rename rename unlink unlink",
@@ -46,7 +47,7 @@ AGENTS_OWN = {
     "NodeKit/Files.swift": "chmod open",  # their callers are checked for the names above
     "NodeKit/Listener.swift": "fopen",  # /proc/net
     "NodeKit/RunProcesses.swift": "opendir",  # /proc
-    "NodeKit/VolumeStore.swift": "chmod rename rename rename rename rename unlink unlink",  # the folders above the data
+    "NodeKit/VolumeStore.swift": "chmod rename rename rename rename rename rename unlink unlink",  # the folders above the data
 }
 #: The guard stays in its run's directory, and the runner of scripts is itself the component.
 EXEMPT_MODULES = {"ComponentFiles", "Guard", "LifecycleRunner"}

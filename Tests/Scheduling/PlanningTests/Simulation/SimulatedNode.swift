@@ -222,9 +222,9 @@ struct SimulatedNode {
             wanted[instance] = reports[instance]
         }
         store.update(&volumes, to: plan.volumeRecords) { [name] in Keys.volume(name, $0) }
-        store.update(&reports, to: wanted, lease: { [lease] in $0.isFinal ? nil : lease }) { [name] in
-            Keys.report(name, $0)
-        }
+        store.update(
+            &reports, to: wanted, lease: { [lease] in $0.isFinal ? nil : lease },
+            key: { [name] in Keys.report(name, $0) })
         store.update(&kept, to: plan.kept.filter { $0.value.bytes != nil }) { [name] in Keys.kept(name, $0) }
         for (subject, revision) in plan.carriedOut.inOrder
         where store.entries[Keys.deletion(name, subject)]?.modRevision == revision {
