@@ -18,7 +18,7 @@ final class PrimaryCheck {
         guard let run = servers.first.flatMap(world.run(behind:)), let former = exchange(&target, with: run) else {
             return
         }
-        guard run !== former, former === world.database.primary else { return }
+        guard run !== former, former === world.database.primary, former.isAlive else { return }
         world.fail(.primary, "the route of db goes from the primary \(former.name) back to \(run.name)")
     }
 
