@@ -331,7 +331,7 @@ def tour_volumes(tour: Tour, site: Site) -> None:
     # Without its password the restore cannot end before it is called off.
     tour.client.ok("DELETE", f"/v2/secrets/{name}/word")
     tour.call("POST /v2/instances/{id}/restore", id=instance)
-    wait_until(lambda: any("seed" in each.value for each in site.assignments(name).values()), "the restore to begin")
+    wait_until(lambda: any(key.endswith(f"/preflights/{instance}") for key in site.keys("/megam/agents/")), "the restore to begin")
     tour.change("POST /v2/instances/{id}/keep-data", id=instance)
     tour.call(f"PUT {volumes}/imports/{{transfer}}", {"offset": 0, "data": base64.b64encode(bytes(10240)).decode()}, volume=volume)
     tour.change(f"POST {volumes}/imports/{{transfer}}", volume=volume)

@@ -19,11 +19,11 @@ extension NodeVolumes {
             guard let backup = source.backup ?? seed.backup, let stage = fetchedStage(of: source, for: key) else {
                 continue
             }
-            // Sharers fetch the same volume. Its own lock stays free, so that a run can start meanwhile.
+            // A cancelled attempt may still be ending. The volume's own lock stays free, so that a run can start meanwhile.
             try await volumeTurns.withLock([store.stage(key, Self.fetching)]) {
                 // Nothing runs on a volume that the disk has lost.
                 guard let record = store.find(key), access(stage, F_OK) != 0 else { return }
-                try await requireRoom(toRestore: record)
+                try await requireRoom(for: source, beside: record)
                 let saver = repositoryOwner(of: source, for: key, readBy: instance, of: assignment.organisation)
                 guard try await fetch(source, from: backup, of: saver, for: key, into: stage, progress) else { return }
                 Task { await removeWhenUnwanted(stage, of: key, fetchedFor: instance) }
@@ -39,9 +39,10 @@ extension NodeVolumes {
 
     private static let fetching: String = VolumeStore.partial + "fetching"
 
-    /// The run still writes to this disk, so the backup must not fill it.
-    private func requireRoom(toRestore record: VolumeRecord) async throws {
-        let (needed, home) = (record.backups?.measure?.saved.bytes ?? 0, context.data.path)
+    /// The run still writes to this disk, so the backup must not fill it. Only the newest one has a known size.
+    private func requireRoom(for source: VolumeSeed.Source, beside record: VolumeRecord) async throws {
+        guard let measure = record.backups?.measure, measure.time == source.snapshot?.time else { return }
+        let (needed, home) = (measure.saved.bytes, context.data.path)
         guard try await !blocking({ try RestoreChecks.leaves(.full, after: needed, at: home) }) else { return }
         throw AgentError(
             "it needs \(needed >> 20) MiB, which would fill the disk; free space, or choose another node by --to")

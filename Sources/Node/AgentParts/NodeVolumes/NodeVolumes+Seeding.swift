@@ -70,7 +70,7 @@ extension NodeVolumes: VolumeSeeding {
             }
         } catch {
             for (_, folder, source) in staged where source.upload == nil {
-                try? await blocking { try removeIfPresent(folder) }
+                try? await blocking { [store] in try store.discard(folder) }
             }
             if error is CopyRestoreFailure { throw error }
             let reason = (error as? BackupStatus.Failure)?.detail ?? "\(error)"

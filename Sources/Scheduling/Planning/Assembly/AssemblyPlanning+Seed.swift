@@ -17,31 +17,32 @@ extension AssemblyPlanning {
         remove(old, because: reason)
     }
 
-    /// Has a restore's backups fetched while the run goes on. Returns whether that is done, also for its sharers.
+    /// Has a restore's backups fetched while the run goes on, and returns whether the run may end.
     ///
     /// A fetch that keeps failing blocks the request. The order ends with that, so the run is never touched.
     private mutating func hasFetchedBackups(for old: Holding) -> Bool {
-        if let order = fetchOrder(for: old) {
-            let (instance, node) = (old.instance, old.node)
-            progress.preflights[instance] = [node: order]
-            if let failure = order.result?.lastingFailure {
-                progress.blockers[instance] = Cause.preflightFailed(
-                    instance: instance, node: node, because: failure.cause)
-            } else if order.result?.hasPassed != true {
-                let step = order.result?.failure?.detail ?? order.result?.step
-                progress.preparations[instance] = Cause.preparing(instance: instance, node: node, detail: step)
-            }
+        guard let order = fetchOrder(for: old) else { return true }
+        let (instance, node) = (old.instance, old.node)
+        progress.preflights[instance] = [node: order]
+        if nodes.draining.contains(node) {
+            // The drain has come during the fetch, and the node would take no new assignment.
+            progress.blockers[instance] = Cause.nodeDrained(node: node)
+        } else if let failure = order.result?.lastingFailure {
+            progress.blockers[instance] = Cause.preflightFailed(instance: instance, node: node, because: failure.cause)
+        } else if order.result?.hasPassed == true {
+            return true
+        } else {
+            let step = order.result?.failure?.detail ?? order.result?.step
+            progress.preparations[instance] = Cause.preparing(instance: instance, node: node, detail: step)
         }
-        let group = goal.wanted.moveOrder(for: old)?.groupSince
-        let sharers = roster.holdings.values.joined().filter {
-            group != nil && goal.wanted.moveOrder(for: $0)?.groupSince == group
-        }
-        return ([old] + sharers).compactMap(fetchOrder).allSatisfy { $0.result?.hasPassed == true }
+        return false
     }
 
     /// Returns the preflight that must pass before a restore ends this assignment; nil if it has no run to protect.
+    ///
+    /// Sharers of a volume get none. One without a run has its seed at once, and would keep it after the others' fetch has failed.
     private func fetchOrder(for holding: Holding) -> Preflight? {
-        guard let seed = goal.wanted.moveOrder(for: holding)?.seed,
+        guard let seed = goal.wanted.moveOrder(for: holding)?.seed, seed.groupSince == nil,
             seed.sources.contains(where: { $0.snapshot != nil }),
             goal.wanted.state == .running, holding.assignment.run, holding.assignment.seed == nil,
             nodes.alive.contains(holding.node), nodes.records[holding.node]?.value?.has(.fetchesFirst) == true
