@@ -46,13 +46,20 @@ final class OutageCheck {
             if lasts(isSaidToRun, Self.longestFalseState, since: &falseSince[application]) {
                 world.fail(.truthful, "\(application) is reported as running, and has had no healthy run for a minute")
             }
-            let isUnreported = isDown && !hasIncident(application)
+            let isUnreported = isDown && !isNodeInMaintenance && !hasIncident(application)
             if lasts(isUnreported, Self.longestStart, since: &unservedSince[application])
                 || lasts(isUnreported && runs.isEmpty, Self.longestUnreportedOutage, since: &absentSince[application])
             {
                 world.fail(.incident, "\(application) stays down without an incident")
             }
         }
+    }
+
+    /// Planned work has half an hour before it opens an incident, and no fault of a scenario lasts so long.
+    private var isNodeInMaintenance: Bool {
+        guard let rollout: Rollout = records.value(Keys.rollout), rollout.state == .running, let step = rollout.step
+        else { return false }
+        return !records.has(Keys.alive(step.node))
     }
 
     private func lasts(_ condition: Bool, _ limit: Microseconds, since: inout Microseconds?) -> Bool {
