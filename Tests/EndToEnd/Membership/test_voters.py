@@ -214,7 +214,8 @@ def test_a_dead_machine_is_retired_with_its_volume_and_stops_its_runs_when_it_re
     [volume] = site.megam("volumes", "-o", "json").json
     dead = site.agent(volume["node"])
     dead.kill()
-    assert "--without-data" in site.megam("nodes", "retire", dead.name, "--abandon-volumes", expect=1).err
+    assert f"megam why {db}" in site.megam("nodes", "retire", dead.name, "--abandon-volumes", expect=1).err
+    wait_until(lambda: "--without-data" in site.megam("why", db, expect=None).out, "why to name the next step")
     site.megam("destroy", db, "--wait")
     assert "--abandon-volumes" in site.megam("nodes", "retire", dead.name, expect=1).err
     assert not site.keys("/megam/drains/")
