@@ -23,7 +23,9 @@ final class PrimaryCheck {
     }
 
     func willReboot(_ machine: Machine) {
-        guard world.isCalm, let run = world.database.handingOver, run.machine === machine, run.isAlive else { return }
+        // A database that was stopped or destroyed meanwhile gets no successor.
+        guard world.isCalm, records.wantedState(of: .db) == .running else { return }
+        guard let run = world.database.handingOver, run.machine === machine, run.isAlive else { return }
         world.fail(.primary, "\(machine.name) reboots while \(run.name) has no successor yet")
     }
 }
