@@ -177,6 +177,7 @@ actor NodeLoop {
                 events.append(.reported(book.tokens))
             case .failure(let error):
                 counters.failedWrites += 1
+                book.doubt(writes)
                 if writeFailures.add() {
                     logger.warning(
                         "cannot write reports",
@@ -203,6 +204,7 @@ actor NodeLoop {
                 keptBook.begin([1, 2].flatMap { result.get($0)?.kvs ?? [] })
                 events.append(.storedVolumes(keptBook.volumes))
             case .failure(let error):
+                keptBook.unanswered = writes
                 tidyNotBefore = BootTime.now + Self.writePause
                 if tidyFailures.add() {
                     logger.warning(

@@ -23,6 +23,8 @@ struct KeptBook: Sendable {
     private var volumeKeys: [VolumeRecord.ID: (value: [UInt8], revision: Int64)] = [:]
     /// The orders that the last transaction deleted. The watch may show that later, and a second deletion would conflict.
     private var removedOrders: [Deletion.Subject: Int64] = [:]
+    /// The writes of a transaction that got no answer. Their repetition finds out what the store has.
+    var unanswered: [Write] = []
 
     init(node: String) { self.node = node }
 
@@ -37,6 +39,7 @@ struct KeptBook: Sendable {
         _ kept: [KeptDirectory.ID: KeptDirectory], volumes wanted: [VolumeRecord.ID: VolumeRecord],
         carriedOut: [Deletion.Subject: Int64]
     ) -> [Write] {
+        guard unanswered.isEmpty else { return unanswered }
         var writes: [Write] = []
         // Volumes come first, because runs wait for them.
         for id in Set(wanted.keys).union(volumes.keys).filter({ wanted[$0] != volumes[$0] }).sorted() {
@@ -67,7 +70,7 @@ struct KeptBook: Sendable {
 
     /// Records that the store has committed the writes at this revision.
     mutating func done(_ writes: [Write], revision: Int64) {
-        removedOrders = [:]
+        (removedOrders, unanswered) = ([:], [])
         for write in writes {
             let key = Array(write.key.utf8)
             if case .deletion(_, let subject) = StoreKey(key: key) { removedOrders[subject] = write.knownRevision }

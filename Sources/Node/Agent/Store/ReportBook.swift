@@ -58,10 +58,13 @@ struct ReportBook: Sendable {
     private var written: [InstanceID: Written] = [:]
     /// The awaited tokens whose assignments are gone. They never return, because a new assignment has a new token.
     private var refused: [InstanceID: Int64] = [:]
+    /// Their last write got no answer, so the store may have another report than the book says.
+    private var doubted: Set<InstanceID> = []
 
     /// Resets the book to the reports that were read from the store, after a registration or a conflict.
     mutating func begin(_ stored: [InstanceID: StoredReport]) {
         written = stored.mapValues { Written(stored: $0, at: BootTime(nanoseconds: 0)) }
+        doubted = []
     }
 
     /// The tokens of the reports in the store.
@@ -79,12 +82,12 @@ struct ReportBook: Sendable {
         var writes: [Write] = []
         var bytes = 0
         var askAgain: BootTime?
-        for instance in Set(written.keys).union(wanted.keys).sorted() {
+        for instance in doubted.union(written.keys).union(wanted.keys).sorted() {
             guard writes.count < Self.mostWrites, bytes < Self.mostBytes else { return (writes, now) }
             let present = written[instance]
             let report = wanted[instance]
             if let token = awaited[instance], refused[instance] == token { continue }
-            if let report, let present, let last = present.stored.report {
+            if let report, let present, let last = present.stored.report, !doubted.contains(instance) {
                 if last == report { continue }
                 let isChangeOfState =
                     (last.state, last.token, last.generation) != (report.state, report.token, report.generation)
@@ -115,10 +118,14 @@ struct ReportBook: Sendable {
         }
     }
 
+    /// Handles a transaction that may have been committed. The next one finds that out by its compares.
+    mutating func doubt(_ writes: [Write]) { doubted.formUnion(writes.map(\.instance)) }
+
     /// Records that the store has committed the writes at this revision.
     mutating func done(_ writes: [Write], revision: Int64, _ now: BootTime) {
         for write in writes {
             refused[write.instance] = nil
+            doubted.remove(write.instance)
             if let report = write.report {
                 let before = written[write.instance]
                 // The interval starts over if the report has not changed for a while.

@@ -37,6 +37,17 @@ import Testing
     }
 
     /// Traffic follows the role, and changing outputs may have made the pause half a minute long.
+    @Test func aReportWhoseWriteGotNoAnswerIsDeletedAlthoughTheBookLacksIt() {
+        var book = ReportBook()
+        let report = Report(token: 7, generation: 1, state: .running, since: Timestamp(milliseconds: 0))
+        let now = BootTime(nanoseconds: 1_000_000_000_000)
+        book.doubt(book.due([web: report], now).writes)
+        let writes = book.due([:], now).writes
+        #expect(writes == [ReportBook.Write(instance: web, report: nil, knownRevision: 0)])
+        book.done(writes, revision: 9, now)
+        #expect(book.due([:], now).writes.isEmpty)
+    }
+
     @Test func aChangeOfRoleIsWrittenAtOnce() {
         var book = ReportBook()
         var report = Report(token: 7, generation: 1, state: .running, since: Timestamp(milliseconds: 0))
