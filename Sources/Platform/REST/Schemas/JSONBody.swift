@@ -28,22 +28,28 @@ public enum JSONBody {
         return text.isEmpty ? "body" : String(text.drop { $0 == "." })
     }
 
+    /// The C library skips the content of strings, which is most of a piece of an upload.
     private static func checkLimits(_ bytes: [UInt8]) throws {
-        var (depth, values, isInString, isEscaped) = (0, 0, false, false)
-        for byte in bytes {
-            switch byte {
+        try (bytes + [0]).withUnsafeBytes { buffer in
+            guard let text = buffer.bindMemory(to: CChar.self).baseAddress else { return }
             // Foundation would also read UTF-16, in which this loop cannot count.
-            case 0: throw Problem.invalid("body", "must be JSON in UTF-8")
-            case _ where isEscaped: isEscaped = false
-            case UInt8(ascii: "\""): isInString.toggle()
-            case _ where isInString: isEscaped = byte == UInt8(ascii: "\\")
-            case UInt8(ascii: "["), UInt8(ascii: "{"): (depth, values) = (depth + 1, values + 1)
-            case UInt8(ascii: "]"), UInt8(ascii: "}"): depth -= 1
-            case UInt8(ascii: ","): values += 1
-            default: break
-            }
-            guard depth <= maxDepth, values <= maxValues else {
-                throw Problem.invalid("body", "may have at most \(maxDepth) levels and \(maxValues) values")
+            guard strlen(text) == bytes.count else { throw Problem.invalid("body", "must be JSON in UTF-8") }
+            var (depth, values, isInString, index) = (0, 0, false, 0)
+            while index < bytes.count {
+                if isInString { index += Int(strcspn(text + index, "\"\\")) }
+                switch buffer[index] {
+                case UInt8(ascii: "\""): isInString.toggle()
+                // It is a backslash, whose next byte cannot end the string.
+                case _ where isInString: index += 1
+                case UInt8(ascii: "["), UInt8(ascii: "{"): (depth, values) = (depth + 1, values + 1)
+                case UInt8(ascii: "]"), UInt8(ascii: "}"): depth -= 1
+                case UInt8(ascii: ","): values += 1
+                default: break
+                }
+                guard depth <= maxDepth, values <= maxValues else {
+                    throw Problem.invalid("body", "may have at most \(maxDepth) levels and \(maxValues) values")
+                }
+                index += 1
             }
         }
     }

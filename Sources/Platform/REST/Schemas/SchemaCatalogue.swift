@@ -1,3 +1,4 @@
+import Glibc
 import LaunchRecords
 
 /// The schemas of all types that some routes use. It checks values against them.
@@ -51,7 +52,8 @@ struct SchemaCatalogue: Sendable {
 
         switch (schema, value) {
         case (.reference(let reference), _): return mistakes(in: value, schemas[reference] ?? .any, at: path)
-        case (_, .text(let text)) where text.utf8.contains(0): return mistake("must not contain the character NUL")
+        case (_, .text(let text)) where strlen(text) != text.utf8.count:
+            return mistake("must not contain the character NUL")
         case (_, .object(let values)) where values.keys.contains { $0.utf8.contains(0) }:
             return mistake("must not have a key with the character NUL")
         case (.any, .array): return mistakes(in: value, .array(.any), at: path)

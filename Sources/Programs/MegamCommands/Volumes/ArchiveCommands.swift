@@ -36,15 +36,15 @@ struct VolumesExportCommand: StoreCommand {
         let part = "\(file).\(export.id.prefix(8)).part"
         let output = try opened(part, O_WRONLY | O_CREAT | O_EXCL)
         defer { unlink(part) }
-        var bytes: Int64 = 0
+        var meter = TransferMeter("saved")
         try await session.cluster.read(
             export, of: volume,
             into: { piece in
                 try output.write(contentsOf: piece)
-                bytes += Int64(piece.count)
+                meter.add(piece.count, in: session)
             })
         guard fsync(output.fileDescriptor) == 0, rename(part, file) == 0 else { throw failure(of: file) }
-        try session.print(export) { "saved \(volume) of \(export.node) as \(file) (\(Words.bytes(bytes)))\n" }
+        try session.print(export) { "saved \(volume) of \(export.node) as \(file) (\(Words.bytes(meter.bytes)))\n" }
     }
 }
 
@@ -70,11 +70,11 @@ struct VolumesImportCommand: StoreCommand {
     func run(in session: Session) async throws {
         let input = file == "-" ? FileHandle.standardInput : try opened(file, O_RDONLY)
         let id = UUID().uuidString.lowercased()
-        var isEmpty = true
+        var meter = TransferMeter("sent")
         try await session.cluster.write(import: id, of: volume, at: 0) {
             let piece = Array(try input.read(upToCount: ImportPiece.mostBytes) ?? Data())
-            if piece.isEmpty, isEmpty { throw CommandFailure(.usage, "\(Words.file(file)) is empty") }
-            isEmpty = false
+            if piece.isEmpty, meter.bytes == 0 { throw CommandFailure(.usage, "\(Words.file(file)) is empty") }
+            meter.add(piece.count, in: session)
             return piece
         }
         let order = try await session.cluster.finish(import: id, of: volume)
@@ -96,6 +96,24 @@ struct VolumesCancelCommand: StoreCommand {
     func run(in session: Session) async throws {
         let order = try await session.cluster.cancelSeed(of: instance)
         try await session.finish(order, "starting \(instance) with its data on \(order.to)", waiting)
+    }
+}
+
+/// Says every few seconds how far a long transfer has come.
+private struct TransferMeter {
+    private static let interval: Duration = .seconds(5)
+
+    private let verb: String
+    private var toldAt = ContinuousClock.now
+    private(set) var bytes: Int64 = 0
+
+    init(_ verb: String) { self.verb = verb }
+
+    mutating func add(_ count: Int, in session: Session) {
+        bytes += Int64(count)
+        guard .now - toldAt >= Self.interval else { return }
+        toldAt = .now
+        session.progress("\(verb) \(Words.bytes(bytes)) so far")
     }
 }
 
