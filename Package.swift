@@ -564,8 +564,8 @@ addWing(
         .tests(
             "NodeTests",
             imports: """
-                Agent AgentAPI AgentCore AgentParts Containers Digests EtcdClient Feedback GRPC Guard LaunchModel
-                Logging NIOCore NIOPosix NodeKit RunModel SeededRandom TestFiles TestSupport
+                Agent AgentAPI AgentCore AgentParts ComponentFiles Containers Digests EtcdClient Feedback GRPC Guard
+                LaunchModel Logging NIOCore NIOPosix NodeKit RunModel SeededRandom TestFiles TestSupport
                 """),
     ])
 

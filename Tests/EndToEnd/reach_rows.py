@@ -59,7 +59,7 @@ NO_PLACE = {
     "ArchiveRule": "reads",
     "AssemblySpecification": "givenInputs inputs keepRevisions name outputs workflows",
     "BackupSetting": "component keep schedule volumes",
-    "BackupSpecification": "accessKey before keep password region schedule secretKey timeZone verify",
+    "BackupSpecification": "accessKey before formerComponents keep password region schedule secretKey timeZone verify",
     "BackupSpecificationVolume": "copy name",
     "Binding": "replicasOf signal",
     "BundleRelayStep": "data offset upload",

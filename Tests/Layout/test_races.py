@@ -13,6 +13,7 @@ SUITES = ["Conformance", "Counts", "EndToEnd", "Oracle", "Packages", "Soak"]
 EXEMPT = re.compile(r"EndToEnd/(waiting\.py|live_folder\.py|stamper\.py|clients/|compose_shop/|django_shop/)")
 
 OWN_LOOPS = {
+    "EndToEnd/Applications/ledger_writer.py": "it is an application, and measures its own pauses",
     "Conformance/fuzz.py": "shrinks a finding for as long as its budget lasts",
     "Counts/counts.py": "holds a stream open",
     "EndToEnd/Launches/test_launch_storm.py": "strikes at random moments",

@@ -47,7 +47,7 @@ AGENTS_OWN = {
     "NodeKit/Files.swift": "chmod open",  # their callers are checked for the names above
     "NodeKit/Listener.swift": "fopen",  # /proc/net
     "NodeKit/RunProcesses.swift": "opendir",  # /proc
-    "NodeKit/VolumeStore.swift": "chmod rename rename rename rename rename rename unlink unlink",  # the folders above the data
+    "NodeKit/VolumeStore.swift": "chmod rename rename rename rename rename rename unlink",  # the folders above the data
 }
 #: The guard stays in its run's directory, and the runner of scripts is itself the component.
 EXEMPT_MODULES = {"ComponentFiles", "Guard", "LifecycleRunner"}

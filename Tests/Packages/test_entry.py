@@ -227,6 +227,51 @@ def test_an_order_replaces_the_database_once_whichever_instance_founds_it(scene:
     assert scene.restore("undone", "db", ended).serve().sql(NOTES) == "wanted mistake"
 
 
+def test_the_former_volumes_return_after_a_failed_and_after_a_finished_restore(scene: Scene) -> None:  # noqa: F811
+    former = scene.database("db", 2, **scene.bucket.inputs)
+    former[0].start().serve()
+    former[1].start().serve("sync")
+    former[0].await_restorable()
+    moment = note(former[0], "wanted")
+    note(former[0], "later")
+    former[0].run("database", "archive")
+
+    def restore(order: str, to: str) -> Instance:
+        for instance in reversed(former):
+            instance.stop()
+        new, _ = scene.database("db", 2, **scene.bucket.inputs, MEGAM_PREFIX=former[0].variables["MEGAM_PREFIX"])
+        (new.folder / "volume").mkdir(parents=True)
+        (new.folder / "volume/megam-restore").write_text(f"ID={order}\nTO={to}\n")
+        return new.start()
+
+    def undo(order: str) -> Instance:
+        # The replica comes first, and must not found a database of its own.
+        for instance in reversed(former):
+            (instance.folder / "volume/megam-undo").write_text(f"ID=un{order}\nUNDOES={order}\n")
+            instance.start()
+        primary = wait_until(lambda: next((each for each in former if each.passes("primary")), None), "a primary", seconds=PATIENCE)
+        next(each for each in former if each is not primary).serve("sync")
+        primary.await_restorable()
+        return primary
+
+    failed = restore("a", "2020-01-01T00:00:00.000Z")
+    wait_until(lambda: "does not reach back" in failed.log, "the restore to fail", seconds=PATIENCE)
+    failed.kill()
+    primary = undo("a")
+    note(primary, "returned")
+    assert primary.sql(NOTES) == "wanted later returned"
+
+    restored = restore("b", as_input(moment))
+    assert restored.serve().sql(NOTES) == "wanted"
+    restored.await_restorable()
+    restored.stop()
+    primary = undo("b")
+    note(primary, "undone")
+    primary.run("database", "archive")
+    assert not primary.outputs.get("MEGAM_BACKUP_FAULT")
+    assert scene.restore("again", "db").serve().sql(NOTES) == "wanted later returned undone"
+
+
 def test_a_database_of_0_4_is_taken_over_with_its_archive(scene: Scene, tmp_path: Path) -> None:  # noqa: F811
     old, other = instances = scene.database("db", 2, **scene.bucket.inputs)
     for instance in instances:

@@ -30,13 +30,13 @@ RELEASES = {
         "bookworm",
         "base",
         """curl nftables podman runc containernetworking-plugins iptables catatonit restic haproxy wireguard-tools wireguard-go git git-lfs
-        libarchive13 libargon2-1 libcrypt1 libjemalloc2 libnghttp2-14 libpq5 librocksdb7.8 libsqlite3-0 libssl3 libsystemd0""".split(),
+        libarchive13 libargon2-1 libcrypt1 libjemalloc2 libnghttp2-14 libpq5 librocksdb7.8 libsqlite3-0 sqlite3 libssl3 libsystemd0""".split(),
     ),
     "debian-13": Release(
         "trixie",
         "base-13",
         """curl nftables podman runc containernetworking-plugins iptables catatonit restic haproxy wireguard-tools wireguard-go git git-lfs
-        libarchive13t64 libargon2-1 libcrypt1 libjemalloc2 libnghttp2-14 libpq5 libsnappy1v5 libsqlite3-0 libssl3t64 libsystemd0""".split(),
+        libarchive13t64 libargon2-1 libcrypt1 libjemalloc2 libnghttp2-14 libpq5 libsnappy1v5 libsqlite3-0 sqlite3 libssl3t64 libsystemd0""".split(),
     ),
 }
 BARE = "-bare"

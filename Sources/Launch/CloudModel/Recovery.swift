@@ -75,6 +75,8 @@ package struct OffsiteStatus: Record {
     /// The number and the time of the last good backup.
     package var number: Int?
     package var time: Timestamp?
+    /// The last time that the cluster's backups have vanished from the bucket.
+    package var loss: BackupLoss?
     /// The bundles that a revision names and that no node could give to that backup.
     package var missingFiles: Int?
     /// Whether launches and updates get backups without asking; nil if release 0.4 has set the bucket, which means no.

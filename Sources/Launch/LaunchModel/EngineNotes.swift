@@ -5,6 +5,8 @@ extension Assignment {
         public var introduced: Int?
         /// The token of the assignment that an update replaces by this one.
         public var replaces: Int64?
+        /// The run has served on the data of a restore, so no later fault takes that back.
+        public var hasServedRestore: Bool?
         /// The run is about to end, so its address is no longer published.
         public var isWithdrawn: Bool?
         /// The assembly's revision that has begun to end the instance, because it no longer wants it.

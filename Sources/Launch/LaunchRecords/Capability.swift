@@ -12,6 +12,10 @@ public struct Capability: Hashable, Sendable {
     public static let confirmsTrials = Capability(name: "confirms-trials", program: .agent)
     /// The agent knows ``Preflight/seed``. Without it a restore stops the run before it fetches.
     public static let fetchesFirst = Capability(name: "fetches-first", program: .agent)
+    /// The agent notes a ``VolumeRecord/Filling``, and heeds ``VolumeSeed/undoes``.
+    public static let undoing = Capability(name: "undoing", program: .agent)
+    /// The engine passes these on to the agents, and orders the return after a failed restore.
+    public static let undoingInEngine = Capability(name: "undoing", program: .engine)
     /// The agent knows `health.host` and `health.headers`.
     public static let healthHeaders = Capability(name: "health-headers", program: .agent)
     /// The agent answers a ``Preflight``. Without it the engine replaces a run unchecked.
@@ -153,7 +157,7 @@ public struct Capability: Hashable, Sendable {
         builds, buildsInEngine, walledBuilds, buildKit, buildKitInEngine,
         schedules, schedulesInEngine,
         routes, routeRules, routeRulesInEngine,
-        confirmsTrials, fetchesFirst,
+        confirmsTrials, fetchesFirst, undoing, undoingInEngine,
         trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,
         organisations, ownMachines, pools, publicDoors,
         scriptInputs, scriptInputsInEngine, names, namesInEngine, servesNames,

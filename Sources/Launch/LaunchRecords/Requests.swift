@@ -31,6 +31,8 @@ public struct Request: Record {
     public var generation: Int?
     /// The instance to move.
     public var instance: InstanceID?
+    /// The ``VolumeSeed/id`` of the order that the request wrote.
+    public var seedID: String?
 
     // The engine writes the remaining fields.
 
@@ -77,6 +79,8 @@ public struct MoveOrder: Record {
     /// Set if all instances that share its volumes have such an order: the store's revision before they got them.
     public var groupSince: Int64?
     package var deferral: Deferral?
+    /// The node on which the instance was healthy. It returns to its data there if the order fails.
+    package var returnsTo: String?
 
     public init(token: Int64, node: String? = nil, withoutData: Bool = false) {
         self.token = token

@@ -36,6 +36,27 @@ public struct VolumeRecord: Record {
         }
     }
 
+    /// The restore, the import or the undoing that has last given the volume other content.
+    public struct Filling: Record {
+        /// Its ``VolumeSeed/id``.
+        public var order: String
+        /// The token of the assignment that has carried it out.
+        public var token: Int64
+        /// The name under which the former content is kept on this node; nil if none was displaced.
+        public var displaced: String?
+        /// The name under which the present content was kept until then.
+        public var returned: String?
+        /// The order that it has taken back.
+        public var undoes: String?
+        /// The time of the backup that was restored.
+        public var backupTime: Timestamp?
+
+        public init(order: String, token: Int64) {
+            self.order = order
+            self.token = token
+        }
+    }
+
     /// When it was created.
     public var since: Timestamp
     /// The token of the last assignment that used it. The highest token among an instance's volumes marks its newest
@@ -52,6 +73,7 @@ public struct VolumeRecord: Record {
     public var copyOf: Original?
     /// In a trial copy, the files that were restored into it, counted before any run.
     public var restored: FolderSize?
+    public var filling: Filling?
 
     public init(since: Timestamp, token: Int64, bytes: Int64? = nil) {
         self.since = since
@@ -74,6 +96,8 @@ public struct BackupStatus: Record {
         public var id: String
         /// In whole seconds. The volumes of an instance that were backed up together share it.
         public var time: Timestamp
+        /// The component's former name, if the snapshot is in the repository of that name.
+        public var formerComponent: String?
 
         public init(id: String, time: Timestamp) {
             self.id = id
@@ -92,6 +116,9 @@ public struct BackupStatus: Record {
             self.step = step
             self.detail = detail
         }
+
+        /// Whether the check of the repository has failed, which no mere reading refutes.
+        package var isOfCheck: Bool { step == "verification" }
     }
 
     /// The record lists no more than this many snapshots.
@@ -118,10 +145,31 @@ public struct BackupStatus: Record {
     public var failures = 0
     /// The sizes at the newest backup; nil if an earlier release has made it.
     public var measure: BackupMeasure?
+    /// The component whose repository was read; nil from release 0.5.
+    public var saver: String?
+    /// The failed reading or check of the repository. It stays until that step passes, and no snapshot counts meanwhile.
+    public var doubt: Failure?
+    /// The last time that snapshots have vanished from the repository.
+    public var loss: BackupLoss?
 
     public init(repository: String, since: Timestamp) {
         self.repository = repository
         self.since = since
+    }
+
+    /// The snapshots that count as backups. All that judges a volume's safety goes by these.
+    package var seenSnapshots: [Snapshot] { doubt == nil ? snapshots : [] }
+
+    /// The measure of the newest snapshot.
+    package var newestMeasure: BackupMeasure? { measure?.time == snapshots.first?.time ? measure : nil }
+
+    /// Returns the status with which another assignment begins. Another node may have made backups meanwhile, so the
+    /// repository is read again.
+    package func handedOver(at now: Timestamp) -> BackupStatus {
+        var next = BackupStatus(repository: repository, since: now)
+        (next.snapshots, next.measure, next.doubt, next.loss) = (snapshots, measure, doubt, loss)
+        (next.saver, next.retryAt) = (saver, now)
+        return next
     }
 
     /// Chooses the newest time at which all volumes were saved. A volume does not count before its first backup.
@@ -139,6 +187,18 @@ public struct BackupStatus: Record {
     /// Returns the time to give a new backup. It is later than all in the repository, whatever a clock says or has said.
     package static func time(after snapshots: some Sequence<Snapshot>, at now: Timestamp) -> Timestamp {
         max(now, snapshots.map { Timestamp(milliseconds: $0.time.milliseconds + 1_000) }.max() ?? now)
+    }
+}
+
+/// Says that backups have vanished which nothing of the cluster has deleted.
+public struct BackupLoss: Record {
+    /// The time of the newest one.
+    public var newest: Timestamp
+    public var noticedAt: Timestamp
+
+    public init(newest: Timestamp, noticedAt: Timestamp) {
+        self.newest = newest
+        self.noticedAt = noticedAt
     }
 }
 
@@ -161,6 +221,10 @@ public struct VolumeSeed: Record {
     public struct Replay: Record {
         /// The file in which an otherwise empty volume has the order.
         package static let file = "megam-restore"
+        /// The file in which a volume that returns has the order to go on from its data.
+        package static let undoFile = "megam-undo"
+        /// A component declares this in its `env` if it heeds that file.
+        package static let undoVariable = "RESTORE_UNDO"
 
         public var id: String
         /// nil for all that the archive has.
@@ -203,6 +267,12 @@ public struct VolumeSeed: Record {
         }
     }
 
+    /// Names the order; nil from release 0.5.
+    public var id: String?
+    /// The ``id`` of an order. The volumes that it has filled get their former content back, and all others stay as they are.
+    public var undoes: String?
+    /// For the undoing of a replay: a volume with a later token has the restored data, also if it was copied there since.
+    public var undoesAfter: Int64?
     /// Empty if a person has called off an earlier seed.
     public var sources: [Source]
     public var backup: BackupSpecification?

@@ -37,6 +37,13 @@ struct Volumes: Sendable {
             records[key.id] = record
             records[key.id]?.bytes = record.bytes ?? stored[key.id]?.bytes
         }
+        // A volume that has returned to its own name is not lost.
+        for (key, record) in own {
+            guard let name = record.filling?.returned, case let id = VolumeRecord.ID(key.id.instance, name: name),
+                records[id]?.isMissing == true
+            else { continue }
+            records[id] = nil
+        }
         return records
     }
 

@@ -162,6 +162,35 @@ extension ComponentFile {
         return found.prefix(count).map { $0.path }
     }
 
+    /// Returns the paths of the entries below this folder that pass a test.
+    func paths(where isWanted: (stat) -> Bool) throws(FileFailure) -> [String] {
+        try pathsOfEntries { isWanted($0.status) }
+    }
+
+    /// Returns the paths of the SQLite databases below this folder, which are found by their content.
+    package func databases() throws(FileFailure) -> [String] {
+        try pathsOfEntries { entry in
+            guard entry.status.isRegular, entry.status.st_size > 0, entry.status.st_size.isMultiple(of: 512),
+                let file = try? OpenFolder(".", in: entry.folder, path: name).regularFile(FileName(bytes: entry.name))
+            else { return false }
+            defer { close(file) }
+            return FolderMirror.isDatabase(file)
+        }
+    }
+
+    private func pathsOfEntries(where isWanted: (Entry) -> Bool) throws(FileFailure) -> [String] {
+        var folders: [String] = []
+        var found: [String] = []
+        try walk(to: "look at") { entry in
+            if isWanted(entry) { found.append((folders + [entry.text]).joined(separator: "/")) }
+            if entry.status.isFolder { folders.append(entry.text) }
+            return true
+        } leave: { _ in
+            folders.popLast() != nil
+        }
+        return found
+    }
+
     /// Returns false also for a folder that cannot be read.
     package var isEmpty: Bool {
         (try? walk(to: "list") { _ in

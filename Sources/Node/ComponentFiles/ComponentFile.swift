@@ -105,6 +105,17 @@ package final class ComponentFile: Sendable {
         return renameat(descriptor, entry, AT_FDCWD, path) == 0 && lstat(path, &moved) == 0 && moved.isFolder
     }
 
+    /// Makes a small file in this folder anew. It is durable, and everybody may read it.
+    package func writeFile(_ entry: String, _ bytes: [UInt8]) throws(FileFailure) {
+        removeFile(entry)
+        let file = openat(descriptor, entry, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
+        guard file >= 0 else { throw FileFailure(cannot: "make", "\(name)/\(entry)") }
+        defer { close(file) }
+        guard fchmod(file, 0o644) == 0, write(file, bytes, bytes.count) == bytes.count, fsync(file) == 0 else {
+            throw FileFailure(cannot: "write", "\(name)/\(entry)")
+        }
+    }
+
     /// Deletes an entry of this folder, unless that is a folder itself.
     package func removeFile(_ entry: String) { unlinkat(descriptor, entry, 0) }
 

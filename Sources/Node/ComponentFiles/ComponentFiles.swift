@@ -5,6 +5,7 @@
 //
 //   ComponentFile          finds, opens, hands over and moves one entry
 //   ComponentFile+Tree     deletes, measures, searches and hands over all below it
+//   FolderMirror           copies all below it, pass by pass, for a backup of one moment
 //   PinnedMount            gives an entry a path that the component cannot change, for a container engine
 //
 // Nothing here creates a device, or hands one over. Tests/Layout fails if the wing works on such files elsewhere.

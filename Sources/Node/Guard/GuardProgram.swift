@@ -9,12 +9,15 @@ public enum GuardProgram {
     /// With `--check RUN-DIRECTORY MILLISECONDS COMMAND…` it runs a health command instead (`CheckProcess`), and with
     /// `--command` a person's command (`CommandProcess`). With `--enclose DIRECTORY… -- COMMAND…` it hides the directories
     /// and other users' processes, and becomes the command. A word `--passwd=FILE` among the directories replaces
-    /// /etc/passwd.
+    /// /etc/passwd. With `--pause MILLISECONDS ROOT…` it holds processes still (`PauseProcess`).
     public static func main(_ arguments: [String]) -> Int32 {
         if arguments.count > 4, arguments[1] == "--check", let timeout = Int64(arguments[3]) {
             CheckProcess.main(
                 arguments[2], timeoutMilliseconds: timeout, command: arguments[4], arguments: Array(arguments[5...]))
             return 0
+        }
+        if arguments.count > 2, arguments[1] == "--pause", let limit = Int32(arguments[2]) {
+            return PauseProcess.main(milliseconds: Int64(limit), roots: Array(arguments[3...]))
         }
         if arguments.dropFirst() == ["--command"] {
             CommandProcess.main()

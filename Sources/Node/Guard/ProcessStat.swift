@@ -12,6 +12,8 @@ struct ProcessStat {
     let startTicks: UInt64
     /// Whether the process has ended and waits to be reaped.
     let isZombie: Bool
+    /// Whether a signal or a debugger has stopped it.
+    let isStopped: Bool
 
     /// The process that has this pid now; nil if there is none.
     init?(of pid: pid_t) {
@@ -32,6 +34,7 @@ struct ProcessStat {
         self.session = session
         self.startTicks = startTicks
         isZombie = [UInt8(ascii: "Z"), UInt8(ascii: "X")].contains(fields[0].first)
+        isStopped = [UInt8(ascii: "T"), UInt8(ascii: "t")].contains(fields[0].first)
     }
 
     var identity: ProcessIdentity {

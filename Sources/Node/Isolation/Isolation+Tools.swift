@@ -21,6 +21,15 @@ package struct ToolLimits: Sendable {
         if let group { words += ["--regid=\(group)", "--groups=\(user?.gid ?? getegid())"] }
         return words
     }
+
+    /// Returns the limits for a tool that makes the paths below its folder absolute, and so must be able to pass.
+    package func passing(to folder: String) -> ToolLimits {
+        var limits = self
+        guard !enclosing.isEmpty else { return limits }
+        let above = "/" + folder.split(separator: "/").dropLast().joined(separator: "/")
+        limits.enclosing.insert(contentsOf: Isolation.closedFolders(above: above), at: enclosing.count - 1)
+        return limits
+    }
 }
 
 extension Isolation {
@@ -90,7 +99,7 @@ extension Isolation {
     }
 
     /// git works with absolute paths, so its user must be able to pass. A folder that is hidden lets everybody pass.
-    private static func closedFolders(above path: String) -> [String] {
+    fileprivate static func closedFolders(above path: String) -> [String] {
         var folders: [String] = []
         var place = ""
         for name in path.split(separator: "/") {

@@ -3,6 +3,7 @@ import Controllers
 import EtcdClient
 import LaunchModel
 import Logging
+import RunModel
 import Synchronization
 
 /// The surroundings of an agent's runtimes and parts.
@@ -22,6 +23,7 @@ package final class NodeContext: Sendable {
     private let tenancies = Mutex<[InstanceID: Tenant]>([:])
     private let installation = Mutex<NodeSystem?>(nil)
     private let callerAdmission = Mutex<WalledCaller.Admission?>(nil)
+    private let pauseEnds = Mutex<[InstanceID: BootTime]>([:])
     private let tcpRoutes = Mutex<[Int]>([])
     private let traffic = Mutex<[InstanceID: RouteTraffic]>([:])
 
@@ -46,6 +48,20 @@ package final class NodeContext: Sendable {
     package var openRuns: [InstanceID: Int64] {
         get { runTokens.withLock { $0 } }
         set { runTokens.withLock { $0 = newValue } }
+    }
+
+    /// Notes that a backup holds an instance's run still from now on.
+    package func notePause(of instance: InstanceID, for limit: Duration) {
+        let now = BootTime.now
+        pauseEnds.withLock { ends in
+            ends = ends.filter { now < $0.value + .seconds(3_600) }
+            ends[instance] = now + limit
+        }
+    }
+
+    /// Whether a run may have been paused at some time since this moment.
+    package func wasPaused(_ instance: InstanceID, since moment: BootTime) -> Bool {
+        pauseEnds.withLock { $0[instance] }.map { moment < $0 } ?? false
     }
 
     /// The logins that came with the assignments. Only the agent sets them, and it writes them to no file.

@@ -23,6 +23,7 @@ package struct VolumeStore: Sendable {
         var user: InstanceID?
         var copyOf: VolumeRecord.Original?
         var restored: FolderSize?
+        var filling: VolumeRecord.Filling?
     }
 
     /// One of the instances that share a volume.
@@ -44,6 +45,8 @@ package struct VolumeStore: Sendable {
     private static let deleted = "+deleted"
     /// The start of the suffix of a stage that is not complete.
     package static let partial = "+partial-"
+    /// The suffix of the stage that a backup reads. It has links to the volume's files.
+    package static let mirror = partial + "moment"
     private static let imported = "+import-"
     /// Keeps the reports on a volume in the order of its changes.
     private static let changing = Mutex(())
@@ -79,6 +82,7 @@ package struct VolumeStore: Sendable {
         record.user = note?.user
         record.copyOf = note?.cluster == key.cluster ? note?.copyOf : nil
         record.restored = note?.restored
+        record.filling = note?.cluster == key.cluster ? note?.filling : nil
         record.backups = (try? readSmallFile("\(folder(key))/backups")).flatMap { try? BackupStatus(json: $0) }
         return record
     }
@@ -106,18 +110,23 @@ package struct VolumeStore: Sendable {
         for folder in folders { try makeDirectory(folder, mode: 0o711) }
         let note = Note(
             cluster: key.cluster, since: found?.since ?? .now, token: token, user: sharer?.instance,
-            copyOf: found?.copyOf, restored: found?.restored)
+            copyOf: found?.copyOf, restored: found?.restored, filling: found?.filling)
         try replaceFile("\(folder(key))/note", note.json, isDurable: true)
         if found == nil {
             try makeDirectory(path(key), mode: 0o700)
             // A database syncs its own files, but not the directories above them.
             for folder in folders + [data.path] { try syncFile(folder) }
         }
-        // Another node may have made backups meanwhile, so the repository is read again.
-        if found?.token != token, sharer?.backsUp != false { unlink("\(folder(key))/backups") }
+        if found?.token != token, sharer?.backsUp != false { handOver(found?.backups, in: folder(key)) }
         var record = find(key)
         record?.bytes = found == nil ? 0 : nil
         return record
+    }
+
+    /// Without room for the new status, the repository is read again all the same.
+    private func handOver(_ status: BackupStatus?, in folder: String) {
+        unlink("\(folder)/backups")
+        if let status { try? replaceFile("\(folder)/backups", status.handedOver(at: .now).json, isDurable: true) }
     }
 
     package func remove(_ key: VolumeKey) throws {
@@ -168,9 +177,11 @@ extension VolumeStore {
     /// Saves the status of a volume's backups, unless another assignment has the volume by now.
     package func save(_ status: BackupStatus, of key: VolumeKey, token: Int64, report: Report) throws {
         try Self.changing.withLock { _ in
-            guard find(key)?.isOpened(under: token) == true else { return }
+            guard var record = find(key), record.isOpened(under: token) else { return }
+            record.backups = status
+            // A full disk must not hide a backup, or its failure.
+            defer { report(key, record) }
             try replaceFile("\(folder(key))/backups", status.json, isDurable: true)
-            report(key, find(key))
         }
     }
 
@@ -213,26 +224,46 @@ extension VolumeStore {
     /// `NAME-replaced-TOKEN`.
     package func replace(
         _ key: VolumeKey, by staged: String, token: Int64, as sharer: Sharer? = nil,
-        copyOf original: VolumeRecord.Original? = nil, restored: FolderSize? = nil, report: Report
+        copyOf original: VolumeRecord.Original? = nil, restored: FolderSize? = nil,
+        filling: VolumeRecord.Filling? = nil, report: Report
     )
         throws
     {
-        let note = Note(
-            cluster: key.cluster, since: .now, token: token, user: sharer?.instance, copyOf: original,
-            restored: restored)
-        try replaceFile("\(staged)/note", note.json, isDurable: true)
-        guard chmod(staged, 0o711) == 0 else { throw AgentError(cannot: "set the rights of", staged) }
-        let name = "\(key.id.name.prefix(32))-replaced-\(token)"
-        let former = VolumeKey(cluster: key.cluster, .init(key.id.instance, name: name))
+        let former = Self.displaced(key, under: token)
         try Self.changing.withLock { _ in
-            if rename(folder(key), folder(former)) == 0 {
-                unlink("\(folder(former))/backups")
-                report(former, find(former))
-            } else if errno != ENOENT {
+            // A kill may have come between the two renames.
+            let present = find(key) ?? find(former)
+            var note = Note(
+                cluster: key.cluster, since: .now, token: token, user: sharer?.instance, copyOf: original,
+                restored: restored, filling: filling)
+            note.filling?.displaced = present == nil ? nil : former.id.name
+            try replaceFile("\(staged)/note", note.json, isDurable: true)
+            handOver(present?.backups, in: staged)
+            guard chmod(staged, 0o711) == 0 else { throw AgentError(cannot: "set the rights of", staged) }
+            guard rename(folder(key), folder(former)) == 0 || errno == ENOENT else {
                 throw AgentError(cannot: "rename", folder(key))
             }
             guard rename(staged, folder(key)) == 0 else { throw AgentError(cannot: "rename", staged) }
+            handOver(nil, in: folder(former))
+            if present != nil { report(former, find(former)) }
         }
         for folder in ["\(root)/\(key.cluster)", root, data.path] { try syncFile(folder) }
+    }
+
+    /// Returns the name under which an assignment keeps the content that it replaces.
+    static func displaced(_ key: VolumeKey, under token: Int64) -> VolumeKey {
+        VolumeKey(cluster: key.cluster, .init(key.id.instance, name: "\(key.id.name.prefix(32))-replaced-\(token)"))
+    }
+
+    /// Notes that an order has left a volume's content as it is.
+    func keep(_ key: VolumeKey, as sharer: Sharer?, after filling: VolumeRecord.Filling) throws {
+        try Self.changing.withLock { _ in
+            guard let found = find(key) else { return }
+            let note = Note(
+                cluster: key.cluster, since: found.since, token: filling.token, user: sharer?.instance, filling: filling
+            )
+            handOver(found.backups, in: folder(key))
+            try replaceFile("\(folder(key))/note", note.json, isDurable: true)
+        }
     }
 }

@@ -12,6 +12,8 @@ enum Carriage: Hashable {
     case resume(InstanceID, MoveOrder.Deferral)
     /// A drain with data deletes a volume whose instance runs on a copy of it.
     case delete(VolumeRecord.ID, on: String)
+    /// The order with this id has failed, and its instance was healthy before.
+    case returnToData(InstanceID, after: String)
 
     static func due(in view: ClusterView) -> [Carriage] {
         var due: [Carriage] = []
@@ -23,6 +25,11 @@ enum Carriage: Hashable {
             let orders = assembly.wanted?.value?.moves ?? [:]
             guard !orders.isEmpty || !view.drainsWithData.isEmpty else { continue }
             copying.formUnion(assembly.nodesBeingCopied)
+            for case let request? in assembly.requests.values.map(\.value) where request.failureToUndo != nil {
+                guard let instance = request.instance, let id = request.seedID, orders["\(instance)"]?.seed?.id == id
+                else { continue }
+                due.append(.returnToData(instance, after: id))
+            }
             let holdings = assembly.assignments.keys.flatMap(assembly.holdings)
             for holding in holdings where holding.component.hasVolumes && !holding.hasEnded {
                 copying.formUnion(holding.assignment.seed?.sources.compactMap(\.node) ?? [])
@@ -104,6 +111,7 @@ struct VolumeCarrier {
         case .resume(let instance, let deferral) where deferral.restores:
             _ = try await store.restore(instance, from: deferral.upTo, to: nil, mayWait: false)
         case .resume(let instance, _): _ = try await store.moveWithData(instance, to: nil, mayWait: false)
+        case .returnToData(let instance, let order): try await store.returnToData(instance, after: order)
         case .delete(let volume, let node):
             _ = try await store.deleteData(["\(volume)"], on: node)
             logger.info(

@@ -98,8 +98,9 @@ package struct ClusterStatus: Codable, Sendable {
         }.sorted { $0.key < $1.key }.map { slot, stored in
             let status = inventory.backupStatus(of: slot.instance, stored.value.component, on: slot.node)
             return Backup(
-                instance: slot.instance, time: status?.snapshots.map(\.time).max(), hasFailed: status?.failure != nil,
-                mayBeInconsistent: stored.value.component.backup?.before == nil ? true : nil)
+                instance: slot.instance, time: status?.seenSnapshots.first?.time,
+                hasFailed: (status?.failure ?? status?.doubt) != nil,
+                mayBeInconsistent: inventory.mayBeInconsistent(slot.instance, stored.value.component, on: slot.node))
         }
         let all: [Backup] = (own + saved).filter { $0.instance?.trial == nil }
         return all.sorted { $0.time?.milliseconds ?? .min < $1.time?.milliseconds ?? .min }

@@ -92,6 +92,9 @@ package struct IncidentPlanner: Sendable {
             return draft.write(incident, over: last)
         }
         var incident = Incident(number: draft.nextNumber, subject: subject, finding: shown(symptom), openedAt: now)
+        for (index, step) in incident.finding.steps.enumerated() where step.action == .noteLoss {
+            incident.finding.steps[index].incident = incident.number
+        }
         if let last, last.incident.isSilenced(at: now) {
             incident.silencedUntil = last.incident.silencedUntil
             incident.silencedBy = last.incident.silencedBy
@@ -116,7 +119,8 @@ package struct IncidentPlanner: Sendable {
         for (index, each) in incident.finding.affected.enumerated() {
             incident.finding.affected[index].hasRecovered = !symptom.dependants.contains(each.assembly)
         }
-        guard symptom.patience <= .slow else { return incident }
+        // The finding of a loss never changes, and its advice has the incident's number.
+        guard symptom.patience <= .slow, symptom.finding.kind != .backupsLost else { return incident }
         let isWorse = symptom.finding.gravity > old.finding.gravity && symptom.patience <= .brief
         if isWorse { incident.told = incident.told.mapValues { _ in Timestamp(milliseconds: 0) } }
         let isReminded =

@@ -93,10 +93,10 @@ def test_a_volume_is_backed_up_unasked_until_its_file_declines(running: Bed) -> 
     site.megam("offsite", "automatic", "off")
     site.megam("launch", file(), "--wait")
     assert f"{name}.db" in site.megam("status", "--json").json["withoutBackup"] and "offsite automatic on" in site.megam("status").out
-    site.megam("offsite", "automatic", "on")
-    assert "`backup: none` declines it" in site.megam("plan", file()).text
     started = site.report(name, f"{name}.db.0")["startedAt"]
-    site.megam("update", name, "--wait")
+    assert f"{name}.db.0:data" in site.megam("offsite", "automatic", "on", "--json").json["waitingVolumes"]
+    wait_until(lambda: f"{name}.db" not in site.megam("status", "--json").json["withoutBackup"], "the node to get the backup")
+    assert not site.megam("plan", name, "--json").json["changed"]
     assert site.report(name, f"{name}.db.0")["startedAt"] == started, "nothing restarts for it"
 
     db = f"{name}.db.0"
@@ -104,7 +104,7 @@ def test_a_volume_is_backed_up_unasked_until_its_file_declines(running: Bed) -> 
     site.megam("backups", "run", db, "--wait")
     (folder(site, db) / "note").write_text("saved")
     site.megam("backups", "run", db, "--wait")
-    assert "possibly inconsistent" in site.megam("backups", "list", name).out and backups(site, db)["isAutomatic"]
+    assert "possibly inconsistent" not in site.megam("backups", "list", name).out and backups(site, db)["isAutomatic"]
     (folder(site, db) / "note").write_text("later")
     site.megam("backups", "restore", name, "--wait")
     assert (folder(site, db) / "note").read_text() == "saved"

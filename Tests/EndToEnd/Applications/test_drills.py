@@ -1,9 +1,14 @@
 """Drills: a backup is restored into a trial copy and checked, and a useless one is found before anybody needs it."""
 
+import base64
 import json
+import re
 import signal
+import sqlite3
 import urllib.parse
 from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -128,6 +133,58 @@ def test_a_truncated_dump_fails_the_drill_until_a_whole_one_is_saved(scene: Dril
     scene.back_up("dumped")
     assert "not on its dump" in scene.drill("dumped").out
     assert result(scene, "dumped", "--", "grep", "orders", "/copy/shop.sql")["outcome"] == "checked"
+
+
+def test_a_drill_opens_each_database_and_fails_for_a_damaged_one(scene: DrillScene, tmp_path: Path) -> None:
+    with closing(sqlite3.connect(tmp_path / "notes")) as database:
+        database.executescript("CREATE TABLE notes (text); CREATE INDEX texts ON notes (text); INSERT INTO notes VALUES ('precious')")
+    whole = (tmp_path / "notes").read_bytes()
+    launch(scene, "opened")
+    # The index no longer fits the row, and the file keeps its length.
+    for content, expect in (whole, 0), (whole.replace(b"precious", b"precioux", 1), 3):
+        script = "mkdir -p /data/a/b/c; base64 -d >/data/a/b/c/any-name"
+        scene.ask_megam("exec", "opened.app", "--", "sh", "-c", script, text=base64.b64encode(content).decode())
+        scene.back_up("opened")
+        found = result(scene, "opened", expect=expect)
+        assert "any-name in the backup of data is damaged" in found["problem"]["text"] if expect else found["outcome"] == "checked"
+
+
+def test_an_emptied_bucket_is_an_incident_until_a_person_has_seen_it(scene: DrillScene) -> None:
+    def losses() -> list[dict[str, Any]]:
+        return [each for each in scene.ask_megam("incidents", "-o", "json").json if each["kind"] == "backups-lost" and "recoveredAt" not in each]
+
+    launch(scene, "emptied")
+    scene.ask_megam("offsite", "run")
+    for entry in scene.bucket_files():
+        scene.minio.call("DELETE", f"/{BUCKET}/{entry.split()[0]}")
+    scene.ask_megam("offsite", "run")
+    wait_until(lambda: len(losses()) == 2, "the incidents of the cluster and of the volume")
+    assert scene.ask_megam("backups", "list", "emptied", "-o", "json").json[0]["backups"] == []
+    scene.back_up("emptied")
+    for incident in losses():
+        [command] = re.findall(r"megam (incidents silence \d+)", incident["next"])
+        scene.ask_megam(*command.split())
+    wait_until(lambda: not losses(), "the incidents to end")
+
+
+def test_the_backups_of_a_renamed_component_are_drilled_and_restored_on_a_worker(scene: DrillScene) -> None:
+    def deploy(service: str) -> None:
+        fields = "image: localhost/busybox, pull_policy: never, command: [sleep, '9000'], restart: always, stop_signal: SIGKILL"
+        project = scene.first.directory / "renamed"
+        project.mkdir(exist_ok=True)
+        (project / "compose.yaml").write_text(f"services:\n  {service}: {{{fields}, volumes: ['data:/data']}}\nvolumes: {{data: }}\n")
+        scene.ask_megam("deploy", project)
+
+    deploy("web")
+    scene.ask_megam("exec", "-n", "renamed.web", "--", "sh", "-c", "echo precious >/data/note")
+    scene.back_up("renamed")
+    deploy("app")
+    scene.ask_megam("exec", "-n", "renamed.app", "--", "sh", "-c", "echo spoiled >/data/note")
+    scene.ask_megam("backups", "restore", "renamed", "--wait")
+    assert scene.ask_megam("exec", "-n", "renamed.app", "--", "cat", "/data/note").out == "precious\n"
+    assert result(scene, "renamed", "--", "grep", "precious", "/data/note")["outcome"] == "checked"
+    scene.back_up("renamed")
+    assert len(scene.ask_megam("backups", "list", "renamed", "-o", "json").json[0]["backups"]) == 2
 
 
 def test_a_command_that_copies_the_wrong_folder_fails_the_drill(scene: DrillScene) -> None:

@@ -335,6 +335,7 @@ def tour_volumes(tour: Tour, site: Site) -> None:
     tour.change("POST /v2/instances/{id}/keep-data", id=instance)
     tour.call(f"PUT {volumes}/imports/{{transfer}}", {"offset": 0, "data": base64.b64encode(bytes(10240)).decode()}, volume=volume)
     tour.change(f"POST {volumes}/imports/{{transfer}}", volume=volume)
+    tour.change("POST /v2/instances/{id}/undo-restore", id=instance)
     tour.change("DELETE /v2/assemblies/{name}", name=name, volumes="true")
     wait_until(lambda: no_complaint(tour.call("GET /v2/volumes", assembly=name)["items"]), "its volumes to be deleted")
 

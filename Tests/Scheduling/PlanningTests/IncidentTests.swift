@@ -159,6 +159,20 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         #expect(found(book).isEmpty)
     }
 
+    @Test mutating func lostBackupsAreAnIncidentUntilAPersonHasSeenIt() throws {
+        _ = try launchDatabase { $0.loss = BackupLoss(newest: at(0), noticedAt: at(0)) }
+        func found(after incident: Incident?) -> [String: Symptom] {
+            var book = IncidentBook()
+            book.apply(IncidentKeys.incident(1), incident?.json, created: 1, modified: 1)
+            return Symptoms(cluster.store.readAll(), around, book, at: at(0), unit: 20_000) { _ in .utc }.all
+        }
+        let (subject, symptom) = try #require(found(after: nil).first)
+        var incident = Incident(number: 1, subject: subject, finding: symptom.finding, openedAt: at(0))
+        #expect(found(after: incident).mapValues(\.finding.kind) == [subject: .backupsLost])
+        incident.silencedBy = "ada"
+        #expect(found(after: incident).isEmpty)
+    }
+
     @Test mutating func aLostNodeNamesItsDatabaseBeforeTheEngineHasGivenItUp() throws {
         let node = try launchDatabase { _ in }
         cluster.store.delete([Keys.alive(node)])
@@ -253,6 +267,18 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         cluster.store.put(Keys.rollout, rollout)
         cluster.store.delete([Keys.alive(node)])
         #expect(symptoms() == ["node-lost \(node) planned"])
+    }
+
+    @Test mutating func aNodeThatIsBackFromItsRebootExcusesNoCrashLoop() throws {
+        let node = try launchDatabase { _ in }
+        var rollout = Rollout(id: "1", since: at(0), by: nil)
+        rollout.step = .init(node: node, job: .reboot, phase: .settling, awaited: ["a": 1])
+        cluster.store.put(Keys.rollout, rollout)
+        let key = try #require(cluster.store.keys(Keys.reports(node)).first)
+        var report: Report = try #require(cluster.store.value(key))
+        (report.state, report.failures) = (.waiting, Report.troublingFailures)
+        cluster.store.put(key, report)
+        #expect(symptoms() == ["crash-loop a brief"])
     }
 
     @Test mutating func aControllerIsOneSymptomOnAllLiveNodes() throws {

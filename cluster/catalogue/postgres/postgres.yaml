@@ -48,6 +48,8 @@ components:
       # The cluster fills these in a trial copy.
       TRIAL_FROM: ""
       TRIAL_CLIENTS: ""
+      # It says that the database can go back to its former volumes.
+      RESTORE_UNDO: ""
     health: {http: /health, port: api, interval: 2s, timeout: 5s, threshold: 5, grace: 30m}
     primary: {http: /primary, port: api, timeout: 5s, hand-over: [database, hand-over], rebuild-after: "${rebuild-after}"}
     update: {healthy-within: 10m}

@@ -16,7 +16,7 @@ extension CloudStore {
             let ids = component.backedUpVolumes(of: slot.instance).map {
                 component.volumeID($0.name, of: slot.instance)
             }
-            waiting.formUnion(ids.filter { inventory.volumes[slot.node]?[$0]?.backups?.snapshots.isEmpty != false })
+            waiting.formUnion(ids.filter { inventory.volumes[slot.node]?[$0]?.backups?.seenSnapshots.isEmpty != false })
         }
         news.waitingVolumes = waiting.sorted().map(\.description)
         news.lacksAccounts = try await client.get(.key(OffsiteStatus.accountsKey)).first == nil
@@ -47,7 +47,7 @@ extension CloudStore {
         next.drillsAnswered = status?.drillsAnswered
         next.asked = (status?.asked ?? 0) + 1
         let kit = try await changeKit(draft: draft, with: [.put(OffsiteStatus.key, next.json)]) { $0.bucket = access }
-        var news = try await offsite()
+        var news = try await offsiteWithNewBackups()
         if former == nil { news.recoveryKey = kit.recoveryKey }
         return news
     }
@@ -70,7 +70,17 @@ extension CloudStore {
 
     package func setAutomaticBackups(_ isOn: Bool) async throws -> OffsiteNews {
         try await changeStatus { $0.isAutomatic = isOn }
-        return try await offsite()
+        return try await offsiteWithNewBackups()
+    }
+
+    /// The engine may not have passed the new backups on to the nodes yet.
+    private func offsiteWithNewBackups() async throws -> OffsiteNews {
+        // The answer may have the only print of the recovery key. It names the volumes that have got no backup.
+        let added = Set(((try? await store.addBackupsWithoutRestarts()) ?? []).map(\.description))
+        var news = try await offsite()
+        news.unsavedVolumes.removeAll(where: added.contains)
+        news.waitingVolumes = added.union(news.waitingVolumes).sorted()
+        return news
     }
 
     package func drillOffsite() async throws -> OffsiteNews {

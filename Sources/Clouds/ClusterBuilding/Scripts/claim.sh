@@ -10,7 +10,7 @@ if [ -e "$mark_file" ]; then
     exit 0
 fi
 mkdir -p "${mark_file%/*}"
-tools='restic haproxy ansible-core wireguard-tools wireguard-go'
+tools='restic sqlite3 haproxy ansible-core wireguard-tools wireguard-go'
 # A worker gets no git from us, so a git that appears there later is the owner's.
 ! "$is_voter" || tools="$tools git git-lfs openssh-client"
 { [ -S /run/docker.sock ] && systemctl --quiet is-active docker.service; } || tools="$tools podman runc containernetworking-plugins catatonit"

@@ -108,7 +108,7 @@ is_older() {
 for_each_tool() {
     # shellcheck disable=SC2086 # each package is a word
     [ -z "$podman_packages" ] || "$1" "run containers" $podman_packages
-    "$1" "back up volumes" restic ca-certificates
+    "$1" "back up volumes" restic ca-certificates sqlite3
     "$1" "serve routes" haproxy
     "$1" "send mail" curl
     "$1" "join a private network" wireguard-tools

@@ -15,6 +15,8 @@ package struct VolumeCall: Record {
         case lend
         /// Begins a backup of the instance, and returns the node's time in milliseconds as text.
         case backUp
+        /// Reads the instance's repository again, because a voter has seen that the bucket has lost files.
+        case listBackups
         /// These four work on the file or folder ``VolumeCall/name`` of the instance's repository.
         case listFiles, readFile, writeFile, deleteFile
         /// Returns the password of the instance's repository in the cluster's bucket.

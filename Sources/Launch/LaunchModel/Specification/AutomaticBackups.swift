@@ -43,6 +43,7 @@ extension AssemblySpecification {
                 note = component.addBackup(of: volumes, at: nightlySchedule(of: component))
             }
             components[index] = component
+            component.backup?.formerComponents = former?.backup?.formerComponents
             let isNew = former == nil || former?.backup != component.backup || former?.archive != component.archive
             if let note, isNew { notes.append("\(component.name) \(note)") }
         }
@@ -111,7 +112,7 @@ extension ComponentSpecification {
         var added = BackupSpecification(schedule: schedule, to: BackupSpecification.offsite, password: "")
         added.isAutomatic = true
         added.volumes = chosen.map { .init(name: $0.name) }
-        var manner = "of its files, which may be inconsistent if it writes meanwhile"
+        var manner = "of its files, for which it may be paused for up to 2 s"
         if let copy = DatabaseCopy(for: self), chosen.contains(where: { $0.name == copy.source }) {
             // The first volume decides as which user all are read.
             added.volumes?.removeAll { $0.name == copy.source }

@@ -16,6 +16,11 @@ extension ComponentSpecification {
         do { _ = try CronExpression(backup.schedule) } catch { try require(false, "backup.schedule", error.text) }
         try require(
             JobSchedule.isZoneName(backup.timeZone ?? "UTC"), "backup.time-zone", "is no zone such as Europe/Berlin")
+        let former: [String] = backup.formerComponents ?? []
+        try require(
+            former.count <= BackupSpecification.mostFormerComponents
+                && former.allSatisfy { Names.complaint(about: $0) == nil },
+            "backup", "names invalid former components; launch with megam")
         // The text is not quoted, because people write keys into URLs.
         try require(
             backup.holder.map { Names.complaint(aboutNode: $0) == nil }

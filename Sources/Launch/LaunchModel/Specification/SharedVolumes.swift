@@ -87,6 +87,24 @@ extension AssemblySpecification {
         }
     }
 
+    /// Lets a component that has taken volumes over read the backups that their former saver has made in the same place.
+    package mutating func inheritBackups(from current: AssemblySpecification) {
+        func saved(by component: ComponentSpecification) -> Set<VolumeRecord.ID> {
+            let first = InstanceID(assembly: name, component: component.name, index: 0)
+            return Set(component.backedUpVolumes.map { component.volumeID($0.name, of: first) })
+        }
+        for (index, component) in components.enumerated() where component.backup != nil {
+            let own = saved(by: component)
+            let savers = current.components.filter {
+                $0.backup?.to == component.backup?.to && !saved(by: $0).isDisjoint(with: own)
+            }
+            var seen: Set<String> = [component.name]
+            let names = savers.flatMap { [$0.name] + ($0.backup?.formerComponents ?? []) }
+            let former = names.filter { seen.insert($0).inserted }.prefix(BackupSpecification.mostFormerComponents)
+            components[index].backup?.formerComponents = former.isEmpty ? nil : Array(former)
+        }
+    }
+
     /// Keeps a named volume shared when a single instance is left to use it. The data is the same either way, and a change
     /// would replace that instance's run.
     public mutating func keepSharing(of current: AssemblySpecification) {

@@ -13,6 +13,8 @@ extension Cause {
         // The missing node is on its way.
         case .waitsForMachine: []
         case .notListeningYet: []
+        // The run that has failed is gone.
+        case .returningToData, .returnedToData: []
         // The failed revision is gone, so a start would not try it again.
         case .updateFailed, .lastUpdateFailed, .goingBack, .wentBack:
             (causes ?? []).flatMap(\.nextSteps).filter { $0.action != .start }
@@ -66,6 +68,9 @@ extension Cause {
         case .waitsForVolumes: [NextStep(.restoreNode, node: node), NextStep(.moveWithoutData, instance: instance)]
         case .tiedToVolumes: [NextStep(.moveWithData, instance: instance)]
         case .backupFailed: [NextStep(.backUp, instance: instance)]
+        // The cluster's own backup has noticed its loss, and has begun anew.
+        case .backupsLost: (instance == nil ? [] : [NextStep(.backUp, instance: instance)]) + [NextStep(.noteLoss)]
+        case .keepsLaterWrites: [NextStep(.exportVolume, instance: instance, node: node, name: name)]
         case .runsOnlyOnce: [NextStep(.move, instance: instance)]
         case .agentCannotRestart: [NextStep(.upgradeAgent, node: node)]
         case .placedElsewhere: [NextStep(.moveAgain, instance: instance)]

@@ -149,7 +149,17 @@ extension Cause {
         case .moveOrdered: "it was ordered to move"
         case .moveOrderedWithoutData: "it was ordered to move without its data"
         case .moveOrderedWithData: "it was ordered to move with its data"
-        case .restoreOrdered: "its backup\(time.map { " of \($0)" } ?? "") is restored"
+        case .restoreOrdered: "it is to start from its backup\(time.map { " of \($0)" } ?? "")"
+        case .undoOrdered: "it goes back to the data that it had before the restore"
+        case .returningToData:
+            "\(facts.first ?? "it has failed"); it is to go back to the data from before"
+                + facts.dropFirst().map { ": \($0)" }.joined()
+        case .returnedToData: "\(facts.first ?? "it has failed"); \(who) runs again on the data that it had before"
+        case .laterOrder: "a later order about the volumes of \(who) has taken its place"
+        case .backupsLost:
+            "backups of \(instance?.description ?? "the cluster") have vanished from their repository, the newest of \(when)"
+        case .keepsLaterWrites:
+            "\(place) keeps an unused \(who):\(named), with the writes after \(when) that the restore lacked"
         case .importOrdered: "an archive is imported into its volume"
         case .seedCancelled: "it goes back to the data that it had"
         case .backupFailed: "the backup of \(who) has failed at the step \(name ?? "unknown"): \(detail ?? "")"

@@ -18,6 +18,8 @@ public struct NextStep: Record {
         case moveAgain = "move-again"
         case backUp = "back-up"
         case restoreBackup = "restore-backup"
+        case exportVolume = "export-volume"
+        case noteLoss = "note-loss"
         case inspectPolicy = "inspect-policy"
         case listen
         case advertiseAddress = "advertise-address"
@@ -97,6 +99,8 @@ public struct NextStep: Record {
     public var name: String?
     public var port: Int?
     public var organisation: String?
+    /// The number of the incident that gives the advice.
+    public var incident: Int?
 
     public init(
         _ action: Action, assembly: String? = nil, instance: InstanceID? = nil, node: String? = nil,
@@ -113,71 +117,70 @@ public struct NextStep: Record {
 
     /// The advice for a terminal.
     public var text: String {
-        let (assembly, subject) = (assembly ?? "NAME", instance?.description ?? "INSTANCE")
-        let name = name ?? ""
-        let organisation = organisation ?? "ORGANISATION"
+        let (assembly, name) = (assembly ?? "NAME", name ?? "")
+        let lines: [String] = commands.map { (["megam"] + $0).joined(separator: " ") }
+        let (command, last) = (lines.first ?? "", lines.last ?? "")
         return switch action {
         case .other: "see a newer megam"
         case .wait: "wait"
-        case .update: "megam update FILE changes it"
-        case .start: "megam start \(assembly) tries again"
-        case .resume: "megam start \(assembly)"
-        case .destroy: "megam destroy \(assembly) removes the assembly"
-        case .move: "megam move \(subject) starts it again elsewhere"
-        case .readLogs: "read megam logs \(instance == nil ? "\(assembly).\(name)" : subject)"
+        case .update: "\(lines.joined(separator: " or ")) changes it"
+        case .start: "\(command) tries again"
+        case .resume: command
+        case .destroy: "\(command) removes the assembly"
+        case .move: "\(command) starts it again elsewhere"
+        case .readLogs: "read \(command)"
         case .readProgramLog: "read the warnings in \(name)'s log on \(node ?? "its machine"), and fix their reason"
         case .readAgentLog: "read gulpd's log on \(node ?? "its node") if this lasts"
-        case .followEvents: "megam events \(assembly) -w follows it"
-        case .correctFile: "read megam events \(assembly), correct the file, and megam update FILE"
-        case .cancelUpdate: "megam update --cancel \(assembly) cancels it"
+        case .followEvents: "\(command) follows it"
+        case .correctFile: "read \(command), correct the file, and \(lines.dropFirst().joined(separator: " or "))"
+        case .cancelUpdate: "\(command) cancels it"
         case .relaunch: "destroy it and launch a valid file"
         case .setWanted: "start, stop or destroy it"
-        case .moveWithoutData: "megam move \(subject) --without-data starts it empty elsewhere"
-        case .moveWithData: "megam move \(subject) --with-data takes them along"
+        case .moveWithoutData: "\(command) starts it empty elsewhere"
+        case .moveWithData: "\(command) takes them along"
         case .moveAgain: "move it again"
-        case .backUp: "fix the cause, and try again with megam backups run \(subject)"
-        case .restoreBackup: "megam backups restore \(subject) starts it elsewhere from its last backup"
-        case .inspectPolicy: "megam top \(assembly) shows the figures; megam policy set changes the policy"
+        case .backUp: "fix the cause, and try again with \(command)"
+        case .restoreBackup: "\(command) starts it elsewhere from its last backup"
+        case .exportVolume: "\(command) saves them"
+        case .noteLoss: "\(command) says that you have seen this, and ends the incident"
+        case .inspectPolicy: "\(command) shows the figures; \(last) changes the policy"
         case .listen:
             "make it listen on $MEGAM_PORT_\(Names.variable(name)) at its node's address or 0.0.0.0, and check firewalls"
         case .advertiseAddress:
             "start gulpd on \(node ?? "its node") with --agent-advertise-address and an address that they reach"
         case .startEngine: "start megamd"
         case .upgradeEngine: "stop every older megamd, then start new ones"
-        case .listNodes: "see megam nodes"
-        case .forgetNode: "megam nodes forget \(node ?? "NODE") gives a node up permanently"
-        case .adoptNode: "stop its agent, point it at its own store, or megam nodes adopt \(node ?? "NODE")"
+        case .listNodes: "see \(command)"
+        case .forgetNode: "\(command) gives a node up permanently"
+        case .adoptNode: "stop its agent, point it at its own store, or \(command)"
         case .startAgent: "start gulpd with --agent on a machine"
-        case .grantPermission:
-            // A user's name comes from the file, and an admin will paste this command.
-            "an admin grants it with megam organisations grant \(organisation) \(Self.isPlain(name) ? name : "PERMISSION")"
+        case .grantPermission: "an admin grants it with \(command)"
         case .useBridge: "add `network: bridge` to \(name)"
-        case .freeQuota: "scale down or destroy something (megam organisations show \(organisation) lists the usage)"
-        case .raiseQuota: "an admin raises the quota with megam organisations set-quota \(organisation) --\(name) N"
+        case .freeQuota: "scale down or destroy something (\(command) lists the usage)"
+        case .raiseQuota: "an admin raises the quota with \(command)"
         case .declareResource: "set \(name) in the file"
-        case .resetRules: "an admin replaces them with megam organisations set-quota \(organisation)"
-        case .showPool: "an admin sees more with megam \(name.isEmpty ? "machines" : "pools show \(name)")"
+        case .resetRules: "an admin replaces them with \(command)"
+        case .showPool: "an admin sees more with \(command)"
         case .changeRoute: "change the route in the file"
-        case .releaseHost: "its owner or an admin frees an unused one with megam routes release \(name)"
+        case .releaseHost: "its owner or an admin frees an unused one with \(command)"
         case .pointHost: "point the name at the doors in DNS, and let the internet reach them on port 80"
-        case .setDNS: "give the name only the DNS records that megam routes lists"
-        case .showDomain: "an admin sees the cloud's answer with megam domain"
-        case .setUpAcme: "an admin sets one up with megam certificates acme set"
-        case .addCertificate: "add a valid one with megam certificates add"
-        case .renewCertificate: "megam certificates renew \(name) tries sooner"
+        case .setDNS: "give the name only the DNS records that \(command) lists"
+        case .showDomain: "an admin sees the cloud's answer with \(command)"
+        case .setUpAcme: "an admin sets one up with \(command)"
+        case .addCertificate: "add a valid one with \(command)"
+        case .renewCertificate: "\(command) tries sooner"
         case .useOwnDomain:
-            "all users of \(name) share one limit, so use a domain of your own (an admin runs megam domain set DOMAIN) and update the assembly"
-        case .changeWildcardService: "without a domain, an admin can try megam domain set --wildcard-service \(name)"
-        case .awaitRateLimit: "wait for the next try, or add a certificate of your own with megam certificates add"
+            "all users of \(name) share one limit, so use a domain of your own (an admin runs \(command)) and update the assembly"
+        case .changeWildcardService: "without a domain, an admin can try \(command)"
+        case .awaitRateLimit: "wait for the next try, or add a certificate of your own with \(command)"
         case .limitRevisions: "`keep-revisions: 10` in an assembly's file lets the nodes delete older images and files"
-        case .explain: "megam why \(assembly) has all findings"
-        case .backUpCluster: "fix the cause, and try again with megam offsite run"
-        case .drillAgain:
-            "fix the cause, make a new backup, and run megam backups drill \(self.assembly ?? "--cluster")"
+        case .explain: "\(command) has all findings"
+        case .backUpCluster: "fix the cause, and try again with \(command)"
+        case .drillAgain: "fix the cause, make a new backup, and run \(command)"
         case .pushFix: "push a fix to the repository that \(assembly) follows"
-        case .checkGit: "megam git show \(self.assembly ?? "NAME") has the details, and megam git set takes a new token"
-        case .reclaimStore: "megam store reclaim drops its history and frees the space"
-        case .checkCloud: "megam clouds check \(name) tries the credentials"
+        case .checkGit: "\(command) has the details, and \(last) takes a new token"
+        case .reclaimStore: "\(command) drops its history and frees the space"
+        case .checkCloud: "\(command) tries the credentials"
         case .openTunnelPort:
             "open UDP port \(port ?? NetworkSettings.port) between these machines, and gulpd's TCP port"
         case .openContainerPort:
@@ -196,10 +199,10 @@ public struct NextStep: Record {
         case .listenForRoute: "make the program listen on the route's port at 0.0.0.0"
         case .admitNode: "join the others again with gulp-join"
         case .addNode: "add a node"
-        case .awaitOwnMachine: "let a pool with a large enough size make its machine (megam pools)"
+        case .awaitOwnMachine: "let a pool with a large enough size make its machine (\(command))"
         case .restoreNode: "bring \(node ?? "the lost ones") back"
         case .restartAgent: "restart gulpd on those that cannot be read"
-        case .endDrain: "end the drain (megam drain NODE --cancel)"
+        case .endDrain: "end the drain (\(command))"
         case .changePolicy: "change policy \(name)"
         case .labelNodes: "give the nodes what policy \(name) goes by"
         case .changeZone: "change requirements.zone"
@@ -207,16 +210,12 @@ public struct NextStep: Record {
         case .changeUser: "run gulpd as root there, or leave out the component's user"
         case .upgradeAgent: "upgrade gulpd" + (node.map { " on \($0)" } ?? "")
         case .addContainerEngine: "name one by gulpd's --agent-container-engine"
-        case .freeDisk: "free disk space " + (node.map { "on \($0)" } ?? "(megam nodes says where)")
+        case .freeDisk: "free disk space " + (node.map { "on \($0)" } ?? "(\(command) says where)")
         case .lowerCpu: "lower requirements.cores"
         case .lowerMemory: "lower requirements.memory"
         case .useRoute: "give it a route in place of the fixed port \(port ?? 0)"
         case .useAutomaticPort: "write auto for port \(port ?? 0)"
         }
-    }
-
-    private static func isPlain(_ word: String) -> Bool {
-        word.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-:".contains($0)) }
     }
 
     /// Joins advice into a sentence. The ways to make a node fit come first, and are alternatives.

@@ -18,6 +18,8 @@ public struct BackupSpecification: Record {
     /// The value of ``to`` for the cluster's own bucket, which needs neither a password nor keys.
     public static let offsite = "offsite"
 
+    package static let mostFormerComponents = 4
+
     /// A ``CronExpression``.
     public var schedule: String
     /// A zone of tzdata; nil for UTC.
@@ -43,6 +45,8 @@ public struct BackupSpecification: Record {
     public var isAutomatic: Bool?
     /// `to: auto`. It is left out if the cluster has no bucket, and no revision has this mark.
     public var isOptional: Bool?
+    /// The components that have backed these volumes up before a renaming, the latest first. Their repositories are only read.
+    public var formerComponents: [String]?
 
     public init(schedule: String, to: String, password: String) {
         self.schedule = schedule

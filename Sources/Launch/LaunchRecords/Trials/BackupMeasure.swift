@@ -2,6 +2,8 @@
 public struct FolderSize: Record {
     public var files: Int64
     public var bytes: Int64
+    /// In a trial copy, the reason why one of the restored databases could not be checked.
+    public var unchecked: String?
 
     public init(files: Int64 = 0, bytes: Int64 = 0) {
         self.files = files
@@ -19,6 +21,10 @@ public struct BackupMeasure: Record {
     public var volume: FolderSize?
     /// The instance's data that no backup covers: its other volumes, and its image's `VOLUME`s. nil with a command `before`.
     public var unsaved: FolderSize?
+    /// Whether all files are as they were at one moment; nil with a command `before`, and from release 0.5.
+    public var isOneMoment: Bool?
+    /// Names the files that are not, and the reason.
+    public var caveat: String?
 
     public init(time: Timestamp, saved: FolderSize, volume: FolderSize? = nil, unsaved: FolderSize? = nil) {
         self.time = time

@@ -6,6 +6,8 @@ public struct TrialSighting: Record {
         case noSpace = "no-space"
         /// A dump or a database file in the backup is cut short.
         case truncated
+        /// SQLite finds a fault in a database of the backup.
+        case damaged
         /// The repository does not give the backup.
         case unreadable
 

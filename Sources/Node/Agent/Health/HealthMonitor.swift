@@ -32,14 +32,16 @@ final class HealthMonitor: Sendable {
                     await runtime.processes(of: key)
                 })
         }
-        let task = Task { [emit, ports, logger = context.logger] in
+        let task = Task { [emit, ports, context, logger = context.logger] in
             var judge = judge
             // The random parts keep the probes of many runs apart, also after a restart of the agent.
             var pause = judge.pause(.now) * Double.random(in: 0...1)
             while (try? await Task.sleep(for: pause)) != nil {
+                let began = BootTime.now
                 let failure = await Self.probe(key, judge.check, hasPassed: judge.health == .healthy, network, runtime)
                     .map(redaction.excerpt)
-                if !Task.isCancelled, let health = judge.count(failure: failure, .now) {
+                let isExcused = failure != nil && context.wasPaused(key.instance, since: began)
+                if !Task.isCancelled, !isExcused, let health = judge.count(failure: failure, .now) {
                     logger.info("a health check has news", metadata: key.metadata.with("result", failure ?? "passes"))
                     // The report that makes a run ready must also open its ports, or an update would drop requests.
                     if health == .healthy { await ports.look(at: key) }

@@ -23,6 +23,7 @@ extension NodeVolumes {
                 try await DispatchQueue.global().result { try commands.admitHook(in: key) }
                 return try await runtimes.of(key).check(key, command: words, timeout: timeout)
             },
+            processes: { await runtimes.of($0).processes(of: $0) },
             hide: { text, instance, secrets in
                 let short = Redaction(secrets).hiding(text, limitBytes: 4_000)
                 return Redaction(of: instance, in: context.data).hiding(short, limitBytes: 600)

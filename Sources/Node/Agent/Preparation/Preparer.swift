@@ -149,6 +149,11 @@ final class Preparer: Sendable {
             {
                 run.limits?.assemblyUser = nil
             }
+            // A file with a name outside the volume would keep its former owner.
+            if let owner = run.owner, owner.isOfAssembly, try ComponentFile(store.path(key)).status.st_uid != owner.uid
+            {
+                try store.discard(store.stage(key, VolumeStore.mirror))
+            }
             // A reader must not take the files from the user that writes them.
             if volume?.isReadOnly != true || run.limits?.isConfined == true { try run.takeOver(store.path(key)) }
             run.volumes[key.id.name] = store.path(key)

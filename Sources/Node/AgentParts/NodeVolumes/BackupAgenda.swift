@@ -6,6 +6,8 @@ struct BackupAgenda {
     enum Step: Equatable {
         /// Reads the repository. That shows a wrong password long before the first due time, and finds earlier backups.
         case list
+        /// Reads it again between two backups, which count only while they are seen. Its failure is no failed attempt.
+        case look
         case backUp(isRetry: Bool)
         case wait(until: Timestamp?)
     }
@@ -46,6 +48,32 @@ struct BackupAgenda {
         if status.since > horizon { status.since = now }
         if status.attemptedAt ?? now > horizon { status.attemptedAt = now }
         return status
+    }
+
+    /// Takes a reading of the repository that no pruning of this agent has come before, and notes what has vanished.
+    static func see(
+        _ listed: [BackupStatus.Snapshot], of saver: String, in status: inout BackupStatus, at now: Timestamp
+    ) {
+        let ids = Set(listed.map(\.id))
+        var vanished = status.snapshots.filter { !ids.contains($0.id) && $0.formerComponent == nil }
+        // A volume that has changed hands has its earlier backups in another repository.
+        if status.listedAt == nil, status.saver != saver { (vanished, status.doubt) = ([], nil) }
+        status.saver = saver
+        // Another node or an interrupted attempt may have pruned, which never takes the newest.
+        if status.listedAt == nil || status.failure != nil || listed.count >= BackupStatus.mostSnapshots {
+            vanished.removeAll { one in listed.contains { $0.time >= one.time } }
+        }
+        if let newest = vanished.map(\.time).max() { status.loss = BackupLoss(newest: newest, noticedAt: now) }
+        // An unchanged list costs the store no write.
+        if status.snapshots != listed || status.listedAt == nil { status.listedAt = now }
+        status.snapshots = listed
+        // The damage has gone with the repository.
+        if status.doubt?.isOfCheck == false || listed.isEmpty { status.doubt = nil }
+    }
+
+    /// Notes a failed reading or check, which leaves it open whether the backups can be restored.
+    static func doubt(_ status: inout BackupStatus, after failure: BackupStatus.Failure) {
+        if failure.isOfCheck || (status.doubt == nil && !status.snapshots.isEmpty) { status.doubt = failure }
     }
 
     /// Notes the end of an attempt.

@@ -6,23 +6,26 @@ import NodeKit
 
 /// Counts the files of a backup without restic, for the drills. A failed count gives nil, and fails no backup.
 extension BackupWorker {
-    func size(of key: VolumeKey) async -> FolderSize? {
-        let folder = node.store.folder(key)
-        return try? await blocking { try FolderSize(counting: ComponentFile(folder, "data")) }
+    private func size(of key: VolumeKey) async -> FolderSize? { await size(in: node.store.folder(key)) }
+
+    /// - Parameter folder: a volume's or a stage's, which has `data`.
+    func size(in folder: String) async -> FolderSize? {
+        try? await blocking { try FolderSize(counting: ComponentFile(folder, "data")) }
     }
 
     /// Returns the measure of a volume that was just saved.
     ///
     /// - Parameters:
-    ///   - source: the volume that restic has read, which is `key` or its copy.
-    ///   - before: the size of `source` before the upload.
-    func measure(_ key: VolumeKey, from source: VolumeKey, before: FolderSize?, at time: Timestamp) async
+    ///   - folder: the one that restic has read.
+    ///   - isCopy: a command `before` has written its content.
+    ///   - before: its size before the upload.
+    func measure(_ key: VolumeKey, from folder: String, isCopy: Bool, before: FolderSize?, at time: Timestamp) async
         -> BackupMeasure?
     {
-        guard let before, let after = await size(of: source) else { return nil }
+        guard let before, let after = await size(in: folder) else { return nil }
         let seconds = Timestamp(milliseconds: time.milliseconds / 1_000 * 1_000)
         var measure = BackupMeasure(time: seconds, saved: before.limited(to: after))
-        if source != key { measure.volume = await size(of: key) }
+        if isCopy { measure.volume = await size(of: key) }
         return measure
     }
 

@@ -4,6 +4,7 @@ import Isolation
 import LaunchModel
 import Logging
 import NodeKit
+import RunModel
 import Timetable
 import Waiting
 
@@ -11,11 +12,15 @@ import Waiting
 struct BackupWorker: Sendable {
     /// The status of each volume, in the order of the specification. They differ only in their snapshots.
     private typealias Statuses = [(key: VolumeKey, status: BackupStatus)]
+    /// By volume.
+    private typealias Snapshots = [String: [BackupStatus.Snapshot]]
 
     /// The wall clock may be set meanwhile.
     private static let longestSleepMilliseconds: Int64 = 600_000
     /// After a boot, a missed backup is due before the instance runs.
     private static let readinessSeconds = 120
+    /// The repository is read this often, and sooner after it has failed.
+    private static let lookInterval: (usual: Duration, afterFailure: Duration) = (.seconds(3_600), .seconds(120))
 
     let node: NodeVolumes
     let token: Int64
@@ -31,31 +36,39 @@ struct BackupWorker: Sendable {
 
     /// Whether a worker of one assignment serves for the other too.
     static func worksAlike(_ old: Assignment, _ new: Assignment) -> Bool {
-        old.run == new.run && old.component.backup == new.component.backup
+        old.run == new.run && old.permissions == new.permissions && old.component.user == new.component.user
+            && old.component.backup == new.component.backup
             && old.component.backedUpVolumes == new.component.backedUpVolumes
             && old.component.volumeIDs(of: old.instance) == new.component.volumeIDs(of: new.instance)
     }
 
-    func run(backsUpNow: Bool) async {
+    func run(beginningWith first: BackupAgenda.Step?) async {
         let zone = ZoneRules.installed(backup.timeZone ?? "UTC")
         let timetable = zone.flatMap { zone in (try? CronExpression(backup.schedule)).map { Timetable($0, in: zone) } }
         let agenda = BackupAgenda(
             timetable: timetable, isStopped: !assignment.run, beginsSoon: backup.isAutomatic == true)
-        var isAsked = backsUpNow
+        var asked = first
+        var lookedAt = BootTime.now
         while !Task.isCancelled {
             guard var statuses = await resume(), let first = statuses.first?.status else {
                 try? await Task.sleep(for: .seconds(assignment.run ? 1 : 60))
                 continue
             }
-            let step = isAsked ? .backUp(isRetry: false) : agenda.next(first, at: .now)
-            isAsked = false
+            var step = asked.take() ?? agenda.next(first, at: .now)
             if case .wait(let moment) = step {
-                let pause = (moment?.milliseconds ?? .max) - Timestamp.now.milliseconds
-                try? await Task.sleep(for: .milliseconds(max(1, min(pause, Self.longestSleepMilliseconds))))
-                continue
+                let interval =
+                    first.doubt?.isOfCheck == false ? Self.lookInterval.afterFailure : Self.lookInterval.usual
+                guard lookedAt + interval <= .now else {
+                    let pause = min((moment?.milliseconds ?? .max) - Timestamp.now.milliseconds, interval.milliseconds)
+                    try? await Task.sleep(for: .milliseconds(max(1, min(pause, Self.longestSleepMilliseconds))))
+                    continue
+                }
+                step = .look
             }
             var failure = await attempt(step, &statuses)
             if Task.isCancelled { return }
+            lookedAt = .now
+            if step == .look { continue }
             if zone == nil {
                 failure = failure ?? .init(step: "agent", detail: "its time zone is unknown; install tzdata")
             }
@@ -122,6 +135,7 @@ struct BackupWorker: Sendable {
                 if !isRetry { $0.failures = 0 }
             }
         }
+        var isListed = false
         do {
             let sources = try volumes.map { try key($0.copy ?? $0.name) }
             var limits = ToolLimits()
@@ -129,25 +143,32 @@ struct BackupWorker: Sendable {
             for source in sources.reversed() {
                 limits = try await node.limits(forReading: source, callsOut: backup.callsOut)
             }
+            let inherited = try await formerSnapshots(under: limits)
             try await Repository.open(backup, of: node.owner(instance), under: limits, on: node) { repository in
                 // A repository that has vanished is reported, and not replaced. But an admin may give the cluster another bucket.
                 let isFirst = backup.isOffsite || step == .list || statuses.first?.status.listedAt == nil
                 let listed = try await isFirst ? repository.snapshotsOrCreate() : repository.snapshots()
-                await note(listed, &statuses)
-                guard step != .list else { return }
+                await see(listed, inherited, &statuses)
+                isListed = true
+                guard case .backUp = step else { return }
                 try await repository.unlock()
                 try await runBefore()
                 guard try await hasContent(in: sources) || listed.isEmpty else {
                     try await repository.verify()
-                    await change(&statuses) { $0.verifiedAt = .now }
+                    await change(&statuses) { ($0.verifiedAt, $0.doubt) = (.now, nil) }
                     return
                 }
+                let known = statuses.flatMap(\.status.snapshots) + listed.values.joined()
                 try await upload(
-                    sources, at: BackupStatus.time(after: listed.values.joined(), at: start), to: repository, &statuses)
+                    sources, at: BackupStatus.time(after: known, at: start), to: repository, &statuses)
             }
             return nil
         } catch {
-            return error as? BackupStatus.Failure ?? .init(step: "agent", detail: "\(error)")
+            let failure = error as? BackupStatus.Failure ?? .init(step: "agent", detail: "\(error)")
+            // A step that fails after the reading says nothing about the earlier backups, unless it is the check.
+            let isNews = failure.isOfCheck || (!isListed && statuses.first?.status.doubt == nil)
+            if isNews, !Task.isCancelled { await change(&statuses) { BackupAgenda.doubt(&$0, after: failure) } }
+            return failure
         }
     }
 
@@ -157,25 +178,22 @@ struct BackupWorker: Sendable {
     )
         async throws
     {
-        var failure: BackupStatus.Failure?
-        let unsaved = await unsavedSize()
+        // The command has made its own consistent copy.
+        var moment: VolumeMoment?
+        if backup.before == nil {
+            let timeout = Duration.milliseconds(backup.timeoutMilliseconds)
+            moment = VolumeMoment(
+                of: sources, on: node, under: try await node.limits(forReading: sources[0]), timeout: timeout)
+        }
+        try await moment?.take()
+        var failure = await save(sources, as: moment, at: time, to: repository, &statuses)
+        await moment?.remove()
         do throws(BackupStatus.Failure) {
-            for (index, source) in zip(statuses.indices, sources) {
-                let key = statuses[index].key
-                let before = await size(of: source)
-                do throws(BackupStatus.Failure) {
-                    try await repository.save("data", in: node.store.folder(source), as: key.id.name, at: time)
-                } catch {
-                    guard error.step == "incomplete" else { throw error }
-                    failure = error
-                }
-                var counted = await measure(key, from: source, before: before, at: time)
-                counted?.unsaved = unsaved
-                statuses[index].status.measure = counted
-            }
             if failure == nil {
                 try await repository.verify()
-                for index in statuses.indices { statuses[index].status.verifiedAt = .now }
+                for index in statuses.indices {
+                    (statuses[index].status.verifiedAt, statuses[index].status.doubt) = (.now, nil)
+                }
                 // After a backup with a wrong date all later ones fall on its day, of which `keep` would leave one.
                 if time.milliseconds > Timestamp.now.milliseconds + 3_600_000 {
                     node.context.logger.warning(
@@ -190,11 +208,78 @@ struct BackupWorker: Sendable {
         if let failure { throw failure }
     }
 
-    private func note(_ snapshots: [String: [BackupStatus.Snapshot]], _ statuses: inout Statuses) async {
-        for index in statuses.indices {
-            statuses[index].status.snapshots = snapshots[statuses[index].key.id.name] ?? []
+    /// Goes on with the next volume if files of one could not be read.
+    private func save(
+        _ sources: [VolumeKey], as moment: VolumeMoment?, at time: Timestamp, to repository: Repository,
+        _ statuses: inout Statuses
+    ) async -> BackupStatus.Failure? {
+        var failure: BackupStatus.Failure?
+        let unsaved = await unsavedSize()
+        for (index, source) in zip(statuses.indices, sources) {
+            let key = statuses[index].key
+            let folder = moment?.folder(of: source) ?? node.store.folder(source)
+            let before = await size(in: folder)
+            do {
+                try await repository.save(
+                    "data", in: folder, as: key.id.name, at: time, ignoresCtime: moment?.hasLinks(source) == true)
+            } catch {
+                guard error.step == "incomplete" else { return error }
+                failure = error
+            }
+            var counted = await measure(key, from: folder, isCopy: source != key, before: before, at: time)
+            counted?.unsaved = unsaved
+            if let moment {
+                let caveat = await moment.caveat(about: source)
+                counted?.isOneMoment = caveat == nil
+                counted?.caveat = caveat.map { node.services.hide($0, instance, []) }
+            }
+            statuses[index].status.measure = counted
+        }
+        return failure
+    }
+
+    /// Reads the repositories that the volumes had before their component was renamed. One that is gone has none.
+    private func formerSnapshots(under limits: ToolLimits) async throws -> Snapshots {
+        var found: Snapshots = [:]
+        for component in backup.formerComponents ?? [] {
+            let owner = node.owner(instance, formerly: component)
+            let listed = try? await Repository.open(backup, of: owner, under: limits, on: node) {
+                try await $0.snapshots()
+            }
+            try Task.checkCancellation()
+            for (volume, snapshots) in listed ?? [:] {
+                for var snapshot in snapshots {
+                    snapshot.formerComponent = component
+                    found[volume, default: []].append(snapshot)
+                }
+            }
+        }
+        return found
+    }
+
+    /// Takes a reading that has come before this attempt's own changes.
+    private func see(_ own: Snapshots, _ inherited: Snapshots, _ statuses: inout Statuses) async {
+        var seen = statuses
+        for (index, (key, _)) in statuses.enumerated() {
+            let listed = Self.newest(among: own[key.id.name, default: []] + inherited[key.id.name, default: []])
+            BackupAgenda.see(listed, of: instance.component, in: &seen[index].status, at: .now)
+        }
+        guard seen.map(\.status) != statuses.map(\.status) else { return }
+        statuses = seen
+        await change(&statuses) { _ in }
+    }
+
+    /// Takes the reading after a backup and its pruning.
+    private func note(_ own: Snapshots, _ statuses: inout Statuses) async {
+        for (index, (key, status)) in statuses.enumerated() {
+            let inherited = status.snapshots.filter { $0.formerComponent != nil }
+            statuses[index].status.snapshots = Self.newest(among: own[key.id.name, default: []] + inherited)
         }
         await change(&statuses) { $0.listedAt = .now }
+    }
+
+    private static func newest(among snapshots: [BackupStatus.Snapshot]) -> [BackupStatus.Snapshot] {
+        Array(snapshots.sorted { $0.time > $1.time }.prefix(BackupStatus.mostSnapshots))
     }
 
     /// An empty backup would count as a success, and in time push the good ones out.

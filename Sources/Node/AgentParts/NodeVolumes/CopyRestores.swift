@@ -37,7 +37,7 @@ final class CopyRestores: Sendable {
     func attempt(_ instance: InstanceID, _ restore: () async throws -> Void) async throws {
         let last: CopyRestoreFailure? = failures.withLock { $0[instance]?.lasting }
         // A snapshot never changes, so another download would find the same.
-        if let last, last.fault == .truncated { throw AgentError(last.description) }
+        if let last, last.fault == .truncated || last.fault == .damaged { throw AgentError(last.description) }
         do { try await restore() } catch {
             try Task.checkCancellation()
             let lasting = error as? CopyRestoreFailure

@@ -33,7 +33,7 @@ extension NodeVolumes {
         }
         var call = named
         if let worker {
-            let assignment = try await storedAssignment(of: call.instance, on: worker)
+            let assignment = try await storedAssignment(permitting: call, on: worker)
             guard assignment?.component.backup?.isOffsite == true || assignment?.seed?.backup?.isOffsite == true else {
                 throw RPCError(
                     .permissionDenied, "permission denied: \(worker) does not back \(call.instance) up off site")

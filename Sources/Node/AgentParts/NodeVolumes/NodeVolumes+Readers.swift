@@ -71,7 +71,7 @@ extension NodeVolumes {
 extension VolumeSeed {
     /// Whether the restore of this seed needs a call that `node` has got. No call that writes is among those.
     func permits(_ call: VolumeCall, on node: String) -> Bool {
-        let own: [Source] = sources.filter { $0.saver == call.instance }
+        let own: [Source] = sources.filter { $0.keeper == call.instance }
         let places: [BackupSpecification] = own.compactMap { $0.backup ?? backup }
         let isOffsite = call.isOffsite == true
         switch call.action {
@@ -82,7 +82,20 @@ extension VolumeSeed {
                 let names: [String?] = [place.password, place.accessKey, place.secretKey]
                 return !place.isOffsite && names.contains(call.name)
             }
-        case .export, .read, .write, .finish, .lend, .backUp, .writeFile, .deleteFile, .archive: return false
+        case .export, .read, .write, .finish, .lend, .backUp, .listBackups, .writeFile, .deleteFile, .archive:
+            return false
         }
+    }
+}
+
+extension VolumeSeed.Source {
+    /// The instance whose repository has the snapshot; nil without a ``saver``.
+    var keeper: InstanceID? { saver?.formerly(snapshot?.formerComponent) }
+}
+
+extension InstanceID {
+    /// Returns the instance as it was called before its component was renamed.
+    func formerly(_ component: String?) -> InstanceID {
+        InstanceID(assembly: assembly, component: component ?? self.component, index: index)
     }
 }

@@ -13,10 +13,22 @@ extension NodeVolumes: VolumeSeeding {
     package func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws {
         guard let seed = order.seed else { return }
         try await volumeTurns.withLock(order.volumes.map(store.path)) {
-            if order.key.instance.trial == nil {
+            if seed.undoes != nil {
+                try await undo(order, by: seed)
+            } else if order.key.instance.trial == nil {
                 try await fill(order, from: seed, owner: owner, progress: progress)
             } else {
                 try await fillCopy(order, from: seed, owner: owner, progress: progress)
+            }
+        }
+    }
+
+    private func undo(_ order: Preparation, by seed: VolumeSeed) async throws {
+        for key in order.volumes where store.awaits(seed, key, under: order.key.token) {
+            if let runner = runner(in: key) { throw AgentError("\(runner) still runs with \(key.id.name)") }
+            let sharer = VolumeStore.Sharer(of: key, order.key.instance, order.component)
+            try await blocking { [store, services] in
+                try store.undo(key, by: seed, token: order.key.token, as: sharer, report: services.report)
             }
         }
     }
@@ -45,8 +57,7 @@ extension NodeVolumes: VolumeSeeding {
         do {
             for source in seed.sources {
                 guard let key = order.volumes.first(where: { $0.id.name == source.volume }),
-                    case let token = store.find(key)?.token ?? 0, token != order.key.token,
-                    token <= seed.groupSince ?? token
+                    store.awaits(seed, key, under: order.key.token)
                 else { continue }
                 if let runner = runner(in: key) { throw AgentError("\(runner) still runs with \(source.volume)") }
                 if let fetched = fetchedStage(of: source, for: key), access(fetched, F_OK) == 0 {
@@ -66,6 +77,8 @@ extension NodeVolumes: VolumeSeeding {
                     sizes[key] = try await blocking {
                         try RestoreChecks.inspect(folder, of: source.volume, savedAt: time)
                     }
+                    let unchecked = try await RestoreChecks.openDatabases(in: folder, of: source.volume, under: limits)
+                    sizes[key]?.unchecked = unchecked.map { services.hide($0, order.key.instance, []) }
                 }
             }
         } catch {
@@ -88,7 +101,7 @@ extension NodeVolumes: VolumeSeeding {
                 }
                 try store.replace(
                     key, by: folder, token: order.key.token, as: sharer, copyOf: original, restored: sizes[key],
-                    report: services.report)
+                    filling: seed.filling(by: source, under: order.key.token), report: services.report)
             }
         }
     }
@@ -131,9 +144,9 @@ extension NodeVolumes: VolumeSeeding {
     )
         -> Repository.Owner
     {
-        guard let saver = source.saver else { return owner(key.id.instance) }
-        if reader.trial != nil { return owner(saver, readBy: reader, of: organisation) }
-        return owner(saver.assembly == key.id.instance.assembly ? saver : key.id.instance)
+        if reader.trial != nil, let keeper = source.keeper { return owner(keeper, readBy: reader, of: organisation) }
+        let saver = source.saver.flatMap { $0.assembly == key.id.instance.assembly ? $0 : nil } ?? key.id.instance
+        return owner(saver, formerly: source.snapshot?.formerComponent)
     }
 
     func restore(

@@ -15,7 +15,7 @@ import Trust
 ///
 /// ```
 ///   assignments ──▶ BackupWorker ──▶ Repository (restic) ──▶ S3
-///                    BackupAgenda        ▲   └──▶ RepositoryRelay ──▶ another node's RepositoryShelf, or a voter's Bucket
+///          BackupAgenda, VolumeMoment    ▲   └──▶ RepositoryRelay ──▶ another node's RepositoryShelf, or a voter's Bucket
 ///   a run's preparation ──▶ seed ────────┤
 ///   VolumeService ──▶ Transfers (tar) ◀──┘
 ///         └─────────▶ BucketArchives, for the ``ArchiveFront`` of any node
@@ -31,6 +31,8 @@ package final class NodeVolumes: AgentPart {
         package var secret: @Sendable (_ name: String, _ assembly: String) async throws -> String
         /// Runs a command in a run, as `Runtime.check` does.
         package var command: @Sendable (RunKey, [String], Duration) async throws -> String?
+        /// Finds a run's processes, as `Runtime.processes` does.
+        package var processes: @Sendable (RunKey) async -> RunProcesses?
         /// Hides an instance's secrets, and the given ones, in a text and shortens it.
         package var hide: @Sendable (String, InstanceID, [String]) -> String
         /// Reports a volume's record as it is on the disk.
@@ -39,11 +41,13 @@ package final class NodeVolumes: AgentPart {
         package init(
             secret: @escaping @Sendable (String, String) async throws -> String,
             command: @escaping @Sendable (RunKey, [String], Duration) async throws -> String?,
+            processes: @escaping @Sendable (RunKey) async -> RunProcesses?,
             hide: @escaping @Sendable (String, InstanceID, [String]) -> String,
             report: @escaping @Sendable (VolumeKey, VolumeRecord?) -> Void
         ) {
             self.secret = secret
             self.command = command
+            self.processes = processes
             self.hide = hide
             self.report = report
         }
@@ -92,7 +96,7 @@ package final class NodeVolumes: AgentPart {
                 }
                 held[instance] = Held(token: token, assignment: new, worker: old?.worker)
                 if let old, old.token == token, BackupWorker.worksAlike(old.assignment, new) { continue }
-                held[instance]?.worker = replace(old?.worker, token, new, backsUpNow: false)
+                held[instance]?.worker = replace(old?.worker, token, new, beginningWith: nil)
             }
         }
     }
@@ -101,15 +105,27 @@ package final class NodeVolumes: AgentPart {
     func backUp(_ instance: InstanceID) throws(AgentError) {
         let hasBegun = held.withLock { held in
             guard let old = held[instance], old.assignment.component.backup != nil else { return false }
-            held[instance]?.worker = replace(old.worker, old.token, old.assignment, backsUpNow: true)
+            held[instance]?.worker = replace(
+                old.worker, old.token, old.assignment, beginningWith: .backUp(isRetry: false))
             return true
         }
         if !hasBegun { throw AgentError("it has no assignment of \(instance) with `backup` yet; try again") }
     }
 
-    private func replace(_ old: Task<Void, Never>?, _ token: Int64, _ assignment: Assignment, backsUpNow: Bool)
-        -> Task<Void, Never>?
-    {
+    /// Reads an instance's repository now, unless a backup is doing that.
+    func listBackups(of instance: InstanceID) throws {
+        guard let assignment = assignment(of: instance) else { return }
+        let keys = try assignment.component.volumeIDs(of: instance).map { try key($0.instance, $0.name) }
+        guard !keys.contains(where: { store.find($0)?.backups?.isRunning == true }) else { return }
+        held.withLock { held in
+            guard let old = held[instance] else { return }
+            held[instance]?.worker = replace(old.worker, old.token, old.assignment, beginningWith: .look)
+        }
+    }
+
+    private func replace(
+        _ old: Task<Void, Never>?, _ token: Int64, _ assignment: Assignment, beginningWith step: BackupAgenda.Step?
+    ) -> Task<Void, Never>? {
         old?.cancel()
         guard let backup = assignment.component.backup, assignment.instance.trial == nil,
             !assignment.component.backedUpVolumes(of: assignment.instance).isEmpty
@@ -117,7 +133,7 @@ package final class NodeVolumes: AgentPart {
         let worker = BackupWorker(node: self, token: token, assignment: assignment, backup: backup)
         return Task {
             await old?.value
-            await worker.run(backsUpNow: backsUpNow)
+            await worker.run(beginningWith: step)
         }
     }
 
@@ -146,11 +162,13 @@ package final class NodeVolumes: AgentPart {
         return VolumeKey(cluster: cluster, .init(instance, name: name))
     }
 
-    func owner(_ instance: InstanceID) -> Repository.Owner {
+    /// - Parameter component: a former name of its component, for the repository of that time.
+    func owner(_ instance: InstanceID, formerly component: String? = nil) -> Repository.Owner {
+        let keeper = instance.formerly(component)
         let assignment = assignment(of: instance)
         let bound = (assignment?.bound ?? [:]).values.flatMap { SecretInputs.values(among: $0) }
         return Repository.Owner(
-            instance: instance, organisation: context.tenants[instance]?.organisation, name: "\(instance)",
+            instance: keeper, organisation: context.tenants[instance]?.organisation, name: "\(keeper)",
             secretInputs: (assignment?.secretValues ?? []) + bound
         ) { [services] in try await services.secret($0, instance.assembly) }
     }

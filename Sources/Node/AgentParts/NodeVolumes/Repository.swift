@@ -187,12 +187,14 @@ struct Repository: Sendable {
     func unlock() async throws(BackupStatus.Failure) { try await restic("repository", ["unlock"]) }
 
     /// Saves a directory or a file of a folder.
-    func save(_ name: String, in folder: String, as volume: String, at time: Timestamp) async throws(BackupStatus
-        .Failure)
+    ///
+    /// - Parameter ignoresCtime: a file is read again only if its inode, its size or its mtime has changed.
+    func save(_ name: String, in folder: String, as volume: String, at time: Timestamp, ignoresCtime: Bool = false)
+        async throws(BackupStatus.Failure)
     {
         let moment = time.description.prefix(19).replacing("T", with: " ")
         let words = ["backup", "--host", host, "--tag", volume, "--time", String(moment), name]
-        try await restic("upload", words, in: folder)
+        try await restic("upload", words + (ignoresCtime ? ["--ignore-ctime"] : []), in: folder)
     }
 
     /// Deletes the snapshots of these volumes that `keep` does not cover.

@@ -1,6 +1,7 @@
 import AgentCore
 import ComponentFiles
 import Glibc
+import Isolation
 import LaunchModel
 import NodeKit
 
@@ -44,6 +45,30 @@ enum RestoreChecks {
                     + "\(complaint); let `before` fail when its dump does, and back up again")
         }
         return try FolderSize(counting: data)
+    }
+
+    /// Has SQLite read each restored database, and throws for a damaged one. Returns why one could not be read.
+    ///
+    /// Unlike the other checks it does not block.
+    static func openDatabases(in stage: String, of volume: String, under limits: ToolLimits) async throws -> String? {
+        let paths: [String] = try await blocking { try ComponentFile(stage, "data").databases() }
+        let sqlite = SQLiteTool(folder: "\(stage)/data", limits: limits, timeout: .seconds(3_600))
+        var unchecked: String?
+        for path in paths {
+            let subject = "the database \(path.printable(limit: 200)) in the backup of \(volume)"
+            let verdict = await sqlite.check(path)
+            try Task.checkCancellation()
+            switch verdict {
+            case .whole: continue
+            case .unopened(let reason): unchecked = "\(subject) could not be opened: \(reason.printable(limit: 200))"
+            case .damaged(let reason):
+                throw CopyRestoreFailure(
+                    fault: .damaged,
+                    description: "\(subject) is damaged (\(reason.printable(limit: 200))); check the one in use, and "
+                        + "back up again")
+            }
+        }
+        return unchecked
     }
 
     private static func complaint(about path: String, in stage: String) -> String? {

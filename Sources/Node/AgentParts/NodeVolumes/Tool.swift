@@ -25,6 +25,8 @@ struct Tool: Sendable {
     var onErrors: (@Sendable ([UInt8]) -> Void)?
     var input: [UInt8] = []
     var maximumOutputBytes = 16 << 20
+    /// It runs as the agent's own user with the usual priority, and has to end by itself.
+    var outlastsAgent = false
 
     /// Runs the program, and returns its output if it ends with 0.
     @discardableResult
@@ -33,8 +35,8 @@ struct Tool: Sendable {
         var environment = variables.merging(["TZ": "UTC", "LC_ALL": "C"]) { given, _ in given }
         environment["PATH"] = own["PATH"] ?? "/usr/local/bin:/usr/bin:/bin"
         environment["SSL_CERT_FILE"] = own["SSL_CERT_FILE"]
-        var process = ChildProcess(
-            "env", ["-C", directory] + limits.prefix + ["nice"] + words, environment: environment)
+        let prefix: [String] = outlastsAgent ? [] : limits.prefix + ["nice"]
+        var process = ChildProcess("env", ["-C", directory] + prefix + words, environment: environment)
         process.timeout = timeout
         process.input = input
         process.maximumOutputBytes = maximumOutputBytes
@@ -58,9 +60,9 @@ final class ToolStream: Sendable {
     private let task: Task<Void, any Error>
 
     /// - Parameters:
-    ///   - stream: 0 to write the tool's input, 1 to read its output.
+    ///   - streams: 0 to write the tool's input, and 1 to read its output.
     ///   - tolerated: another ending that counts as success.
-    init(_ tool: Tool, stream: Int, tolerating tolerated: ChildProcess.Ending? = nil) throws(AgentError) {
+    init(_ tool: Tool, streams: [Int], tolerating tolerated: ChildProcess.Ending? = nil) throws(AgentError) {
         var ends: [Int32] = [-1, -1]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
             throw AgentError(cannot: "make", "a socket")
@@ -69,7 +71,8 @@ final class ToolStream: Sendable {
         task = Task { [theirs = ends[1]] in
             // This ends every read or write that waits.
             defer { close(theirs) }
-            do throws(Tool.Failure) { try await tool.run(streams: [stream: theirs]) } catch {
+            let connected = Dictionary(uniqueKeysWithValues: streams.map { ($0, theirs) })
+            do throws(Tool.Failure) { try await tool.run(streams: connected) } catch {
                 if error.ending != tolerated { throw error }
             }
         }

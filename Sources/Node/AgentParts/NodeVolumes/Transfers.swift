@@ -35,7 +35,7 @@ actor Transfers {
         let name = try admit(id, key)
         let words = ["tar", "-cf", "-", "--format=posix", "--numeric-owner", "--xattrs", "--sparse", "."]
         let tool = Tool(words: words, directory: path, limits: limits)
-        let stream = try ToolStream(tool, stream: 1, tolerating: isInUse ? .exited(1) : nil)
+        let stream = try ToolStream(tool, streams: [1], tolerating: isInUse ? .exited(1) : nil)
         pause(name, Transfer(work: .export(stream, lastPiece: [])))
     }
 

@@ -29,7 +29,7 @@ struct Unpacking: Sendable {
             isCompressed = bytes.starts(with: [0x1f, 0x8b])
             let words = ["tar", "-xpf", "-", "--numeric-owner", "--xattrs", "--ignore-zeros", "--warning=none"]
             let tool = Tool(words: words + (isCompressed ? ["-z"] : []), directory: "\(folder)/data", limits: limits)
-            stream = try ToolStream(tool, stream: 0)
+            stream = try ToolStream(tool, streams: [0])
         }
         tail = (tail + bytes.suffix(Self.endBytes)).suffix(Self.endBytes)
         try await stream?.write(bytes)

@@ -92,13 +92,14 @@ extension NodeVolumes {
                 throw RPCError(
                     .permissionDenied, "permission denied: a worker holds no backups of workers; name a voter")
             }
-            let assignment = try await storedAssignment(of: call.instance, on: worker)
+            let assignment = try await storedAssignment(permitting: call, on: worker)
             let holders = [assignment?.component.backup?.holder, assignment?.seed?.backup?.holder]
             guard holders.contains(context.configuration.nodeName) else {
                 throw RPCError(.permissionDenied, "permission denied: \(worker) does not back \(call.instance) up here")
             }
             call.organisation = assignment?.organisation
-        case .write, .finish, .lend, .backUp, .archive, .secret:
+        case .listBackups where worker == nil: break
+        case .write, .finish, .lend, .backUp, .listBackups, .archive, .secret:
             throw RPCError(.permissionDenied, "permission denied to agents")
         }
         if call.action == .writeFile, call.name == "config" || call.name.hasPrefix("data/") {
@@ -111,6 +112,18 @@ extension NodeVolumes {
         try await context.client.get(.key(Keys.assignment(node, instance))).first.flatMap {
             try? Assignment(json: $0.value)
         }
+    }
+
+    /// Returns the assignment for which a node makes a call. It may also read the repository of a former name.
+    func storedAssignment(permitting call: VolumeCall, on node: String) async throws -> Assignment? {
+        if let own = try await storedAssignment(of: call.instance, on: node) { return own }
+        guard [.listFiles, .readFile, .password].contains(call.action) else { return nil }
+        let ofAssembly = String(Keys.assignment(node, call.instance).dropLast("\(call.instance)".count))
+        return try await context.client.get(.prefix(ofAssembly + call.instance.assembly + ".")).kvs.lazy
+            .compactMap { try? Assignment(json: $0.value) }.first { assignment in
+                let former: [String] = assignment.component.backup?.formerComponents ?? []
+                return former.contains { assignment.instance.formerly($0) == call.instance }
+            }
     }
 
     /// A machine of one assembly takes no new backups of another organisation. Those that it has can still be restored.
@@ -151,6 +164,7 @@ extension NodeVolumes {
             let now = Timestamp.now
             try backUp(call.instance)
             return Array("\(now.milliseconds)".utf8)
+        case .listBackups: try await blocking { [self] in try listBackups(of: call.instance) }
         case .listFiles, .readFile, .writeFile, .deleteFile, .password:
             if call.isOffsite == true { return try await answerOffsite(call, payload) }
             let shelf = RepositoryShelf(root: "\(context.data.path)/backups")

@@ -27,8 +27,11 @@ struct ClusterBackup: Sendable {
     private var client: EtcdClient { context.client }
     private var stage: String { "\(context.data.path)/offsite-stage" }
 
-    /// - Parameter done: is called when the backup is complete. Deleting the old ones may still fail.
-    func make(at now: Timestamp, done: (Made) -> Void) async throws {
+    /// - Parameters:
+    ///   - last: the number of the last good backup.
+    ///   - lost: is called if the bucket has neither that one nor a later one.
+    ///   - done: is called when the backup is complete. Deleting the old ones may still fail.
+    func make(at now: Timestamp, after last: Int?, lost: () async -> Void, done: (Made) -> Void) async throws {
         guard let kit = try await client.recoveryKit(), let access = kit.bucket else {
             throw OffsiteError("the cluster has no bucket; megam offsite set gives it one")
         }
@@ -40,7 +43,11 @@ struct ClusterBackup: Sendable {
 
         let tag = BackupLabel.repository
         try await openRepository(in: bucket, with: kit) { repository in
-            let time = BackupStatus.time(after: try await repository.snapshotsOrCreate()[tag] ?? [], at: now)
+            let listed = try await repository.snapshotsOrCreate()[tag] ?? []
+            if let last, !earlier.contains(where: { $0.number >= last && listed.map(\.id).contains($0.snapshot) }) {
+                await lost()
+            }
+            let time = BackupStatus.time(after: listed, at: now)
             try await repository.unlock()
             try await repository.save("data", in: stage, as: tag, at: time)
             try await repository.verify()
@@ -49,7 +56,7 @@ struct ClusterBackup: Sendable {
                 throw OffsiteError(
                     "the repository does not list the new backup first; does another cluster write to it?")
             }
-            let name = BackupLabel.Name(number: (earlier.last?.number ?? 0) + 1, snapshot: newest.id)
+            let name = BackupLabel.Name(number: max(earlier.last?.number ?? 0, last ?? 0) + 1, snapshot: newest.id)
             try await bucket.write(label, as: name, key: key)
             done(Made(number: name.number, missingFiles: missing))
             try await client.put(KeyExport.key, TrustJSON.bytes(of: sealing))

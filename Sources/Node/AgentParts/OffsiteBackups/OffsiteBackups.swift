@@ -1,3 +1,4 @@
+import AgentCalls
 import CloudModel
 import Controllers
 import EtcdClient
@@ -80,6 +81,37 @@ package struct OffsiteBackups: AgentPart {
         }
     }
 
+    /// The volumes' backups are in the same bucket, so their nodes look for them at once.
+    private func noteLoss(of due: OffsiteStatus) async {
+        guard let newest = due.time else { return }
+        context.logger.error("the cluster's backups have vanished from the bucket")
+        _ = try? await context.client.changeOffsiteStatus { status in
+            guard status.to == due.to else { return }
+            (status.loss, status.time) = (BackupLoss(newest: newest, noticedAt: .now), nil)
+        }
+        let stored = (try? await context.client.get(.prefix(Keys.agents)).kvs) ?? []
+        var savers: [String: [InstanceID]] = [:]
+        for entry in stored {
+            guard case .assignment(let node, _) = StoreKey(key: entry.key),
+                let assignment = try? Assignment(json: entry.value),
+                assignment.component.backup?.isOffsite == true
+            else { continue }
+            savers[node, default: []].append(assignment.instance)
+        }
+        // A node that is not reached finds it out within the hour.
+        _ = try? await within(.seconds(20)) { [savers, client = context.client] in
+            await withTaskGroup(of: Void.self) { group in
+                for (node, instances) in savers {
+                    group.addTask {
+                        try? await VolumeLink.open(.share, on: node, as: client) { link in
+                            for instance in instances { try await link.send(VolumeCall(.listBackups, instance)) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+
     private func backUpIfDue() async throws {
         let start = Timestamp.now
         guard let stored = try await context.client.get(.key(OffsiteStatus.key)).first,
@@ -88,7 +120,11 @@ package struct OffsiteBackups: AgentPart {
         var made: ClusterBackup.Made?
         var failure: String?
         do {
-            try await backup.make(at: start) { made = $0 }
+            try await backup.make(at: start, after: due.number) {
+                await noteLoss(of: due)
+            } done: {
+                made = $0
+            }
             context.logger.info("backed the cluster up", metadata: ["number": "\(made?.number ?? 0)"])
         } catch {
             try Task.checkCancellation()

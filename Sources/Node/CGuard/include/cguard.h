@@ -55,6 +55,9 @@ int cguard_enter_network(int pid);
 /// Moves an entry from one folder to another, unless that has the name already.
 int cguard_move_new(int from, int to, const char *name);
 
+/// Gives an open file the owner, the mode, the extended attributes and the times of another.
+int cguard_copy_metadata(int from, int to);
+
 /// Makes everything durable that was written to the file system of an open file.
 int cguard_sync_file_system(int descriptor);
 

@@ -11,6 +11,8 @@ public struct Moving: Codable, Sendable {
     public var to: String
     public var request: TrackedRequest
     public var warnings: [String]
+    /// The assembly is stopped, so the request ends only after its next start; nil for false.
+    public var awaitsStart: Bool?
 }
 
 extension LaunchStore {
@@ -46,20 +48,23 @@ extension LaunchStore {
     ///   - mayStay: the instance keeps its node, unless that is lost or drained, or `node` names another.
     ///   - avoided: a node to choose only if no other fits.
     ///   - deferral: the order to give if no node fits, and a pool could make one.
+    ///   - mayReturn: an instance that is healthy now goes back to its present data if the order fails.
     ///   - seed: gets the inventory that the order rests on, the node that the instance will be on, and all
     ///     instances that go with it. It returns the seed of each.
     package func reseed(
         _ instance: InstanceID, to node: String?, mayStay: Bool, avoiding avoided: String? = nil,
-        deferral: MoveOrder.Deferral? = nil,
+        deferral: MoveOrder.Deferral? = nil, undoing: Undoing? = nil, mayReturn: Bool = false,
         seed: (Inventory, _ node: String, [Member]) async throws -> (seed: (Member) -> VolumeSeed, warnings: [String])
     ) async throws -> Moving {
         try await requireEngine(with: .backupsInEngine, for: "this")
         let mayWait = deferral != nil && node == nil ? try await canAwaitMachines() : false
         let deferral = mayWait ? deferral : nil
+        let mayReturn = mayReturn ? try await undoingComplaint() == nil : false
         return try await order(instance) { assembly, inventory, dryRun in
+            try undoing?.check(instance, in: assembly)
             var route = try Route(
                 of: instance, in: assembly, to: node, withoutData: true, mayStay: mayStay, avoiding: avoided,
-                deferral: deferral, inventory, dryRun)
+                deferral: deferral, mayHaveEnded: undoing != nil, inventory, dryRun)
             if route.order.deferral != nil { return route }
             guard inventory.nodes[route.to]?.value.has(.backups) == true else {
                 throw OperationError(
@@ -67,8 +72,18 @@ extension LaunchStore {
             }
             let chosen = try await seed(inventory, route.to, route.members)
             route.order = MoveOrder(token: route.order.token, node: route.to, withoutData: true)
-            route.seed = chosen.seed
+            let isHealthy = dryRun.holdings(of: instance).first?.isUp == true && inventory.presences[route.from] != nil
+            let isDrained = inventory.drains[route.from] != nil
+            if mayReturn, isHealthy, !isDrained { route.order.returnsTo = route.from }
+            route.seed = { member in
+                var seed = chosen.seed(member)
+                (seed.id, seed.undoes) = ("\(inventory.revision)", undoing?.order)
+                return seed
+            }
             route.warnings = chosen.warnings
+            if mayReturn, isHealthy, isDrained {
+                route.warnings.append("\(route.from) is drained, so \(instance) does not return there if this fails")
+            }
             if assembly.isStopped {
                 route.warnings.append("\(assembly.name) is stopped; this is done at megam start \(assembly.name)")
             }
@@ -128,7 +143,8 @@ extension LaunchStore {
                 others.isEmpty
                 ? [] : ["these share its \(route.shared), and go with it: \(others.joined(separator: ", "))"]
             return Moving(
-                instance: instance, from: route.from, to: route.to, request: request, warnings: route.warnings + note)
+                instance: instance, from: route.from, to: route.to, request: request, warnings: route.warnings + note,
+                awaitsStart: assembly.isStopped && route.seed != nil ? true : nil)
         }
     }
 
@@ -139,10 +155,11 @@ extension LaunchStore {
     ) async throws -> TrackedRequest? {
         let (name, since) = (assembly.name, isGroup ? inventory.revision : nil)
         var wanted = assembly.wanted ?? Wanted(.running)
-        // Orders whose instances have moved mean nothing, and would pile up. A replay's request is judged by them to its end.
+        // Orders whose instances have moved mean nothing, and would pile up. Some requests are judged by them to the end.
         var moves = (wanted.moves ?? [:]).filter { instance, order in
             let held = InstanceID(instance).map(dryRun.holdings) ?? []
-            return order.seed?.replay != nil || held.isEmpty || held.contains { $0.token == order.token }
+            return order.seed?.replay != nil || order.returnsTo != nil || order.seed?.undoes != nil || held.isEmpty
+                || held.contains { $0.token == order.token }
         }
         for (member, var order) in orders {
             order.groupSince = since
@@ -152,6 +169,7 @@ extension LaunchStore {
         wanted.moves = moves
         var request = newRequest(.move, name)
         (request.instance, request.organisation) = (instance, assembly.organisation)
+        request.seedID = orders[instance]?.seed?.id
         let write = Transaction.if(
             .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
             .modRevision(.key(Keys.wanted(name)), .less, inventory.revision + 1)
@@ -194,7 +212,8 @@ private struct Route {
 
     init(
         of instance: InstanceID, in assembly: Assembly, to node: String?, withoutData: Bool, mayStay: Bool = false,
-        avoiding avoided: String? = nil, deferral: MoveOrder.Deferral? = nil, _ inventory: Inventory, _ dryRun: DryRun
+        avoiding avoided: String? = nil, deferral: MoveOrder.Deferral? = nil, mayHaveEnded: Bool = false,
+        _ inventory: Inventory, _ dryRun: DryRun
     )
         throws(OperationError)
     {
@@ -218,7 +237,7 @@ private struct Route {
                 .refused, "\(instance) is being replaced; move it when that is done",
                 cause: .init(.conflict, .instance, "\(instance)"))
         }
-        if held.first?.hasEnded == true {
+        if held.first?.hasEnded == true, !mayHaveEnded {
             throw OperationError(
                 .refused, "\(instance) has ended, so there is nothing to move",
                 cause: .init(.conflict, .instance, "\(instance)"))

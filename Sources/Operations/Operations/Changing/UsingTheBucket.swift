@@ -9,7 +9,34 @@ extension LaunchStore {
         -> [String]
     {
         guard file.components.contains(where: \.hasVolumes) else { return [] }
-        return file.addBackups(try await bucketOffer(), after: current)
+        let notes = file.addBackups(try await bucketOffer(), after: current)
+        if let current { file.inheritBackups(from: current) }
+        return notes
+    }
+
+    /// Gives the assemblies that run already their automatic backups, where that restarts nothing. Returns their volumes.
+    ///
+    /// An assembly that is being updated, or cannot be revised, gets them with its next update.
+    package func addBackupsWithoutRestarts() async throws -> [VolumeRecord.ID] {
+        guard try await bucketOffer() == .automatic else { return [] }
+        let inventory = try await inventory([Keys.agents, Keys.reports].map { .prefix($0) })
+        var added: [VolumeRecord.ID] = []
+        for name in Set(inventory.unsavedVolumes().map(\.instance.assembly)).sorted() {
+            var saved: [VolumeRecord.ID] = []
+            do {
+                _ = try await writeRevision(of: name, cause: .update) { assembly in
+                    let current = assembly.specification
+                    var draft = RevisionDraft(specification: current, origin: assembly.stored.bytes)
+                    draft.keepsFile = true
+                    draft.source.keepsChanges = !current.isFromFile
+                    guard assembly.settledRevision == current.revisionNumber else { return draft }
+                    saved = draft.specification.addBackupsWithoutRestarts()
+                    return draft
+                }
+                added += saved
+            } catch let error as OperationError where error.kind != .unreachable { continue }
+        }
+        return added
     }
 
     /// Returns a sentence if a component demands the cluster's bucket, and there is none.
@@ -23,5 +50,22 @@ extension LaunchStore {
     private func bucketOffer() async throws -> BucketOffer {
         guard let stored = try await client.get(.key(OffsiteStatus.key)).first else { return .noBucket }
         return (try? OffsiteStatus(json: stored.value))?.isAutomatic == true ? .automatic : .onRequest
+    }
+}
+
+extension AssemblySpecification {
+    /// A database's copy needs a further volume, and an archive new variables, so these components stay as they are.
+    fileprivate mutating func addBackupsWithoutRestarts() -> [VolumeRecord.ID] {
+        var offered = self
+        _ = offered.addBackups(.automatic, after: self)
+        var saved: [VolumeRecord.ID] = []
+        for (index, component) in offered.components.enumerated()
+        where components[index].backup == nil && component.runsLike(components[index]) {
+            components[index] = component
+            for instance in instances where instance.component == component.name {
+                saved += component.backedUpVolumes(of: instance).map { component.volumeID($0.name, of: instance) }
+            }
+        }
+        return saved
     }
 }

@@ -199,7 +199,9 @@ struct Diagnosis {
             let steps = dryRun.view.assemblies[assembly.name]?.steps(toRecover: holding, cause, isAlive: isAlive)
             return add(.notReachable, cause, steps: steps ?? cause.nextSteps)
         }
-        if let failure = inventory.backupStatus(of: holding.instance, component, on: holding.node)?.failure {
+        let backups = inventory.backupStatus(of: holding.instance, component, on: holding.node)
+        for cause in inventory.laterWrites(beside: holding) { add(.state, cause) }
+        if let failure = backups?.failure ?? backups?.doubt {
             add(.failing, Cause.backupFailed(of: holding, name: failure.step, detail: failure.detail))
         }
         guard holding.assignment.run else {

@@ -48,7 +48,8 @@ extension Assembly {
                 warnings.append("volume \(volume.name) of \(users) stays, unused, until megam volumes rm deletes it")
             }
             let saved = old.backedUpVolumes.map { old.volumeID($0.name, of: first) }
-            if component == nil, saved.contains(where: kept.contains) {
+            let isInherited = new.components.contains { $0.backup?.formerComponents?.contains(old.name) == true }
+            if component == nil, saved.contains(where: kept.contains), !isInherited {
                 warnings.append(
                     "the backups of \(old.name) are not listed under its new name; run megam backups run after this update"
                 )

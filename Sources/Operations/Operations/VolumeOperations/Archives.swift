@@ -67,7 +67,7 @@ extension LaunchStore {
     public func finish(import id: String, of volume: VolumeRecord.ID) async throws -> Moving {
         let node = try await importingNode(volume, id)
         try await withAgent(of: node) { _ = try await $0.send(VolumeCall(.finish, volume, name: id)) }
-        return try await reseed(user(of: volume), to: nil, mayStay: true) { _, target, _ in
+        return try await reseed(user(of: volume), to: nil, mayStay: true, mayReturn: true) { _, target, _ in
             guard target == node else {
                 throw OperationError(.refused, "\(volume.instance) has left \(node) meanwhile; import again")
             }

@@ -21,7 +21,7 @@ public struct InstanceBackups: Codable, Sendable {
     /// Why the last attempt has failed.
     public var failure: BackupStatus.Failure?
     public var warnings: [String] = []
-    /// Its files are saved while it may write them, without a command `before`; nil for false.
+    /// The newest backup has no command `before`, and is not known to be of one moment; nil for false.
     public var mayBeInconsistent: Bool?
     /// No file asks for these backups; nil for false.
     public var isAutomatic: Bool?
@@ -43,7 +43,7 @@ public struct InstanceBackups: Codable, Sendable {
         schedule = "\(backup.schedule) (\(backup.timeZone ?? "UTC"))"
         to = backup.to
         isAutomatic = backup.isAutomatic
-        mayBeInconsistent = backup.before == nil ? true : nil
+        mayBeInconsistent = node.flatMap { inventory.mayBeInconsistent(instance, component, on: $0) }
         if let zone = ZoneRules.installed(backup.timeZone ?? "UTC"), let cron = try? CronExpression(backup.schedule) {
             next = Timetable(cron, in: zone).next(after: .now)
         }
@@ -53,9 +53,12 @@ public struct InstanceBackups: Codable, Sendable {
         isRunning = status?.isRunning == true && inventory.presences[node ?? ""] != nil
         attemptedAt = status?.attemptedAt
         verifiedAt = status?.verifiedAt
-        failure = status?.failure
+        failure = status?.failure ?? status?.doubt
+        if let node {
+            warnings = inventory.caveats(about: instance, component, on: node)
+        }
         if let node, node == backup.holder {
-            warnings = ["\(instance) and its backups are both on \(node); move it, or change backup.to"]
+            warnings += ["\(instance) and its backups are both on \(node); move it, or change backup.to"]
         }
     }
 }
@@ -154,7 +157,9 @@ extension LaunchStore {
         if component.hasArchive { return try await replay(instance, upTo: limit, to: node) }
         let saver = assembly.steered.saver(of: component) ?? component
         let backup = try records.requireBackup(of: saver, in: instance.assembly)
-        return try await reseed(instance, to: node, mayStay: true, avoiding: backup.holder, deferral: deferral) {
+        return try await reseed(
+            instance, to: node, mayStay: true, avoiding: backup.holder, deferral: deferral, mayReturn: true
+        ) {
             inventory, target, members in
             var sources: [VolumeRecord.ID: VolumeSeed.Source] = [:]
             var notes: [String] = []
@@ -227,6 +232,12 @@ extension LaunchStore {
             status.attemptedAt.map({ $0.milliseconds / 1_000 }) == known.map({ $0.time.milliseconds / 1_000 })
         {
             notes.append("this backup lacks files, and --from chooses an earlier one: \(failure.detail)")
+        }
+        if let doubt = status?.doubt {
+            notes.append("the repository has failed at the step \(doubt.step), so this may not work: \(doubt.detail)")
+        }
+        if known?.time == status?.snapshots.first?.time, let node = inventory.node(of: instance) {
+            notes += inventory.caveats(about: instance, component, on: node)
         }
         // A backup that is under way may save the very damage that the restore is to undo, and must not replace the named one.
         let bound = isStale || status?.listedAt == nil ? limit : known?.time

@@ -6,8 +6,13 @@ import Planning
 extension LaunchStore {
     /// Ends all instances of a component, and starts them on new volumes that hold only the order to restore.
     ///
-    /// - Parameter limit: the moment to restore. nil stands for all that the archive has.
-    func replay(_ named: InstanceID, upTo limit: Timestamp?, to node: String?) async throws -> Moving {
+    /// - Parameters:
+    ///   - limit: the moment to restore. nil stands for all that the archive has.
+    ///   - undoing: the instances get the volumes that this order has displaced, and no new ones.
+    ///   - mayReturn: a component that serves now goes back to its present data if the order fails.
+    func replay(
+        _ named: InstanceID, upTo limit: Timestamp?, to node: String?, undoing: Undoing? = nil, mayReturn: Bool = true
+    ) async throws -> Moving {
         let (name, title) = (named.assembly, "\(named.assembly).\(named.component)")
         guard named.index == 0, node == nil else {
             throw OperationError(
@@ -18,14 +23,21 @@ extension LaunchStore {
             throw OperationError.field("from", "\(OwnBackups.shown(limit)) lies in the future; check its time zone")
         }
         let replay = VolumeSeed.Replay(id: VolumeCall.newID(), upTo: limit)
+        let mayReturn = mayReturn ? try await undoingComplaint() == nil : false
         while true {
             let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges)
             try assembly.wanted?.refuseDestroyed(name)
             let component = try assembly.steered.requireComponent(named.component)
             try await requireCapabilities(for: assembly.specification)
-            try inventory.ownBackups[named]?.require(reaching: replay.upTo, of: title)
+            try undoing?.check(named, in: assembly)
+            if undoing == nil { try inventory.ownBackups[named]?.require(reaching: replay.upTo, of: title) }
             let dryRun = inventory.dryRun
-            var orders = try inventory.orders(for: replay, of: component, in: name, dryRun)
+            var orders = try inventory.orders(for: replay, undoing: undoing, of: component, in: name, dryRun)
+            let serving = orders.keys.sorted().flatMap(dryRun.holdings).first {
+                $0.isUp && (component.primary == nil || $0.latest?.isPrimary == true)
+            }
+            let returnsTo = mayReturn && component.isUndoable ? serving?.node : nil
+            orders[named]?.returnsTo = returnsTo
             // An instance that is scaled away must not bring an earlier replay along when it returns.
             for (text, former) in assembly.wanted?.moves ?? [:] where former.seed?.replay != nil {
                 guard let other = InstanceID(text), other.first == named, orders[other] == nil else { continue }
@@ -38,6 +50,11 @@ extension LaunchStore {
             var notes = ["\(title) goes back to \(replay.upTo.map(OwnBackups.shown) ?? "the end of its archive")"]
             if orders.values.contains(where: { $0.node != nil }) {
                 notes.append("it is down meanwhile, and its present volumes stay until megam volumes rm")
+            }
+            if let undoing {
+                notes = undoing.notes(about: title)
+            } else if serving != nil, returnsTo == nil {
+                notes.append("if the restore fails, it stays down; see docs/reference/archives.md")
             }
             if assembly.isStopped { notes.append("\(name) is stopped; this is done at megam start \(name)") }
             return Moving(
@@ -63,7 +80,8 @@ extension Assembly {
 extension Inventory {
     /// An instance stays on its node if that is up, and else the engine chooses one.
     fileprivate func orders(
-        for replay: VolumeSeed.Replay, of component: ComponentSpecification, in name: String, _ dryRun: DryRun
+        for replay: VolumeSeed.Replay, undoing: Undoing?, of component: ComponentSpecification, in name: String,
+        _ dryRun: DryRun
     ) throws(OperationError) -> [InstanceID: MoveOrder] {
         func conflict(_ instance: InstanceID, _ text: String) -> OperationError {
             OperationError(.refused, "\(instance) \(text)", cause: .init(.conflict, .instance, "\(instance)"))
@@ -84,13 +102,18 @@ extension Inventory {
         for instance in instances {
             let held = dryRun.holdings(of: instance)
             if held.count > 1 { throw conflict(instance, "is being replaced; restore when that is done") }
-            if held.first?.hasEnded == true { throw conflict(instance, "has ended; run megam start \(name) first") }
+            if held.first?.hasEnded == true, undoing == nil {
+                throw conflict(instance, "has ended; run megam start \(name) first")
+            }
             let data = dryRun.view.assemblies[name]?.volumes(of: instance, component).max { $0 < $1 }
             let home = held.first?.node ?? data?.node
             var order = MoveOrder(
                 token: held.first?.token ?? data?.token ?? 0, node: home.flatMap { presences[$0] == nil ? nil : $0 },
                 withoutData: true)
             order.seed = VolumeSeed(sources)
+            order.seed?.id = replay.id
+            order.seed?.undoes = undoing?.order
+            order.seed?.undoesAfter = undoing?.after
             orders[instance] = order
         }
         return orders

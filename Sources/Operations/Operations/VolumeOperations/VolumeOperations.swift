@@ -49,8 +49,10 @@ extension LaunchStore {
     }
 
     /// Reads an instance's component, and the records of all nodes' assignments and volumes.
-    func component(of instance: InstanceID) async throws -> (ComponentSpecification, Assembly, Inventory) {
-        let (assembly, inventory) = try await read(instance.assembly, with: Self.volumeRanges)
+    func component(of instance: InstanceID, with ranges: [KeyRange] = []) async throws -> (
+        ComponentSpecification, Assembly, Inventory
+    ) {
+        let (assembly, inventory) = try await read(instance.assembly, with: Self.volumeRanges + ranges)
         let component = try assembly.steered.requireComponent(instance.component)
         guard instance.index < component.count else {
             throw OperationError(
@@ -110,7 +112,8 @@ extension LaunchStore {
         guard isAssigned || (order?.seed != nil && newest?.record.token ?? 0 <= order?.groupSince ?? order?.token ?? 0)
         else {
             throw OperationError(
-                .refused, "no restore, import or move of \(instance) is under way",
+                .refused,
+                "no restore, import or move of \(instance) is under way; megam backups restore \(instance) --undo takes a finished one back",
                 cause: .init(.conflict, .instance, "\(instance)"))
         }
         if let node = newest?.node, try await client.get(.key(Keys.node(node))).first == nil {

@@ -33,6 +33,10 @@ extension Launches {
                 .post, "/v2/instances/{id}/keep-data", "Gives up a restore, an import or a move with data.",
                 access: access, parameters: instance, handler: keepData),
             .json(
+                .post, "/v2/instances/{id}/undo-restore", "Takes the last restore or import back.",
+                access: access, parameters: instance, handler: undoRestore
+            ).described("The present content stays as a volume of another name, and a second call brings it back."),
+            .json(
                 .post, "/v2/volumes/{volume}/exports", "Begins an export of a volume.", access: access,
                 parameters: [Self.volume], body: ExportOrder.self, handler: beginExport),
             .raw(
@@ -82,6 +86,11 @@ extension Launches {
     private func keepData(_ call: Call) async throws -> Moving {
         let instance = try namedInstance(call)
         return try await perform(grantChange(of: instance.assembly, call)) { try await $0.cancelSeed(of: instance) }
+    }
+
+    private func undoRestore(_ call: Call) async throws -> Moving {
+        let instance = try namedInstance(call)
+        return try await perform(grantChange(of: instance.assembly, call)) { try await $0.undoRestore(of: instance) }
     }
 
     private func beginExport(_ call: Call, _ order: ExportOrder) async throws -> VolumeExport {

@@ -11,6 +11,7 @@ public protocol VolumeAccess {
     func restore(_ instance: InstanceID, from limit: Timestamp?, to node: String?) async throws -> Moving
     func moveWithData(_ instance: InstanceID, to node: String?) async throws -> Moving
     func cancelSeed(of instance: InstanceID) async throws -> Moving
+    func undoRestore(of instance: InstanceID) async throws -> Moving
     func beginExport(of volume: VolumeRecord.ID, on node: String?) async throws -> VolumeExport
     func read(_ export: VolumeExport, of volume: VolumeRecord.ID, into write: ([UInt8]) throws -> Void) async throws
     /// - Parameter next: returns at most `ImportPiece.mostBytes`.
@@ -49,6 +50,10 @@ extension RemoteCluster: VolumeAccess {
 
     func cancelSeed(of instance: InstanceID) async throws -> Moving {
         try await gateway.send(.post, ["instances", "\(instance)", "keep-data"])
+    }
+
+    func undoRestore(of instance: InstanceID) async throws -> Moving {
+        try await gateway.send(.post, ["instances", "\(instance)", "undo-restore"])
     }
 
     func beginExport(of volume: VolumeRecord.ID, on node: String?) async throws -> VolumeExport {

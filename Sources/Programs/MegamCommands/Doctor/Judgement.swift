@@ -75,6 +75,10 @@ struct Judgement {
         if ageSeconds > 2 * Double(status.everySeconds) + 600 {
             return [Finding(.failed, .bucket, "\(text), and the next is overdue", fix: "megam offsite run shows why")]
         }
+        if let loss = status.loss, now.milliseconds - loss.noticedAt.milliseconds < 86_400_000 {
+            let lack = "\(text), but those up to \(Words.time(loss.newest)) have vanished from it"
+            return [Finding(.warning, .bucket, lack, fix: "find out what deletes them, such as a lifecycle rule")]
+        }
         guard let missing = status.missingFiles else { return [Finding(.ok, .bucket, text)] }
         let lack = "\(text), but lacks \(Words.count(missing, "bundle")) of files or images that no node has"
         return [Finding(.warning, .bucket, lack, fix: "megam update FILE sends those of the present revision again")]

@@ -50,7 +50,7 @@ struct BackupsListCommand: StoreCommand {
         if let own = one.own { return text(own, of: one.instance) }
         var lines = ["\(one.instance) to \(one.to) at \(one.schedule)\(one.isAutomatic == true ? ", automatic" : "")"]
         if one.mayBeInconsistent == true {
-            lines.append("possibly inconsistent: its files are saved while it runs, and `backup` has no `before`")
+            lines.append("possibly inconsistent: the newest backup is not known to be of one moment")
         }
         if let next = one.next { lines.append("next      \(Words.time(next))") }
         if one.isRunning { lines.append("running   since \(one.attemptedAt.map(Words.time) ?? "-")") }
@@ -143,6 +143,13 @@ extension Session {
         var order = order
         let notes = order.warnings.map { "    \(printable($0))\n" }.joined()
         await announce("\(words) (request \(order.request.id))\n" + notes)
+        guard order.awaitsStart != true || !waiting.wait else {
+            let name = order.instance.assembly
+            throw CommandFailure(
+                .timedOut,
+                "\(name) is stopped, so nothing happens yet; after megam start \(name), "
+                    + "megam requests \(order.request.id) --wait follows it")
+        }
         order.request = try await follow(order.request, waiting, title: title)
         conclude(order)
     }

@@ -13,7 +13,7 @@ struct BackupsRestoreCommand: StoreCommand {
             A component with an archive, such as the catalogue's PostgreSQL, is restored as a whole, to the moment of --from.
 
             Nothing is deleted: the present content stays on its node, as the volume NAME-replaced-N if the instance \
-            stays there.
+            stays there. A healthy instance returns to it if the restore fails.
 
             \(CommandStatus.help)
             """)
@@ -33,12 +33,16 @@ struct BackupsRestoreCommand: StoreCommand {
     @Option(help: ArgumentHelp("The node (default: its own, or the best one if that is lost).", valueName: "node"))
     var to: String?
 
+    @Flag(help: "Go back to the data from before the last restore or import. The present data is kept.")
+    var undo = false
+
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
     private var assembly: String { String(name.prefix { $0 != "." }) }
 
     func validate() throws {
+        if undo, from != nil || to != nil { throw ValidationError("--undo takes neither --from nor --to") }
         guard [name, name + ".0", name + ".a.0"].contains(where: { InstanceID($0) != nil }) else {
             throw ValidationError("write an instance such as shop.db.0 (ASSEMBLY.COMPONENT.INDEX), or shop.db, or shop")
         }
@@ -47,6 +51,11 @@ struct BackupsRestoreCommand: StoreCommand {
     func run(in session: Session) async throws {
         let all = try await session.cluster.backups(of: assembly)
         let instance = try choose(among: all)
+        if undo {
+            let order = try await session.cluster.undoRestore(of: instance)
+            return try await session.finish(
+                order, "undoing the restore of \(instance)", title: "the return of \(instance)", waiting)
+        }
         if all.contains(where: { $0.instance == instance && $0.own != nil }) {
             return try await replay(instance, in: session)
         }

@@ -158,7 +158,7 @@ package struct LossForecaster: Sendable {
                 else { continue }
                 let saved =
                     record.backupHolder.map { lost.contains($0) || view.alive[$0] == nil } == true
-                    ? nil : record.backups?.snapshots.map(\.time).max()
+                    ? nil : record.backups?.seenSnapshots.map(\.time).max()
                 let last = [saved, ownBackup].compactMap(\.self).max()
                 let minutes = max(0, now.milliseconds - (last ?? record.since).milliseconds) / 60_000
                 forecast.volumes.append(

@@ -16,6 +16,7 @@ package struct Incident: Record {
         case jobFailed = "job-failed"
         case backupFailed = "backup-failed"
         case backupOverdue = "backup-overdue"
+        case backupsLost = "backups-lost"
         case drillFailed = "drill-failed"
         /// A repository that was followed cannot be read any more, or its forge refuses the token.
         case gitFailed = "git-failed"

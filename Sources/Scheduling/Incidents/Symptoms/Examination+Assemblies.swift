@@ -110,7 +110,7 @@ extension Examination {
             || (!stranded.isEmpty && finding.kind != .crashLoop && !launch.holdings.contains { $0.fault != nil })
         if isOfLostNode {
             patience = .endless
-        } else if isUnderWay(launch) {
+        } else if isUnderWay(launch) || isMaintained(launch, isCrashing: finding.kind == .crashLoop) {
             patience = max(patience, .planned)
         }
         add(launch.subject("runs"), finding, patience, assembly: launch.name)
@@ -119,7 +119,12 @@ extension Examination {
     private func isUnderWay(_ launch: Launch) -> Bool {
         let record = launch.record
         return (record.rollout != nil && record.isRolloutStuck != true) || record.cause?.first(.waitsForMachine) != nil
-            || launch.holdings.contains { $0.node == maintainedNode }
+    }
+
+    /// A node that is back explains no crashes, although its maintenance waits for this very assembly to run.
+    private func isMaintained(_ launch: Launch, isCrashing: Bool) -> Bool {
+        guard let node = maintainedNode, launch.holdings.contains(where: { $0.node == node }) else { return false }
+        return !isCrashing || !isAlive(node)
     }
 
     private func crashLoop(in launch: Launch) -> (Incident.Finding, Symptom.Patience)? {
@@ -235,11 +240,22 @@ extension Examination {
                     .value?.backups, status.repository == backup.to
             else { continue }
             if status.attemptedAt != nil, !status.isRunning { proven.insert(holding.instance) }
-            if let failure = status.failure {
+            let losses: [BackupLoss] = component.volumeIDs(of: holding.instance).filter { id in
+                component.backedUpVolumes(of: holding.instance).contains { $0.name == id.name }
+            }.compactMap { launch.view.volumes[$0]?[holding.node]?.value?.backups?.loss }
+            if let loss = losses.max(by: { $0.noticedAt < $1.noticedAt }) {
+                let cause = Cause.backupsLost(instance: holding.instance, time: loss.newest)
+                add(
+                    loss, under: "lost-backups/\(holding.instance)", launch.finding(.backupsLost, cause),
+                    assembly: launch.name)
+            }
+            if let failure = status.failure ?? status.doubt {
                 let cause = Cause.backupFailed(
                     of: holding, name: String(failure.step.prefix(40)), detail: failure.detail)
                 var patience: Symptom.Patience =
                     !isAlive(holding.node) ? .endless : maintainedNode == nil ? .brief : .planned
+                // A single failed reading between two backups wakes nobody.
+                if status.failure == nil, !failure.isOfCheck { patience = max(patience, .slow) }
                 if let holder = backup.holder, !isAlive(holder), view.nodes[holder] != nil {
                     // A drained machine that is off has no incident, so the backups need their own.
                     patience = self.patience(withLossOf: holder) == .brief ? .endless : .planned

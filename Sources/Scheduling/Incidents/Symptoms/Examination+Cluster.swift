@@ -105,6 +105,10 @@ extension Examination {
             let cause = Cause.drillFailed(of: nil, time: drill.endedAt, detail: drill.problem?.text)
             add("offsite/drill", Incident.Finding(.drillFailed, nil, cause), .immediate)
         }
+        if let loss = status.loss {
+            let cause = Cause.backupsLost(instance: nil, time: loss.newest)
+            add(loss, under: "offsite/lost", Incident.Finding(.backupsLost, nil, cause))
+        }
         if let failure = status.failure {
             let finding = Incident.Finding(.backupFailed, nil, Cause.offsiteFailed(node: status.node, detail: failure))
             return add("offsite", finding, maintainedNode == nil ? .brief : .planned)

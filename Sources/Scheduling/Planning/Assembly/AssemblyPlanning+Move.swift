@@ -32,8 +32,12 @@ extension AssemblyPlanning {
     /// Returns why an instance must leave its node, if it must.
     func departure(of holding: Holding) -> Departure? {
         // A copy never leaves its node. Its trial ends instead.
-        guard !holding.hasEnded, !isCopy else { return nil }
-        if let order = goal.wanted.moveOrder(for: holding) { return .ordered(order) }
+        guard !isCopy else { return nil }
+        // The data that an undoing takes away may be the very reason why the run has ended.
+        if let order = goal.wanted.moveOrder(for: holding), !holding.hasEnded || order.isUndoing {
+            return .ordered(order)
+        }
+        guard !holding.hasEnded else { return nil }
         guard nodes.alive.contains(holding.node) || goal.wanted.state == .stopped else { return nil }
         if remedy(for: holding)?.replace == true { return .remedy }
         if nodes.draining.contains(holding.node) { return .drain }

@@ -61,6 +61,7 @@ extension AssemblyPlanning {
                 continue
             }
             passOnBackup(to: holding)
+            noteRestoreServing(holding)
             if holding.notes.standsIn == true, goal.wants(instance) {
                 roster.change(holding) { $0.notes.standsIn = nil }
             }
@@ -143,7 +144,7 @@ extension AssemblyPlanning {
             ? Cause.jobNotDoneInTime(of: holding, milliseconds: limit, detail: detail, because: holding.jobPresumption)
             : Cause.notHealthyInTime(of: holding, milliseconds: limit, detail: detail, because: holding.jobPresumption)
         let cause = hasFailed ? holding.fault ?? late : late
-        progress.hasOverdue = true
+        progress.overdue.insert(holding.instance)
         if roster[holding.instance].count > 1 { progress.blockers[holding.instance] = cause }
         if decidesUpdate(holding), progress.failure == nil { progress.failure = cause }
         return true

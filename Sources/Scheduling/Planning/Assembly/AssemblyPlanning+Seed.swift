@@ -75,6 +75,15 @@ extension AssemblyPlanning {
         return nil
     }
 
+    /// Notes the first health on new data at once, because the request may be judged much later.
+    mutating func noteRestoreServing(_ holding: Holding) {
+        guard let moves = goal.wanted.moves, holding.servesRestore,
+            let order = moves["\(holding.component.hasArchive ? holding.instance.first : holding.instance)"],
+            order.returnsTo != nil, holding.token > order.groupSince ?? order.token
+        else { return }
+        roster.change(holding) { $0.notes.hasServedRestore = true }
+    }
+
     /// Passes on a changed `backup`, which restarts nothing, and drops a seed that the volumes have got.
     mutating func passOnBackup(to holding: Holding) {
         if let backup = goal.components[holding.instance.component].map(\.backup), backup != holding.component.backup,
@@ -124,10 +133,34 @@ extension AssemblyView {
 
 extension VolumeSeed {
     var reason: Cause {
+        if undoes != nil { return Cause.undoOrdered }
         guard let source = sources.first else { return Cause.seedCancelled }
         if let replay { return Cause.restoreOrdered(time: replay.upTo) }
         if source.snapshot != nil || source.newest != nil { return Cause.restoreOrdered(time: source.snapshot?.time) }
         return source.upload != nil ? Cause.importOrdered : Cause.moveOrderedWithData
+    }
+}
+
+extension Holding {
+    /// Whether it takes writes, or has done so since its restore.
+    var servesRestore: Bool {
+        let isWritten = component.primary == nil || !component.hasArchive || latest?.isPrimary == true
+        return notes.hasServedRestore == true || (isUp && isWritten)
+    }
+}
+
+extension MoveOrder {
+    var isUndoing: Bool { seed?.undoes != nil }
+
+    /// The words for it in the event about its request; nil for a move.
+    var verb: String? {
+        switch (seed?.reason ?? deferral?.reason)?.kind {
+        case .restoreOrdered: "restore"
+        case .importOrdered: "import a volume of"
+        case .undoOrdered: "undo the restore of"
+        case .seedCancelled: "keep the data of"
+        default: nil
+        }
     }
 }
 

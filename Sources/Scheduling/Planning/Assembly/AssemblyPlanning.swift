@@ -45,8 +45,8 @@ struct AssemblyPlanning {
         var failure: Cause?
         /// A deadline is running that will decide the update.
         var isTimed = false
-        /// Some run is unready beyond its time.
-        var hasOverdue = false
+        /// The instances that are unready beyond their time.
+        var overdue: Set<InstanceID> = []
         /// An instance fits only once the instances that are no longer wanted are gone.
         var needsRoomOfSurplus = false
         var waitsForRoom = false
@@ -88,7 +88,8 @@ struct AssemblyPlanning {
         publishNames()
         outcome.waitsForRoom = progress.waitsForRoom
         outcome.preparations = progress.preparations
-        let isHeldUp = outcome.state == .posterror || progress.hasOverdue
+        outcome.overdue = progress.overdue
+        let isHeldUp = outcome.state == .posterror || !progress.overdue.isEmpty
         for found in [isHeldUp ? progress.waits : [:], progress.blockers, progress.refusals] {
             outcome.blockers.merge(found) { _, later in later }
         }

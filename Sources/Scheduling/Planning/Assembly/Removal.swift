@@ -38,6 +38,15 @@ struct Removal {
         }
     }
 
+    /// A run sends its last files to the archive while it ends, and only an assignment gives it the right to.
+    private func archivingRun(of instance: InstanceID, key: String) -> (StoreEntry<Assignment>, Holding)? {
+        guard let holding = view.holdings(of: instance).first(where: { Keys.assignment($0.node, instance) == key }),
+            holding.component.hasArchive, nodes.alive.contains(holding.node),
+            holding.assignment.run || holding.latest?.state.isLive == true
+        else { return nil }
+        return view.assignments[instance]?[holding.node].map { ($0, holding) }
+    }
+
     /// The reports of absent nodes, whose agents cannot delete them.
     private var lostReports: [(node: String, instance: InstanceID, modRevision: Int64)] {
         view.reports.sorted { $0.key < $1.key }.flatMap { instance, stored in
@@ -100,7 +109,15 @@ struct Removal {
         }
         for (key, instance, modRevision) in assignmentKeys where !needed.contains(instance.component) {
             var edit = Edit(nil)
-            edit.delete(key, modRevision)
+            if let (stored, holding) = archivingRun(of: instance, key: key) {
+                guard holding.assignment.run else { continue }
+                var stopped = holding.assignment
+                stopped.run = false
+                edit.compares = [.init(key: key, modRevision: modRevision)]
+                edit.puts = [.init(key: key, value: stored.rewritten(stopped))]
+            } else {
+                edit.delete(key, modRevision)
+            }
             draft.edits.append(edit)
         }
         // A job that lost its report before its assignment would count as unfinished again.

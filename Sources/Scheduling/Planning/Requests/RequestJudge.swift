@@ -32,7 +32,8 @@ struct RequestJudge {
             if request.action == .launch, let verdict = supersession(of: 1, goal) { return verdict }
             return outcome.error.map { .blocked($0) } ?? .working(outcome.reason)
         case .move:
-            return isStoppedLater && goal.wanted.state == .stopped ? otherwise : move(request.instance, goal, outcome)
+            if isStoppedLater, goal.wanted.state == .stopped { return otherwise }
+            return seedVerdict(on: request, goal, given: move(request.instance, goal, outcome))
         case .update, .scale, .policy, .rollback, .cancel:
             let number = request.revision ?? goal.number
             if let verdict = failure(of: number, goal, outcome) ?? supersession(of: number, goal) { return verdict }
@@ -95,8 +96,8 @@ struct RequestJudge {
         }
         let held = (view.assignments[instance] ?? [:]).inOrder.compactMap { view.holding(of: instance, on: $0.key) }
         if held.count == 1, let holding = held.first {
-            if goal.wanted.moveOrder(for: holding) != nil {
-                if holding.hasEnded { return .ended(.failed, Cause.nothingToMove(of: holding)) }
+            if let order = goal.wanted.moveOrder(for: holding) {
+                if holding.hasEnded, !order.isUndoing { return .ended(.failed, Cause.nothingToMove(of: holding)) }
             } else if let node = goal.wanted.moves?["\(instance)"]?.node, node != holding.node {
                 return .ended(
                     .failed, Cause.placedElsewhere(instance: instance, node: node, from: holding.node))
@@ -106,10 +107,15 @@ struct RequestJudge {
         }
         if let wait = outcome.blockers[instance]?.first(.waitsForDoors) { return .working(wait) }
         // A restore may be the very cure for the fault of the run that it replaces.
-        let fault = held.lazy.filter { outcome.preparations[instance] == nil || goal.wanted.moveOrder(for: $0) == nil }
-            .compactMap(\.fault).first
+        let order = goal.wanted.moves?["\(instance)"]
+        let isCure = outcome.preparations[instance] != nil || order?.isUndoing == true
+        let fault = held.lazy.filter { !isCure || goal.wanted.moveOrder(for: $0) == nil }.compactMap(\.fault).first
+        // A database that recovers its files needs time, and gets as much as in an update before it is taken back.
+        if fault?.kind == .unhealthy, order?.returnsTo != nil || isCure, !outcome.overdue.contains(instance) {
+            return .working(fault)
+        }
         // The instances that share its volumes must follow before it starts.
-        let since = goal.wanted.moves?["\(instance)"]?.groupSince
+        let since = order?.groupSince
         let ofSharer = outcome.blockers.inOrder.first {
             since != nil && goal.wanted.moves?["\($0.key)"]?.groupSince == since
         }

@@ -10,6 +10,8 @@ struct RequestQueue {
         /// The work has met an obstacle.
         case blocked(Cause)
         case ended(Request.State, Cause?)
+        /// Where this verdict would fail the request, the instance's return to its former data begins instead.
+        indirect case revocable(Verdict)
     }
 
     /// A request is given up when this attempt meets an obstacle too. The pauses double from one second.
@@ -60,6 +62,12 @@ struct RequestQueue {
         case .ended(let state, let cause):
             (new.state, new.claim, new.endedAt) = (state, nil, now)
             (new.reason, new.cause) = (cause?.sentence, cause)
+        case .revocable(let verdict):
+            let plain = advanced(request, by: verdict)
+            guard plain.state == .failed, let cause = plain.cause else { return plain }
+            new.attempts = 1
+            let failure: Cause = cause.kind == .givenUp ? cause.causes?.first ?? cause : cause
+            return advanced(new, by: .blocked(Cause.returningToData(because: failure)))
         case .blocked(let cause) where awaitsMachines && cause.isForLackOfNode:
             return advanced(request, by: .working(cause.awaitingMachine))
         case .blocked(let cause):

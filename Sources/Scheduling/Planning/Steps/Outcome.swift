@@ -17,6 +17,8 @@ struct Outcome {
     var blockers: [InstanceID: Cause] = [:]
     /// The work that a node does for an instance's next run, beside its present one.
     var preparations: [InstanceID: Cause] = [:]
+    /// The instances that are unready beyond their time.
+    var overdue: Set<InstanceID> = []
     var waitsForRoom = false
 
     /// How far the update has come, if one is under way.

@@ -147,7 +147,8 @@ struct StepDraft {
             if requests.count == 1, request.action != .move, request.state != .superseded, !announced.isEmpty {
                 granted = request
             } else {
-                let cause = Cause.requested(instance: request.instance, name: request.action.rawValue)
+                let verb: String? = request.instance.flatMap { view.wanted?.value?.moves?["\($0)"]?.verb }
+                let cause = Cause.requested(instance: request.instance, name: verb ?? request.action.rawValue)
                 events.append(
                     AssemblyEvent(
                         time: now, state: state, cause, instance: request.instance, by: request.by,

@@ -76,6 +76,10 @@ struct DrillVerdict {
             let text = "the copy's node has not confirmed the restore of \(uncounted.label)"
             return (TrialProblem(.restoreFailed, text, component: uncounted.saver.component), notes)
         }
+        if let gap = gapInCheck {
+            guard isRehearsal else { return (TrialProblem(.noCheck, gap), notes) }
+            notes.append(gap)
+        }
         if hasPassed { return (nil, notes) }
         if !hasArchive, restored?.files == 0 {
             let text = "the backup has no files"
@@ -94,6 +98,16 @@ struct DrillVerdict {
     static func noCheck(isRehearsal: Bool) -> TrialProblem {
         let fix = isRehearsal ? "add one" : "add one, or give the drill a command"
         return TrialProblem(.noCheck, "no health check depends on the data; \(fix)")
+    }
+
+    /// Wrong rows pass most checks, so a copy that runs proves nothing about these volumes.
+    private var gapInCheck: String? {
+        for volume in volumes {
+            if let unchecked = volume.restored?.unchecked { return unchecked.shortened }
+            guard let caveat = volume.measure?.caveat else { continue }
+            return "the backup of \(volume.label) is not of one moment: \(caveat.shortened)"
+        }
+        return nil
     }
 
     private var problemOfRuns: TrialProblem? {

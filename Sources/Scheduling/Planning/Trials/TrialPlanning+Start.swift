@@ -135,6 +135,7 @@ extension TrialPlanning {
             case .noSpace:
                 return TrialProblem(.noRoom, "the disk of \(trial.node ?? "its node") has no space for the data")
             case .truncated: (kind, text) = (.truncated, "the backup of \(instance) has a file that is cut short")
+            case .damaged: (kind, text) = (.restoreFailed, "the backup of \(instance) fails its check")
             case .unreadable: (kind, text) = (.restoreFailed, "the backup of \(instance) cannot be restored")
             }
             // The report has the details, and follows the sighting at once.

@@ -165,6 +165,7 @@ private let everyField = """
 /// The optional fields of a specification that no file of this form sets.
 private let notFromTheFile: Set = [
     "RouteSpecification.isAdded", "ArchiveRule.isAutomatic", "BackupSpecification.isAutomatic",
+    "BackupSpecification.formerComponents",
     "AssemblySpecification.givenInputs", "AssemblySpecification.hasOwnMachines", "AssemblySpecification.outputs",
     "AssemblySpecification.revision", "AssemblySpecification.workflows", "ComponentSpecification.restartedByRevision",
     "ComponentSpecification.runsLifecycle", "ComponentSpecification.runsPlaybooks",

@@ -64,6 +64,37 @@ private func nightly(isStopped: Bool = false) throws -> BackupAgenda {
     #expect(try nightly().next(resumed, at: time(hours: 5)) == .backUp(isRetry: true))
 }
 
+@Test func onlySnapshotsThatNoPruningExplainsAreALoss() {
+    let old = BackupStatus.Snapshot(id: "0a", time: time(hours: 1))
+    let new = BackupStatus.Snapshot(id: "0b", time: time(hours: 2))
+    var known = BackupStatus(repository: "offsite", since: time(hours: 0))
+    BackupAgenda.see([new, old], of: "web", in: &known, at: time(hours: 3))
+    func loss(_ status: BackupStatus, seeing listed: [BackupStatus.Snapshot], of saver: String = "web") -> Timestamp? {
+        var status = status
+        BackupAgenda.see(listed, of: saver, in: &status, at: time(hours: 4))
+        return status.loss?.newest
+    }
+    #expect(loss(known, seeing: [new, old]) == nil)
+    #expect(loss(known, seeing: [new]) == old.time && loss(known, seeing: []) == new.time)
+    let moved = known.handedOver(at: time(hours: 3))
+    #expect(loss(moved, seeing: [new]) == nil && loss(moved, seeing: [old]) == new.time)
+    #expect(loss(moved, seeing: [], of: "app") == nil)
+}
+
+@Test func aFailedCheckCountsUntilOnePassesAlsoAfterARestore() {
+    let snapshot = BackupStatus.Snapshot(id: "0a", time: time(hours: 1))
+    var status = BackupStatus(repository: "offsite", since: time(hours: 0))
+    BackupAgenda.see([snapshot], of: "web", in: &status, at: time(hours: 2))
+    BackupAgenda.doubt(&status, after: .init(step: "repository", detail: ""))
+    #expect(status.seenSnapshots.isEmpty)
+    BackupAgenda.see([snapshot], of: "web", in: &status, at: time(hours: 3))
+    #expect(status.seenSnapshots == [snapshot] && status.listedAt == time(hours: 2))
+    BackupAgenda.doubt(&status, after: .init(step: "verification", detail: ""))
+    status = status.handedOver(at: time(hours: 4))
+    BackupAgenda.see([snapshot], of: "web", in: &status, at: time(hours: 4))
+    #expect(status.seenSnapshots.isEmpty)
+}
+
 @Test func snapshotsAreGroupedByVolumeWithTheNewestFirst() {
     let listed = """
         [{"id": "0a", "time": "1970-01-01T01:00:00Z", "tags": ["data"]}, {"id": "0b", "time": "1970-01-01T02:00:00Z", "tags": ["data"]},

@@ -21,6 +21,7 @@ final class DataCheck {
     private var replacedRows: [Holding<[UInt8]>] = []
     /// The content that restores have brought since the last row.
     private var restored: Set<[UInt8]> = []
+    private var everRestored: Set<[UInt8]> = []
     /// People have ordered the deletion of each application's data up to these tokens.
     private var deletableBelow: [Application: Int64] = [:]
     private var drainedWithData: Set<String> = []
@@ -37,7 +38,13 @@ final class DataCheck {
         }
     }
 
-    func allowRestored(_ content: [UInt8]) { restored.insert(content) }
+    func allowRestored(_ content: [UInt8]) {
+        restored.insert(content)
+        everRestored.insert(content)
+    }
+
+    /// An undoing may bring back only what a volume has had.
+    func allowReturn() { restored.formUnion(everRestored.union(replacedRows.map(\.content))) }
 
     func willStart(_ run: ScriptedRun) {
         guard let volume = run.volume else { return }

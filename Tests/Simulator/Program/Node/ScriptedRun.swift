@@ -21,6 +21,7 @@ final class ScriptedRun {
     let startedAt = Timestamp.now.milliseconds
     private let outputs: String
     private let readyAt: Microseconds
+    private let crashesAtOnce: Bool
     private(set) var deadline: BootTime?
     private(set) var isStopping = false
     private(set) var outcome: RunOutcome?
@@ -39,7 +40,7 @@ final class ScriptedRun {
     var hangs: Bool { world.now < hangsUntil }
     /// Whether it has passed its start, now or before its end.
     var hasBeenReady: Bool {
-        release.flaw != .neverReady && release.flaw != .crashes && readyAt <= endedAt ?? world.now
+        release.flaw != .neverReady && !crashesAtOnce && readyAt <= endedAt ?? world.now
     }
     var isHealthy: Bool { isAlive && hasBeenReady && !hangs }
     /// Whether a visitor would get an answer from it.
@@ -62,8 +63,10 @@ final class ScriptedRun {
         stopGrace = .milliseconds(run.component.stopGraceMilliseconds)
         pid = scheduler.nextPID()
         readyAt = scheduler.now + scheduler.random.between(.milliseconds(200), .seconds(4))
+        let rows: [UInt8]? = volume.flatMap { try? readSmallFile("\($0)/\(Application.dataFile)") }
+        crashesAtOnce = release.flaw == .crashes || rows == Backup.spoiled
         if let deadline { renew(until: deadline) }
-        if release.flaw == .crashes { endLater(.milliseconds(100), .exited(code: 1), cause: .byItself) }
+        if crashesAtOnce { endLater(.milliseconds(100), .exited(code: 1), cause: .byItself) }
         if release.flaw == .crashesLate {
             endLater(readyAt - scheduler.now + .seconds(6), .exited(code: 1), cause: .byItself)
         }

@@ -9,7 +9,10 @@ import NodeKit
 struct Backup {
     let volume: VolumeRecord.ID
     let snapshot: BackupStatus.Snapshot
-    let content: [UInt8]
+    var content: [UInt8]
+
+    /// The content on which the application crashes.
+    static let spoiled = Array("spoiled\n".utf8)
 }
 
 /// Stands in for restic and tar. The volumes and their notes are those of the real `VolumeStore`.
@@ -73,10 +76,11 @@ struct ScriptedVolumes: AgentPart, VolumeSeeding {
     }
 
     func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws {
-        for source in order.seed?.sources ?? [] {
+        guard let seed = order.seed else { return }
+        if seed.undoes != nil { return try undo(order, by: seed) }
+        for source in seed.sources {
             guard let key = order.volumes.first(where: { $0.id.name == source.volume }),
-                store.find(key).map({ $0.token != order.key.token && $0.token <= order.seed?.groupSince ?? .max })
-                    != false
+                store.awaits(seed, key, under: order.key.token)
             else { continue }
             let content = try source.node.map { try copy(key, from: world.machine($0)) } ?? restore(key, source)
             try await Task.sleep(for: .microseconds(world.scheduler.random.below(.seconds(8))))
@@ -89,10 +93,20 @@ struct ScriptedVolumes: AgentPart, VolumeSeeding {
             }
             let (isCopy, size) = (key.id.instance.trial != nil, FolderSize(files: 1, bytes: Int64(content.count)))
             try store.replace(
-                key, by: stage, token: order.key.token, copyOf: original, restored: isCopy ? size : nil, report: report)
+                key, by: stage, token: order.key.token, copyOf: original, restored: isCopy ? size : nil,
+                filling: seed.filling(by: source, under: order.key.token), report: report)
             world.timeline.count(source.node == nil ? .volumesRestored : .volumesCopied)
             world.timeline.note(machine.name, "\(key.id) is filled from \(source.node ?? "a backup")")
             if source.node == nil, !isCopy { world.checks.data.allowRestored(content) }
+        }
+    }
+
+    private func undo(_ order: Preparation, by seed: VolumeSeed) throws {
+        for key in order.volumes where store.awaits(seed, key, under: order.key.token) {
+            try store.undo(key, by: seed, token: order.key.token, as: nil, report: report)
+            world.timeline.count(.restoresUndone)
+            world.timeline.note(machine.name, "\(key.id) has its former data")
+            world.checks.data.allowReturn()
         }
     }
 

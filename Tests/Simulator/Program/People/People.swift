@@ -91,6 +91,7 @@ final class People: SingleThreaded, @unchecked Sendable {
         case .backUp: _ = try await store.backUp(Application.files.instance(0))
         case .restore: _ = try await store.restore(Application.files.instance(0), from: nil, to: nil)
         case .cancelRestore: _ = try await store.cancelSeed(of: Application.files.instance(0))
+        case .undoRestore: _ = try await store.undoRestore(of: Application.files.instance(0))
         case .move: _ = try await store.moveWithData(step.application.instance(0), to: nil)
         case .drain: _ = try await store.drain(step.machines[0])
         case .drainData: _ = try await store.drain(step.machines[0], withData: true)

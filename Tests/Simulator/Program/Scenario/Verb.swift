@@ -9,6 +9,7 @@ enum Verb: String, CaseIterable {
     case destroyVolumes = "destroy-with-volumes"
     case backUp = "back-up"
     case cancelRestore = "cancel-restore"
+    case undoRestore = "undo-restore"
     case drainData = "drain-with-data"
     case rebootAll = "reboot-all"
 
@@ -23,6 +24,7 @@ enum Verb: String, CaseIterable {
     case loseCloudAnswers = "lose-cloud's-answers"
     case killPoolMachine = "kill-pool-machine"
     case emptyBucket = "empty-bucket"
+    case spoilBackups = "spoil-backups"
     case setClock = "set-clock"
 
     /// A word that follows a verb.
@@ -80,6 +82,7 @@ enum Verb: String, CaseIterable {
         case .backUp: command(means: "backs up files")
         case .restore: command(means: "restores files from its newest backup")
         case .cancelRestore: command(weight: 0, means: "calls that off")
+        case .undoRestore: command(means: "takes the last restore of files back")
         case .move: command(.application, means: "moves the first instance with its data")
         case .drain: command(.machine, lasts: true, means: "drains a node")
         case .drainData: command(.machine, lasts: true, means: "drains a node with its volumes")
@@ -109,6 +112,7 @@ enum Verb: String, CaseIterable {
         case .loseCloudAnswers: fault(means: "so do those of the cloud")
         case .killPoolMachine: fault(means: "the pool's oldest machine loses its power")
         case .emptyBucket: fault(lasts: false, weight: 0, means: "all backups vanish")
+        case .spoilBackups: fault(lasts: false, weight: 0, means: "files crashes on the data of all present backups")
         case .setClock: fault(.machine, .offset, means: "a machine's wall clock is off by so many seconds")
         }
     }

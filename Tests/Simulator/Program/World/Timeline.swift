@@ -77,6 +77,7 @@ enum Situation: String, CaseIterable, Codable, CodingKeyRepresentable {
     case failovers = "failovers of a primary"
     case backups = "backups"
     case volumesRestored = "volumes restored"
+    case restoresUndone = "restores undone"
     case volumesCopied = "volumes copied to another node"
     case volumesDeleted = "volumes deleted"
     case trialsPassed = "drills and rehearsals passed"

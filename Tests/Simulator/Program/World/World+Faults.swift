@@ -23,6 +23,7 @@ extension World {
         case .loseCloudAnswers: cloud.losesAnswersUntil = now + duration
         case .killPoolMachine: cloud.liveServers.lazy.compactMap(\.machine).first?.powerOff(for: duration)
         case .emptyBucket: bucket = []
+        case .spoilBackups: for index in bucket.indices { bucket[index].content = Backup.spoiled }
         case .compact: store.compact()
         case .crash: run(of: step)?.end(.exited(code: 1), cause: .byItself)
         case .hang: run(of: step)?.hangsUntil = now + duration

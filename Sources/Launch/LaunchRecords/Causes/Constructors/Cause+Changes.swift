@@ -60,6 +60,22 @@ extension Cause {
     package static func restoreOrdered(time: Timestamp?) -> Cause { Cause(.restoreOrdered, time: time) }
     package static let importOrdered = Cause(.importOrdered)
     package static let seedCancelled = Cause(.seedCancelled)
+    package static let undoOrdered = Cause(.undoOrdered)
+    /// - Parameter progress: the present step or obstacle of the return.
+    package static func returningToData(because failure: Cause, progress: Cause? = nil) -> Cause {
+        Cause(.returningToData, because: [failure, progress])
+    }
+    package static func returnedToData(instance: InstanceID, because failure: Cause) -> Cause {
+        Cause(.returnedToData, instance: instance, because: [failure])
+    }
+    package static func laterOrder(instance: InstanceID) -> Cause { Cause(.laterOrder, instance: instance) }
+    /// - Parameter instance: nil for the cluster's own backups.
+    package static func backupsLost(instance: InstanceID?, time: Timestamp) -> Cause {
+        Cause(.backupsLost, instance: instance, time: time)
+    }
+    package static func keepsLaterWrites(_ volume: VolumeRecord.ID, node: String, time: Timestamp) -> Cause {
+        Cause(.keepsLaterWrites, instance: volume.instance, node: node, name: volume.name, time: time)
+    }
     package static func backupFailed(of run: some PlacedInstance, name: String, detail: String?) -> Cause {
         Cause(.backupFailed, instance: run.instance, node: run.node, name: name, detail: detail)
     }

@@ -24,7 +24,7 @@ function askRestore({ instance, backups }) {
   ask({
     title: `Restore ${shortName(instance)}?`,
     body: () => [
-      h("p", {}, "The instance stops, and starts again with the backup's data. Its present data is kept as a volume of its own."),
+      h("p", {}, "The instance starts again with the backup's data. Its present data is kept, and comes back if that fails."),
       choice("Backup", "from", backups.map(time => [time, `${day(time)} ${clock(time)}`])),
       choice("On", "to", [["", "The best node"], ...usable]),
     ],
@@ -79,6 +79,21 @@ function askToKeepData(instances) {
   });
 }
 
+/** @param {Backups[]} items */
+function askToUndo(items) {
+  ask({
+    title: "Undo the last restore?",
+    body: () => [
+      h("p", {}, "It starts again with the data that it had before. Its present data is kept, and a second undoing brings it back."),
+      choice("Instance", "instance", items.map(each => [each.instance, shortName(each.instance)])),
+    ],
+    verb: "Undo",
+    isDangerous: true,
+    submit: async ({ instance }) =>
+      tell(`${shortName(instance)} is going back to its former data.`, await change("POST", path`instances/${instance}/undo-restore`)),
+  });
+}
+
 /** @param {Backups} item */
 function condition({ backups: [newest], isRunning, failure, verifiedAt, warnings, mayBeInconsistent }) {
   return [
@@ -86,7 +101,7 @@ function condition({ backups: [newest], isRunning, failure, verifiedAt, warnings
     failure && h("div.small.failed", {}, `The last attempt failed (${failure.step}): ${plain(failure.detail)}`),
     warnings.map(text => h("div.small.warned", {}, plain(text))),
     verifiedAt && aside(`verified ${ago(verifiedAt)}`),
-    mayBeInconsistent && aside("possibly inconsistent: saved while it runs"),
+    mayBeInconsistent && aside("possibly inconsistent: not known to be of one moment"),
   ];
 }
 
@@ -119,6 +134,7 @@ export function backupSection({ signal, name }) {
     row(help("volumes", "", "About backups"), mayChange(assembly) && [
       button("Set backups…", () => askBackups(assembly), { class: "slim" }),
       button("Import a dump…", () => askDump(assembly), { class: "slim" }),
+      Boolean(list.value?.items.length) && button("Undo a restore…", () => askToUndo(list.value?.items ?? []), { class: "slim" }),
       waitingInstances(assembly).length > 0
         && button("Give up a restore…", () => askToKeepData(waitingInstances(assembly)), { class: "slim" }),
     ]));

@@ -98,6 +98,7 @@ const leading = {
   "move-again": move("Move…", true),
   "change-policy": tab("Show policies", "policies"),
   "drill-again": tab("Show backups", "data"),
+  "export-volume": tab("Show volumes", "data"),
   "push-fix": showRepository,
   "start-agent": addServer,
   "await-own-machine": () => isAdmin() && go("Show pools", "#/pools"),

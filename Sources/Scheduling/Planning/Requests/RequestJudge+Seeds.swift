@@ -1,0 +1,55 @@
+import LaunchModel
+
+/// Follows a restore, an import or an undoing to its end, which may be the return to the former data.
+extension RequestJudge {
+    /// - Parameter verdict: the one on the instance's present order, which need not be the request's own.
+    func seedVerdict(on request: Request, _ goal: Goal, given verdict: RequestQueue.Verdict) -> RequestQueue.Verdict {
+        guard let own = request.seedID, let instance = request.instance, let order = goal.wanted.moves?["\(instance)"],
+            // A megam of release 0.5 drops the ids when it writes another instance's order.
+            order.seed == nil || order.seed?.id != nil
+        else { return verdict }
+        let failure: Cause? = request.failureToUndo
+        if order.seed?.id == own {
+            // The caretaker gives the order to return. If it cannot, the request is given up like any other.
+            if let failure { return .blocked(Cause.returningToData(because: failure)) }
+            guard goal.wants(instance), mayReturn(instance, after: order) else { return verdict }
+            // A run that has ended several times gets no further attempts, because each of them is an outage.
+            if case .blocked(let fault) = verdict,
+                fault.kind == .failed || (fault.kind == .crashLoop && fault.total != 0)
+            {
+                return .revocable(.ended(.failed, fault))
+            }
+            return .revocable(verdict)
+        }
+        guard let failure, order.seed?.undoes == own else {
+            return .ended(.superseded, Cause.laterOrder(instance: instance))
+        }
+        switch verdict {
+        case .working(let step): return .working(Cause.returningToData(because: failure, progress: step))
+        case .blocked(let obstacle): return .blocked(Cause.returningToData(because: failure, progress: obstacle))
+        case .ended(.done, let end) where end?.kind == .arrived && outcome?.state != .stopped:
+            return .ended(.failed, Cause.returnedToData(instance: instance, because: failure))
+        case .ended(_, let end): return .ended(.failed, Cause.returningToData(because: failure, progress: end))
+        case .revocable: return verdict
+        }
+    }
+
+    private func mayReturn(_ instance: InstanceID, after order: MoveOrder) -> Bool {
+        guard order.returnsTo != nil else { return false }
+        let restored = view.assignments.keys.filter {
+            order.seed?.replay == nil ? $0 == instance : $0.first == instance
+        }
+        let holdings: [Holding] = restored.flatMap(view.holdings)
+        // The writes that it has acknowledged since would leave the data in use.
+        if holdings.contains(where: { $0.token > order.groupSince ?? order.token && $0.servesRestore }) { return false }
+        guard order.groupSince == nil else { return true }
+        // A return needs the same node that has not taken the instance, and the order lapses with its request.
+        if holdings.isEmpty { return order.node != order.returnsTo }
+        return !holdings.contains { $0.token == order.token }
+    }
+}
+
+extension Request {
+    /// The reason why its order has failed, from then on until the instance runs on its former data.
+    package var failureToUndo: Cause? { cause?.kind == .returningToData ? cause?.causes?.first : nil }
+}
