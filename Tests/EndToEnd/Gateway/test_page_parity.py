@@ -133,10 +133,11 @@ LACKING = {
     "store rotate-authority, store rotate-sealing-key": "they follow a theft, with steps on the machines; a new authority would also end the browser's trust",
 }
 
-#: The advice that has no button, because it is a step on a machine or elsewhere, or needs only time.
+#: The advice that has no button, because it is a step on a machine or elsewhere, or needs only time, or its incident has the button.
 WITHOUT_BUTTON = """
     other wait read-agent-log read-program-log advertise-address start-engine open-tunnel-port open-container-port change-filter enable-forwarding
     reload-engine-rules check-firewalls check-resolver restart-door restart-container-engine restart-agent admit-node label-nodes add-container-engine
+    note-loss
 """
 
 

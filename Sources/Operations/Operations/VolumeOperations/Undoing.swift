@@ -26,7 +26,9 @@ extension LaunchStore {
             return try await undo(inventory.lastFilling(of: ids, of: instance), of: instance, mayReturn: true)
         }
         // An earlier restore may be weeks old, and is not the one that the person means.
-        guard let id = given.seed?.id, inventory.isUnderWay(id) else { throw Undoing.nothingToUndo(instance) }
+        guard let seed = given.seed, seed.replacesContent, let id = seed.id, inventory.isUnderWay(id) else {
+            throw Undoing.nothingToUndo(instance)
+        }
         var undoing = Undoing(id, given)
         undoing.node =
             ids.flatMap(inventory.places).filter { $0.record.token <= undoing.after }
@@ -100,6 +102,11 @@ extension Undoing {
     fileprivate init(_ id: String, _ given: MoveOrder) {
         self.init(order: id, after: given.groupSince ?? given.token, node: given.returnsTo)
     }
+}
+
+extension VolumeSeed {
+    /// A move keeps the content, and going back to its original would leave the later writes behind.
+    fileprivate var replacesContent: Bool { undoes != nil || sources.contains { $0.node == nil } }
 }
 
 extension ComponentSpecification {
