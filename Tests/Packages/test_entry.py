@@ -166,6 +166,21 @@ def test_the_loss_of_the_bucket_is_reported(scene: Scene) -> None:  # noqa: F811
     assert int(db.outputs["MEGAM_RESTORABLE_UNTIL"]) < unsaved
 
 
+def test_a_base_backup_that_has_lost_a_file_counts_no_more_and_is_made_anew(scene: Scene) -> None:  # noqa: F811
+    db = archived(scene)
+    promised = int(db.outputs["MEGAM_RESTORABLE_SINCE"])
+    assert not db.outputs.get("MEGAM_BACKUP_FAULT")
+    db.stop()
+    [bundle] = paths_in(scene.bucket.files / "prod", "**/*F/bundle/1")
+    shutil.rmtree(bundle)
+    db.start().serve()
+    kept = note(db, "kept")
+    db.await_output("MEGAM_BACKUP_FAULT", "has lost files")
+    moment = db.await_restorable(kept)
+    assert int(db.outputs["MEGAM_RESTORABLE_SINCE"]) > promised
+    assert scene.restore("copy", "db", moment).serve().sql(NOTES) == "kept"
+
+
 def test_the_next_primary_sends_the_log_that_has_waited(scene: Scene) -> None:  # noqa: F811
     """The primary is lost with its backlog, after the replica's checkpoints would have dropped that log."""
     first, second = scene.database("db", 2, SETTINGS="max_connections=120 wal_keep_size=16MB", **scene.bucket.inputs)

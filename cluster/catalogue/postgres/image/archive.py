@@ -9,12 +9,12 @@ import subprocess
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any
 from urllib.parse import urlsplit
 
 import lives
-from history import HISTORY, SEGMENT, Backup, position
+from history import HISTORY, SEGMENT, Backup, position, stored_files
 from settings import ARCHIVE_CONFIGURATION, DATA, PRIVATE, PUSH_SCRIPT, SOCKETS, is_trial, replace_file, trial_source, variable
 
 SECRETS = ("ARCHIVE_ACCESS_KEY", "ARCHIVE_SECRET_KEY", "ARCHIVE_PASSWORD", "MEGAM_ARCHIVE_KEY")
@@ -23,6 +23,8 @@ UNREADABLE = 99
 ANSWER_SECONDS = 60
 # The major version is pinned, so an archive never gets a second folder for the log.
 LOG = "archive/postgres/17-1"
+BACKUPS = "backup/postgres"
+COMPRESSED = re.compile(r"\.(zst|gz)$")
 # PostgreSQL names a file by a relative path. Patroni names it in full when a former primary sends its last files, before it may
 # rejoin. The next primary has those too, so that must not wait for a bucket that is down, file after file.
 PUSH = f"""case $1 in /*) ;; *) exec pgbackrest archive-push --archive-timeout=20 "$1" ;; esac
@@ -141,6 +143,15 @@ class Folder:
     def backups(self) -> list[Backup]:
         return self.contents()[1]
 
+    def damaged(self, backups: Sequence[Backup]) -> list[Backup]:
+        """Those of the base backups of which a file is gone, as after a rule of the bucket has expired it."""
+        listed = self.listing("--recurse", BACKUPS) if backups else {}
+        present = {COMPRESSED.sub("", name) for name in listed}
+        found = [each for each in backups if f"{each.label}/backup.manifest" not in present or not files_of(self, each.label) <= present]
+        # The retention may have deleted one meanwhile.
+        kept = self.backups() if found else []
+        return [each for each in found if each in kept]
+
     def log(self, since: int) -> dict[str, dict[str, Any]]:
         """The history files and the segments, by their names in pg_wal. It leaves out the folders before the position `since`."""
         files = {}
@@ -157,10 +168,16 @@ class Folder:
         return self.run("repo-get", f"{LOG}/{name}")
 
 
+@lru_cache(maxsize=64)
+def files_of(folder: Folder, label: str) -> frozenset[str]:
+    """A finished backup never changes, so its manifest is read once."""
+    return stored_files(label, folder.run("repo-get", f"{BACKUPS}/{label}/backup.manifest"))
+
+
 def lives_of(assembly: str) -> list[str]:
     """The lives under a name that have begun a base backup, the oldest first. Listing them needs no password."""
     names = ["", *sorted(filter(lives.NAME.fullmatch, Folder(assembly, "").listing()))]
-    return [life for life in names if any(name[:1].isdigit() for name in Folder(assembly, life).listing("backup/postgres"))]
+    return [life for life in names if any(name[:1].isdigit() for name in Folder(assembly, life).listing(BACKUPS))]
 
 
 def configure(own: Folder | None) -> None:

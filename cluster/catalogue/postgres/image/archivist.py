@@ -46,7 +46,9 @@ class Survey:
 
     began: float
     timeline: int
+    # The base backups that have all their files, and those that do not.
     backups: list[Backup]
+    damaged: list[Backup]
     # The newest base backup from which the log is whole, or will be when the waiting files are sent.
     base: Backup | None
     # The recent segments that neither the archive nor this instance has.
@@ -60,6 +62,8 @@ class Survey:
         owners, backups = folder.contents()
         if owners != [system_identifier()]:
             folder.run("stanza-create")
+        damaged = folder.damaged(backups)
+        backups = [backup for backup in backups if backup not in damaged]
         history, end = own_history()
         usable = [backup for backup in backups if history.holds(backup)]
         first = next((backup for backup in reversed(usable) if backup.ended_at < time.time() - NOTICE_SECONDS), usable[0] if usable else None)
@@ -70,7 +74,13 @@ class Survey:
         needed = [history_name(timeline) for timeline, _ in history.forks if timeline > 1] + history.names(start, end)
         lost = [name for name in needed if name not in present and not queue(name) and SEGMENT.fullmatch(name)]
         is_whole = usable and all(history.number_of(name) < usable[-1].start // history.segment_bytes for name in lost)
-        return Survey(began, history.timeline, backups, usable[-1] if is_whole else None, lost)
+        return Survey(began, history.timeline, backups, damaged, usable[-1] if is_whole else None, lost)
+
+    @property
+    def lacks_files(self) -> bool:
+        """Whether a backup of the changes would build on files that are gone."""
+        newest_full = max((backup.began_at for backup in self.backups if backup.is_full), default=0)
+        return any(backup.began_at > newest_full for backup in self.damaged)
 
 
 def queue(name: str) -> bool:
@@ -142,7 +152,10 @@ class Archivist:
         later = [life for life in lives if life > own.life]
         self.restorable_since, self.gaps = reach(self.first_moments(own, lives, found.backups))
         self.is_superseded = bool(later)
-        if former and former.backups and not found.backups:
+        if found.lacks_files or (former and set(found.damaged) - set(former.damaged)):
+            first = f"nothing before {shown(found.backups[0].ended_at)}" if found.backups else "nothing before the next one"
+            self.tell(f"the base backup of {shown(found.damaged[-1].ended_at)} has lost files in the bucket; {first} can be restored", NOTICE_SECONDS)
+        elif former and former.backups and not found.backups:
             self.tell("its base backups have vanished from the bucket, so no earlier moment can be restored; the archive begins anew", NOTICE_SECONDS)
         elif later:
             self.tell(f"a restore of this name now takes another database; this one is restore-from={own.assembly}/{own.life}", 2 * SURVEY_SECONDS)
@@ -194,7 +207,7 @@ class Archivist:
             return
         if survey.began < self.backed_up_at:
             self.survey_due = 0
-        elif kind := kind_due(survey.backups, survey.timeline, survey.base is not None, time.time()):
+        elif kind := "full" if survey.lacks_files else kind_due(survey.backups, survey.timeline, survey.base is not None, time.time()):
             try:
                 archive.Folder.own().run("backup", f"--type={kind}")
             except archive.ArchiveError as error:

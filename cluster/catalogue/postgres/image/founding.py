@@ -123,9 +123,12 @@ def restore(source: archive.Folder, moment: datetime | None, is_in_place: bool, 
         backups = source.backups()
     except archive.ArchiveError as error:
         raise InputError(f"archive-password: it does not open the archive of {source.assembly}: {error}") from None
+    if damaged := source.damaged(backups):
+        print(f"restore: passing over {len(damaged)} base backups that have lost files in the bucket")
+        backups = [backup for backup in backups if backup not in damaged]
     early = [backup for backup in backups if not moment or backup.ended_at < int(moment.timestamp())]
     if not early:
-        first = f"its first base backup has ended at {shown(backups[0].ended_at)}, so choose a later moment" if backups else "it has no base backup"
+        first = f"its first base backup has ended at {shown(backups[0].ended_at)}, so choose a later moment" if backups else "it has no whole base backup"
         raise InputError(f"restore-to: the archive of {source.assembly} does not reach back to then; {first}")
     # A former primary may have made the last one. Each further one makes the listing longer.
     choices = early[-3:]

@@ -1,5 +1,6 @@
 """Says which files of the write-ahead log make one unbroken history. It does no I/O."""
 
+import json
 import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
@@ -39,6 +40,19 @@ class Backup:
     timeline: int
     start: int
     stop: int
+
+
+def stored_files(label: str, manifest: str) -> frozenset[str]:
+    """The files in the bucket that a base backup needs, without the ending of their compression. Some are an earlier backup's."""
+    rows = manifest.partition("\n[target:file]\n")[2].partition("\n\n")[0].splitlines()
+    names = set()
+    for name, _, text in (row.partition("={") for row in rows):
+        file = json.loads("{" + text)
+        # Small files share a bundle, and an empty one is not stored.
+        if file["size"]:
+            place = f"bundle/{file['bni']}" if "bni" in file else name
+            names.add(f"{file.get('reference', label)}/{place}")
+    return frozenset(names)
 
 
 @dataclass(frozen=True)
