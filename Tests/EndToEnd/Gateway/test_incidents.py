@@ -137,7 +137,7 @@ def test_a_lost_node_is_foreseen_and_is_one_incident_that_outlasts_the_leader(si
     assert "loses everything" in site.megam("what-if", "lose", "n3").out
     assert not site.megam("what-if", "lose", "m1", "m2", "--json").json["keepsQuorum"]
     assert "did you mean" in site.megam("what-if", "lose", "n33", expect=1).err
-    assert f"survives the loss of any one machine, except {site.name('red')}.db on n3: no backup elsewhere" in site.megam("status").out
+    assert f"a machine only in part ({site.name('red')}.db on n3: no backup elsewhere)" in site.megam("status").out
     assert blue.ok("GET", "/v2/status")["outlook"]["summary"] == "survives the loss of any one machine"
     assert site.name("red") not in blue.get("/v2/what-if?lose=n3").text
 

@@ -137,11 +137,11 @@ def test_megam_blames_no_machine_for_the_lack_of_an_engine(first: Member, proces
     wait_until(lambda: " up " in megam("nodes").stdout, "the node")
     listed = megam("nodes", "-o", "json")
     assert listed.returncode == 0 and json.loads(listed.stdout)["nodes"] and "warning: no engine runs" in listed.stderr
-    assert "(m1: the store loses its quorum; no engine runs)" in megam("status").stdout
+    assert "(without m1, the store has no quorum; no engine runs)" in megam("status").stdout
 
     processes.start([built("megamd"), "--endpoints", first.endpoint, "--name", "vm4"], "engine")
     wait_until(lambda: "engine" not in megam("nodes").stderr, "the warning to end")
-    assert "vm4: no other engine runs" in megam("status").stdout
+    assert "without vm4, no engine runs" in megam("status").stdout
 
 
 @pytest.mark.parametrize("state", ["removed", "damaged"])

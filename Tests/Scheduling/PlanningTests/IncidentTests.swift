@@ -359,7 +359,7 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         let outlook = Outlook(forecaster(at: 12 * hour))
         #expect(
             outlook.shown(at: at(12 * hour)) { _ in true }.summary
-                == "survives the loss of any one machine, except a.db on \(node): last backup 9 hours ago")
+                == "survives the loss of a machine only in part (a.db on \(node): last backup 9 hours ago)")
         #expect(outlook.shown(at: at(12 * hour)) { _ in false }.risks.isEmpty)
         #expect(forecaster(at: 12 * hour).forecast(lossOf: [node]).volumes.map(\.hours) == [9])
         #expect(forecaster().forecast(lossOf: [node, "n4"]).volumes.map(\.lastBackup) == [nil])

@@ -32,7 +32,7 @@ struct StatusCommand: StoreCommand {
                 + (backup.mayBeInconsistent == true && age != nil ? " (possibly inconsistent)" : "")
         }
         return "\(instance.assembly).\(instance.component): its own, "
-            + (age.map { "up to \($0)" } ?? "whose reach is not known yet")
+            + (age.map { "up to \($0)" } ?? "but it has not said yet up to when")
             + (backup.hasFailed ? "; they fail" : backup.isBehind == true ? "; they fall behind" : "")
     }
 

@@ -84,7 +84,8 @@ package struct Outlook: Codable, Sendable {
             } else if fatal.count == machines {
                 "does not survive the loss of a machine (\(list))"
             } else {
-                "survives the loss of any one machine" + (list.isEmpty ? "" : ", except \(list)")
+                list.isEmpty
+                    ? "survives the loss of any one machine" : "survives the loss of a machine only in part (\(list))"
             }
         return shown
     }
@@ -94,9 +95,9 @@ extension Outlook.Risk {
     fileprivate func phrase(at now: Timestamp) -> String {
         let who = instance.map { $0.index == 0 ? "\($0.assembly).\($0.component)" : $0.description } ?? ""
         return switch kind {
-        case .quorum: "\(node): the store loses its quorum"
-        case .engine: "\(node): no other engine runs"
-        case .doors: "\(node): it is the only door"
+        case .quorum: "without \(node), the store has no quorum"
+        case .engine: "without \(node), no engine runs"
+        case .doors: "\(node) is the only door"
         case .volume:
             "\(who) on \(node): "
                 + (lastBackup.map { "last backup \(Self.age(of: $0, at: now))" } ?? "no backup elsewhere")

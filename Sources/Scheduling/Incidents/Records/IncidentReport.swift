@@ -98,7 +98,7 @@ extension Incident.Finding {
         return switch kind {
         case .down: "\(subject) is down"
         case .degraded: "\(subject) lacks instances"
-        case .crashLoop: "\(subject) keeps crashing"
+        case .crashLoop: "\(subject) \(cause.total == 0 ? "cannot start" : "keeps crashing")"
         case .rolledBack: "the update of \(subject) was rolled back"
         case .routeWithoutInstances: "a route of \(subject) has no instance"
         case .routePassword: "a route of \(subject) had a public password"

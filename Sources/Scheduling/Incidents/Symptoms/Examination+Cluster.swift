@@ -25,6 +25,11 @@ extension Examination {
         }.map(\.machine)
         for node in Set(view.nodes.keys).union(stranded.keys).union(deaths) where !isAlive(node) {
             var finding = Incident.Finding(.nodeLost, node, Cause.nodeDown(node: node, count: stranded[node] ?? 0))
+            // Forgetting it would not help the instances that wait for it, and a forgotten one cannot come back.
+            if stranded[node] != nil, affected[node] != nil {
+                finding.steps =
+                    (view.nodes[node] == nil ? [] : [NextStep(.restoreNode, node: node)]) + [NextStep(.explain)]
+            }
             finding.affected = affected[node] ?? []
             add(Self.subject(ofNode: node), finding, deaths.contains(node) ? .immediate : patience(withLossOf: node))
             found[Self.subject(ofNode: node)]?.dependants = dependants[node] ?? []

@@ -3,6 +3,8 @@ import Planning
 
 /// Finds the symptoms of broken ways. A node has one, however many ways it breaks.
 extension Examination {
+    private static let joiningUnits: Int64 = 6
+
     /// Other nodes need this long to report that a node answers again.
     private static let returnMilliseconds: Int64 = 30_000
 
@@ -74,9 +76,14 @@ extension Examination {
         guard let worst = causes.max(by: { weight($0) < weight($1) }) else { return false }
         let explained = worst.kind == .noHandshake ? faults.first { $0.obstacle != nil } : nil
         let isTold = faults.contains { openFindings[Self.subject(ofWaysOn: $0.node)] != nil }
+        // A machine that has just joined may need a minute for its first handshakes.
+        let ends: [String] = [worst.node ?? ""] + (worst.names ?? [])
+        let isNew =
+            worst.kind == .noHandshake && explained == nil
+            && ends.contains { view.alive[$0]?.value.map { age(of: $0.since) < Self.joiningUnits * unit } == true }
         add(
             "network", Incident.Finding(.networkBroken, nil, explained?.anonymousCause ?? worst),
-            isTold ? .endless : maintainedNode == nil ? .brief : .planned)
+            isTold ? .endless : maintainedNode != nil ? .planned : isNew ? .slow : .brief)
         return !isTold
     }
 }

@@ -80,6 +80,9 @@ extension AssemblyPlanning {
         if passed.isEmpty || passed.last != state { passed = [state] }
         for state in passed {
             switch state {
+            // Between the two assignments of a restore, an instance is on no node.
+            case .initialized where draft.old == .posterror:
+                outcome.emit(state, Cause.notAllRunning(because: waiting), waiting?.instance)
             case .initialized: outcome.emit(state, places(all))
             case .bootstrapped where draft.old == .running || draft.old == .posterror:
                 outcome.emit(
