@@ -70,62 +70,89 @@ package struct PoolReason: Record, CustomStringConvertible {
         self.cause = cause
     }
 
+    /// The commands of megam that the description names, as their words. A word in capitals is for the person to fill in.
+    package var commands: [[String]] {
+        let (pool, machine) = (pool ?? "POOL", machine ?? "MACHINE")
+        let (remove, why) = (["machines", "rm", machine], ["why", instance?.assembly ?? "NAME"])
+        let change = ["pools", "set", pool]
+        return switch kind {
+        // Without the node, the first two would take another node's volume of that name.
+        case .volumes:
+            [
+                ["volumes", "export", "VOLUME", "FILE", "--node", machine],
+                ["volumes", "rm", "VOLUME", "--node", machine], remove + ["--volumes"],
+            ]
+        case .volumeInUse: [["drain", machine, "--with-data"], why]
+        case .backups, .founder, .unverified, .networkCut: [remove]
+        case .instancesStay: [why]
+        case .unclaimed: [["machines", "adopt", machine], remove]
+        case .noCloud: [["clouds", "add", detail ?? "CLOUD", "--kind", "KIND"]]
+        case .braked: [["machines"], change]
+        case .zonesFull: [change + ["--size", "SIZE"]]
+        case .atMaximum: [change + ["--maximum", "N"]]
+        case .unfit where self.machine != nil: [change + ["--minimum", "N"]]
+        case .needsPreparedNode: [["secrets"], change + ["--image", "IMAGE"]]
+        case .hasOwnMachine: [["machines"]]
+        default: []
+        }
+    }
+
     package var description: String {
         let pool = pool ?? "POOL"
         let machine = machine ?? "MACHINE"
         let list = (names ?? []).joined(separator: ", ")
         let id = instance?.description ?? "INSTANCE"
-        let remove = "megam machines rm \(machine)"
+        let lines: [String] = commands.map { (["megam"] + $0).joined(separator: " ") }
+        let (first, last) = (lines.first ?? "", lines.last ?? "")
         switch kind {
         case .volumes:
-            // Without the node, both commands would take another node's volume of that name.
             return
-                "it keeps the volumes \(list); save each by megam volumes export VOLUME FILE --node \(machine), then "
-                + "delete it by megam volumes rm VOLUME --node \(machine), or give them up by \(remove) --volumes"
+                "it keeps the volumes \(list); save each by \(first), then "
+                + "delete it by \(lines[1]), or give them up by \(last)"
         case .volumeInUse:
-            return "\(id) has volumes on it; free it by megam drain \(machine) --with-data. If the machine is lost, "
-                + "megam why \(instance?.assembly ?? "NAME") has the next step"
+            return "\(id) has volumes on it; free it by \(first). If the machine is lost, "
+                + "\(last) has the next step"
         case .backups:
-            return "it keeps the backups of \(list); give them another backup.to, or give them up by \(remove)"
-        case .founder: return "it has founded the cluster and holds the gateway's database; only \(remove) deletes it"
+            return "it keeps the backups of \(list); give them another backup.to, or give them up by \(last)"
+        case .founder: return "it has founded the cluster and holds the gateway's database; only \(last) deletes it"
         case .neededVoter: return "the store needs its vote; it goes when another machine has taken its seat"
         case .instancesStay:
-            return "\(id) has not left it yet; megam why \(instance?.assembly ?? "NAME") has the reason"
+            return "\(id) has not left it yet; \(last) has the reason"
         case .notRetired: return "it cannot be retired: \(detail ?? "")"
         case .noUserData: return "its user data cannot be made, and the engine tries again: \(detail ?? "")"
         case .unclaimed:
-            return "it has this cluster's id, but the store had no record of it; keep it by megam machines adopt "
-                + "\(machine), or delete it by \(remove)"
+            return
+                "it has this cluster's id, but the store had no record of it; keep it by \(first), or delete it by \(last)"
         case .unverified:
             return
-                "the store was restored and may not know its volumes; wait for its agent, or check its disk and run \(remove)"
+                "the store was restored and may not know its volumes; wait for its agent, or check its disk and run \(last)"
         case .networkCut:
-            return "many nodes are unreachable at once, so it is not replaced; check the network, or run \(remove)"
+            return "many nodes are unreachable at once, so it is not replaced; check the network, or run \(last)"
         case .duplicates:
             return "the cloud has made it more than once (\(list)); the others go when its node's address identifies it"
         case .cloud: return error?.description ?? "the cloud has refused"
-        case .noCloud: return "the cloud \(detail ?? "") is unknown; add it by megam clouds add"
+        case .noCloud: return "the cloud \(detail ?? "") is unknown; add it by \(first)"
         case .braked:
-            let last = failure.map { " (\($0.finding))" } ?? ""
-            return "the machines of pool \(pool) keep failing, so it makes no more\(last); megam machines shows the "
-                + "console's output; fix the cause, then run megam pools set \(pool)"
+            let finding = failure.map { " (\($0.finding))" } ?? ""
+            return "the machines of pool \(pool) keep failing, so it makes no more\(finding); \(first) shows the "
+                + "console's output; fix the cause, then run \(last)"
         case .zonesFull:
             return "the cloud has no capacity for pool \(pool)\(list.isEmpty ? "" : " in \(list)"); the engine tries "
-                + "again, or choose another zone or size by megam pools set \(pool)"
+                + "again, or choose another zone or size, as by \(first)"
         case .atMaximum:
             return
-                "pool \(pool) would pass its maximum of \(count ?? 0); raise it by megam pools set \(pool) --maximum N"
+                "pool \(pool) would pass its maximum of \(count ?? 0); raise it by \(first)"
         case .unfit where self.machine != nil:
             return
                 "a machine of pool \(pool) would not fit: like \(machine), it \(cause?.fact ?? ""); fix the image, the "
-                + "disk or the access to packages, then try a new machine by raising megam pools set \(pool) --minimum"
+                + "disk or the access to packages, then try a new machine by a higher minimum: \(first)"
         case .needsPreparedNode:
             return
-                "a new machine of pool \(pool) would lack what \(detail ?? "") names; use a registry and megam secrets, "
-                + "or give the pool an --image that has it"
+                "a new machine of pool \(pool) would lack what \(detail ?? "") names; use a registry and \(first), "
+                + "or give the pool an image that has it by \(last)"
         case .unfit: return "a machine of pool \(pool) would not fit\(cause.map { ": it " + $0.sentence } ?? "")"
         case .votersPool: return "pool \(pool) is for voters, which no assembly gets for itself"
-        case .hasOwnMachine: return "\(id) has the machine \(machine) already; megam machines shows its state"
+        case .hasOwnMachine: return "\(id) has the machine \(machine) already; \(first) shows its state"
         case .other: return "a newer engine has a reason that this program does not know; upgrade it"
         }
     }

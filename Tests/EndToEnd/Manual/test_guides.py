@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 from harness import ROOT, Processes, clean_environment
 from launch_harness import Programs
+from live_folder import paths_in
 
 pytestmark = [pytest.mark.basic, pytest.mark.gulpd_only("the manual describes gulp")]
 
@@ -66,3 +67,17 @@ def test_every_file_is_valid_without_a_warning(programs: Programs, processes: Pr
         (folder / "compose.yaml").write_text(text)
         done = subprocess.run([programs.megam, "check", "."], cwd=folder, env=clean_environment(), capture_output=True, text=True, timeout=60)
         assert done.returncode == 0 and " 0 warnings" in done.stdout, done.stdout + done.stderr
+
+
+def test_every_command_in_a_sentence_of_the_programs_exists(programs: Programs) -> None:
+    """The sentences do not mark a command's end, so only its subcommands and the flags that follow its arguments are checked."""
+    megam = json.loads(subprocess.check_output([programs.megam, "--experimental-dump-help"], timeout=60))["command"]
+    first = "|".join(name for each in megam["subcommands"] for name in [each["commandName"], *each.get("aliases", [])])
+    argument = r"(?: (?:--[a-z-]+|[A-Z][A-Z_=.:]*\b|VALUE\S*))"
+    wrong: dict[str, list[str]] = {}
+    for file in paths_in(ROOT / "Sources", "**/*.swift"):
+        text = re.sub(r'"\s*\+ "', "", re.sub(r"\\\((?:[^()]|\([^()]*\))*\)", "VALUE", file.read_text()))
+        for line in re.findall(rf"megam ((?:{first})\b(?: [a-z][a-z-]*){{0,2}}{argument}*)", text):
+            flags = [word for word in unknown_words(line.replace("'", "").replace('"', ""), megam) if word.startswith("--") and word != "--help"]
+            wrong |= {f"{file.name}: {line}": flags} if flags else {}
+    assert wrong == {}

@@ -1,4 +1,5 @@
 import ArgumentParser
+import CloudModel
 import Foundation
 import LaunchModel
 import Testing
@@ -9,6 +10,7 @@ import Testing
     /// What a person puts in place of the words in capitals.
     private static let blanks = [
         "FILE": "shop.yaml", "N": "2", "DOMAIN": "example.com", "URL": "https://example.com/acme",
+        "VOLUME": "shop.db.0:data", "KIND": "local",
     ]
 
     private func step(_ action: NextStep.Action) -> NextStep {
@@ -24,13 +26,23 @@ import Testing
     @Test(arguments: NextStep.Action.allCases) func eachCommandOfTheAdviceIsTypedAndParses(action: NextStep.Action)
         throws
     {
-        let step = step(action)
+        try check(step(action).text, names: step(action).commands)
+    }
+
+    @Test(arguments: PoolReason.Kind.allCases) func eachCommandInAPoolsReasonIsTypedAndParses(kind: PoolReason.Kind)
+        throws
+    {
+        let reason = PoolReason(kind, pool: "workers", machine: "m1", instance: InstanceID("shop.db.0"), detail: "ec2")
+        try check(reason.description, names: reason.commands)
+    }
+
+    private func check(_ text: String, names commands: [[String]]) throws {
         let project = NSTemporaryDirectory() + "advice-\(UUID().uuidString)"
         try FileManager.default.createDirectory(atPath: project, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(atPath: project) }
         try Data().write(to: URL(fileURLWithPath: "\(project)/compose.yaml"))
-        var rest = step.text
-        for words in step.commands {
+        var rest = text
+        for words in commands {
             let line = (["megam"] + words).joined(separator: " ")
             let range = try #require(rest.firstRange(of: line), "the sentence lacks \(line)")
             rest.removeSubrange(range)
@@ -39,6 +51,6 @@ import Testing
             try Megam.checkCommand(filled)
             #expect(throws: Never.self, "\(line)") { try Megam.parseAsRoot(filled) }
         }
-        #expect(!rest.contains("megam "), "give the command of \(action) a row in NextStep.commands")
+        #expect(!rest.contains("megam "), "give its command a row in `commands`: \(text)")
     }
 }
