@@ -38,7 +38,7 @@ REFUSED = {
         STRANGERS | {VIEWER, OUTSIDER},
         GET="/v2/volumes/{volume}/exports/{transfer}", PUT="/v2/volumes/{volume}/imports/{transfer}",
         POST="""/v2/instances/{id}/backup /v2/instances/{id}/restore /v2/instances/{id}/keep-data /v2/volumes/{volume}/exports
-            /v2/instances/{id}/undo-restore /v2/volumes/{volume}/imports/{transfer}""",
+            /v2/instances/{id}/undo-restore /v2/instances/{id}/repair-backups /v2/volumes/{volume}/imports/{transfer}""",
     ),
     **_rows(set(), GET="/v2/sign-on", POST="/v2/sign-on/start /v2/sign-on/finish"),
     **_rows(

@@ -87,6 +87,8 @@ public struct Preflight: Record {
     public var registryLogin: RegistryCredentials?
     /// Set for a restore. The node then fetches these backups beside its volumes, and checks nothing else.
     public var seed: VolumeSeed?
+    /// The instance is restored on another node, so this one only reads the backups through; nil for false.
+    public var onlyReads: Bool?
     /// nil until the agent has something to report.
     public var result: Result?
 

@@ -117,8 +117,10 @@ public struct BackupStatus: Record {
             self.detail = detail
         }
 
+        static let checkStep = "verification"
+
         /// Whether the check of the repository has failed, which no mere reading refutes.
-        package var isOfCheck: Bool { step == "verification" }
+        package var isOfCheck: Bool { step == Self.checkStep }
     }
 
     /// The record lists no more than this many snapshots.
@@ -159,6 +161,9 @@ public struct BackupStatus: Record {
 
     /// The snapshots that count as backups. All that judges a volume's safety goes by these.
     package var seenSnapshots: [Snapshot] { doubt == nil ? snapshots : [] }
+
+    /// Why the last attempt has failed, or else why the backups do not count.
+    package var trouble: Failure? { failure ?? doubt }
 
     /// The measure of the newest snapshot.
     package var newestMeasure: BackupMeasure? { measure?.time == snapshots.first?.time ? measure : nil }

@@ -23,7 +23,8 @@ package struct FolderMirror: Sendable {
     /// Writes through a memory map change a file's times only once in each round of the kernel's writeback.
     private static let writebackSeconds = 60
     private static let mostLevels = 200
-    private static let sqliteSignature = Array("SQLite format 3\0".utf8)
+    /// The first bytes of each database of SQLite.
+    package static let sqliteSignature = Array("SQLite format 3\0".utf8)
     /// The endings of the files that SQLite keeps beside a database.
     private static let journalSuffixes = ["-wal", "-journal", indexSuffix]
     /// SQLite's readers write to this one too, and the first to open a restored database makes it anew.

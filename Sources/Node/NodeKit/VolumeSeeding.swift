@@ -9,5 +9,7 @@ package protocol VolumeSeeding: Sendable {
     func seed(_ order: Preparation, owner: ComponentUser?, progress: PreparedRun.Progress) async throws
 
     /// Fetches a restore's backups while the instance runs, so that ``seed(_:owner:progress:)`` only has to swap them in.
-    func fetch(_ seed: VolumeSeed, for instance: InstanceID, progress: PreparedRun.Progress) async throws
+    ///
+    /// - Parameter keeps: false to read them through, which takes no disk space.
+    func fetch(_ seed: VolumeSeed, for instance: InstanceID, keeps: Bool, progress: PreparedRun.Progress) async throws
 }

@@ -99,7 +99,7 @@ package struct ClusterStatus: Codable, Sendable {
             let status = inventory.backupStatus(of: slot.instance, stored.value.component, on: slot.node)
             return Backup(
                 instance: slot.instance, time: status?.seenSnapshots.first?.time,
-                hasFailed: (status?.failure ?? status?.doubt) != nil,
+                hasFailed: status?.trouble != nil,
                 mayBeInconsistent: inventory.mayBeInconsistent(slot.instance, stored.value.component, on: slot.node))
         }
         let all: [Backup] = (own + saved).filter { $0.instance?.trial == nil }

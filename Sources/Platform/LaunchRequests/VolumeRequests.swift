@@ -30,6 +30,8 @@ public struct ImportPiece: Codable, Sendable, Exemplified {
     public static let examples = [#"{"offset": 0, "data": "AAAA"}"#]
     /// In base64 this stays below the usual limit of a body.
     public static let mostBytes = 512 << 10
+    /// A gateway takes so many since release 0.6, unless a proxy before it refuses them.
+    package static let longBytes = 8 << 20
 
     public var offset: Int
     public var data: Data

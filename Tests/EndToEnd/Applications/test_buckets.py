@@ -3,6 +3,7 @@
 import hmac
 import os
 import random
+import re
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -34,10 +35,10 @@ class Bed:
     front: Front
     recovery_key: str
 
-    def launch(self, bucket: str) -> str:
+    def launch(self, bucket: str, **fields: object) -> str:
         """Returns an instance on the worker, whose repository exists."""
         word = f"saved{len(self.front.requests)}"
-        backup: dict[str, object] = {"schedule": NEVER, "verify": "100%"}
+        backup: dict[str, object] = {"schedule": NEVER, "verify": "100%"} | fields
         if bucket == "own":
             backup |= {"to": f"s3:{self.front.url}/own", "region": REGION}
             for secret, value in {"password": PASSWORD, "access-key": MinIO.access_key, "secret-key": MinIO.secret_key}.items():
@@ -196,3 +197,42 @@ def test_restic_never_calls_the_bucket_for_the_clusters_own_backup_and_restore(b
     subprocess.run([Path(bed.site.programs.gulpd).parent / "gulpctl", "snapshot", "status", tmp_path / "data/store.db"], check=True)
     assert not [request for request in bed.front.requests[start:] if "user-agent" in request.headers]
     bed.run("offsite/shop/cluster", bed.recovery_key, "restic", "check", "--read-data")
+
+
+@BOTH_BUCKETS
+def test_a_repair_sends_lost_files_again_and_gives_up_only_the_backups_that_still_lack_data(bed: Bed, bucket: str) -> None:
+    db = bed.launch(bucket, keep={"last": 10})
+    data = folder(bed.site, db)
+    bed.back_up(db)
+    (data / "deleted").write_bytes(random.Random(1).randbytes(300_000))
+    bed.back_up(db)
+    (data / "deleted").unlink()
+    (data / "kept").write_bytes(random.Random(2).randbytes(300_000))
+    bed.back_up(db)
+    newest, damaged, oldest = backups(bed.site, db)["backups"]
+    for name, size in re.findall(r"<Key>(.*?)</Key>.*?<Size>(\d+)</Size>", bed.minio.call("GET", f"/{bucket}")):
+        if f"{db}/data/" in name and int(size) > 200_000:
+            bed.minio.call("DELETE", f"/{bucket}/{name}")
+
+    assert f"megam backups run {db} --repair" in bed.back_up(db, expect=1)
+    [advice] = re.findall(r"megam (backups run \S+ --repair)", bed.site.megam("why", db.split(".")[0], expect=None).out)
+    bed.site.megam(*advice.split(), "--wait", deadline=300)
+    found = backups(bed.site, db)
+    assert "failure" not in found and {newest, oldest} <= set(found["backups"]) and damaged not in found["backups"]
+    bed.restic(bucket, db, "check", "--read-data")
+    bed.site.megam("backups", "restore", db, "--from", newest, "--wait")
+    assert (folder(bed.site, db) / "kept").read_bytes() == random.Random(2).randbytes(300_000)
+
+
+@pytest.mark.parametrize("bucket", ["offsite"])
+def test_a_dead_machines_lock_holds_only_the_pruning_up(bed: Bed, bucket: str) -> None:
+    db = bed.launch(bucket)
+    bed.back_up(db)
+    place = f"volumes/default/{db}"
+    password = hmac.digest(bed.recovery_key.encode(), place.encode(), "sha256").hex()
+    # Another host's restic reads its input for ever, and is killed with its lock in place.
+    script = 'hostname dead; sleep 600 | restic --no-cache backup --stdin & until restic --no-cache --no-lock list locks | grep -q .; do :; done'
+    bed.run(f"offsite/shop/{place}", password, "unshare", "--user", "--map-root-user", "--uts", "--pid", "--fork", "sh", "-c", script)
+    for _ in range(4):
+        bed.back_up(db)
+    assert bed.restic(bucket, db, "--no-lock", "list", "locks") and len(backups(bed.site, db)["backups"]) == 5

@@ -115,11 +115,8 @@ def test_a_damaged_repository_fails_the_drill_and_opens_an_incident(scene: Drill
     assert f"{damage}: failed" in scene.ask_megam("status").out
     wait_until(lambda: any(damage in json.dumps(each) for each in failed_drills(scene)), "the incident")
 
-    # The manual's way out.
-    assert "docs/operate/backups.md" in problem["text"]
-    for entry in scene.bucket_files(f"volumes/default/{damage}.app.0/"):
-        scene.minio.call("DELETE", f"/{BUCKET}/{entry.split()[0]}")
-    scene.back_up(damage)
+    [advice] = re.findall(r"megam (backups run \S+ --repair)", problem["text"])
+    scene.ask_megam(*advice.split(), "--wait")
     assert result(scene, damage)["outcome"] == "checked"
 
 

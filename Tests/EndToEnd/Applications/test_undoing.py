@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 from harness import Processes, Server
 from launch_harness import Programs, Site, running_site
-from test_volumes import NEVER, PASSWORD, backups, folder, node_of, set_secret
+from live_folder import paths_in
+from test_volumes import BIG, NEVER, PASSWORD, backups, folder, node_of, set_secret
 from waiting import wait_until
 
 pytestmark = [pytest.mark.long("applications"), pytest.mark.gulpd_only("it runs no other store")]
@@ -56,6 +57,43 @@ def test_an_instance_that_fails_on_the_restored_data_returns_to_its_own(site: Si
     assert site.report(db.split(".")[0], db)["state"] == "running"
     kept = folder(site, db, "data-replaced-*") if place == "here" else folder(site, db, node=target)
     assert (kept / "note").read_text() == "poison"
+
+
+def largest_pack(site: Site, instance: str) -> Path:
+    [repository] = paths_in(site.agent("n1").data, f"**/backups/**/{instance}")
+    return max(paths_in(repository, "data/*/*"), key=lambda each: each.stat().st_size)
+
+
+@pytest.mark.parametrize("place", ["here", "elsewhere"])
+@pytest.mark.parametrize("sharers", [1, 2])
+def test_no_run_ends_before_its_backup_is_known_to_be_whole(site: Site, place: str, sharers: int) -> None:
+    word = f"whole-{place}{sharers}"
+    set_secret(site, site.name(word), "word", PASSWORD)
+    fields = {"volumes": {"data": {"shared": sharers > 1}}, "ready_after": "100ms"}
+    components = [site.shell("db", PICKY, backup=BACKUP, **fields), site.shell("worker", PICKY, **fields)][:sharers]
+    name = site.launch(word, *components)
+    instances = [f"{name}.db.0", f"{name}.worker.0"][:sharers]
+    db, home = instances[0], node_of(site, instances[0])
+    target = home if place == "here" else "n3" if home == "n2" else "n2"
+    (folder(site, db) / "note").write_text("saved")
+    (folder(site, db) / "big").write_bytes(BIG)
+    site.megam("backups", "run", name, "--wait")
+    (folder(site, db) / "note").write_text("present")
+    pids = [site.report(name, each)["pid"] for each in instances]
+    pack = largest_pack(site, db)
+    whole = pack.read_bytes()
+    pack.write_bytes(bytes(len(whole)))
+
+    site.megam("backups", "restore", instances[-1], "--to", target)
+    wait_until(lambda: any("/preflights/" in key for key in site.keys("/megam/agents/")), "the fetch to begin")
+    site.megam("volumes", "cancel", instances[-1], "--wait")
+    assert "its data is unchanged" in site.megam("backups", "restore", instances[-1], "--to", target, "--wait", expect=3, deadline=300).err
+    assert [site.report(name, each)["pid"] for each in instances] == pids and note_of(site, db) == "present"
+
+    pack.write_bytes(whole)
+    site.megam("backups", "restore", instances[-1], "--to", target, "--wait", deadline=200)
+    assert note_of(site, db) == "saved" and {node_of(site, each) for each in instances} == {target}
+    site.megam("destroy", name, "--wait")
 
 
 def test_an_undoing_keeps_what_it_displaces_and_can_be_undone(site: Site) -> None:

@@ -231,7 +231,7 @@ def test_backups_on_another_node_are_pruned_verified_and_restored(platform: Plat
     present, pid = content(folder(site, db)), site.report(name, db)["pid"]
     assert "its data is unchanged" in site.megam("backups", "restore", db, "--wait", expect=3, deadline=200).err
     assert site.report(name, db)["pid"] == pid and content(folder(site, db)) == present
-    wait_until(lambda: not paths_in(site.agent("n2").data, "volumes/*/*+partial-*"), "the fetched files to be deleted")
+    wait_until(lambda: not paths_in(site.agent("n2").data, "**/volumes/*/*+partial-*"), "the fetched files to be deleted")
 
     # For a stopped instance there is no run to protect, so its restore waits.
     site.megam("stop", name, "--wait")

@@ -317,6 +317,7 @@ def tour_volumes(tour: Tour, site: Site) -> None:
     text = f"components: {{db: {{command: {command}, health: {{command: [sh, -c, 'test -s $MEGAM_VOLUME_DATA/rows']}}, volumes: [data], backup: {backup}}}}}"
     tour.client.ok("PUT", f"/v2/secrets/{name}/word", json={"value": "of-the-repository"})
     tour.change("POST /v2/assemblies", {"text": text, "name": name})
+    tour.call("POST /v2/instances/{id}/repair-backups", id=instance)
     tour.call("POST /v2/instances/{id}/backup", id=instance)
     wait_until(lambda: tour.call("GET /v2/assemblies/{name}/backups", name=name)["items"][0]["backups"], "a backup")
     assert tour.call("GET /v2/assemblies/{name}/trials", name=name)["items"] == []

@@ -15,6 +15,8 @@ package struct VolumeCall: Record {
         case lend
         /// Begins a backup of the instance, and returns the node's time in milliseconds as text.
         case backUp
+        /// The same, and repairs the instance's repository with that backup.
+        case repair
         /// Reads the instance's repository again, because a voter has seen that the bucket has lost files.
         case listBackups
         /// These four work on the file or folder ``VolumeCall/name`` of the instance's repository.

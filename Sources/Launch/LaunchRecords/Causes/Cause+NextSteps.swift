@@ -67,7 +67,8 @@ extension Cause {
         case .loopbackAddress: [NextStep(.advertiseAddress, node: node)]
         case .waitsForVolumes: [NextStep(.restoreNode, node: node), NextStep(.moveWithoutData, instance: instance)]
         case .tiedToVolumes: [NextStep(.moveWithData, instance: instance)]
-        case .backupFailed: [NextStep(.backUp, instance: instance)]
+        case .backupFailed:
+            [NextStep(name == BackupStatus.Failure.checkStep ? .repairBackups : .backUp, instance: instance)]
         // The cluster's own backup has noticed its loss, and has begun anew.
         case .backupsLost: (instance == nil ? [] : [NextStep(.backUp, instance: instance)]) + [NextStep(.noteLoss)]
         case .keepsLaterWrites: [NextStep(.exportVolume, instance: instance, node: node, name: name)]

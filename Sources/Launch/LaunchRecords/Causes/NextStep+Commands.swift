@@ -16,9 +16,14 @@ extension NextStep {
         case .moveWithoutData: [["move", subject, "--without-data"]]
         case .moveWithData: [["move", subject, "--with-data"]]
         case .backUp: [["backups", "run", subject]]
+        case .repairBackups: [["backups", "run", subject, "--repair"]]
         case .restoreBackup: [["backups", "restore", subject]]
-        // Without the node, it would take the volume that is in use.
-        case .exportVolume: [["volumes", "export", "\(subject):\(name)", "FILE", "--node", node]]
+        // Without the node, they would take the volume that is in use.
+        case .exportVolume:
+            [
+                ["volumes", "export", "\(subject):\(name)", "FILE", "--node", node],
+                ["volumes", "rm", "\(subject):\(name)", "--node", node],
+            ]
         case .noteLoss: [["incidents", "silence", incident.map { "\($0)" } ?? "NUMBER"]]
         case .inspectPolicy: [["top", assembly], ["policy", "set", assembly, "FILE"]]
         case .listNodes: [["nodes"]]

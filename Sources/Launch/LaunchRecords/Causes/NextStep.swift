@@ -17,6 +17,7 @@ public struct NextStep: Record {
         case moveWithData = "move-with-data"
         case moveAgain = "move-again"
         case backUp = "back-up"
+        case repairBackups = "repair-backups"
         case restoreBackup = "restore-backup"
         case exportVolume = "export-volume"
         case noteLoss = "note-loss"
@@ -140,8 +141,9 @@ public struct NextStep: Record {
         case .moveWithData: "\(command) takes them along"
         case .moveAgain: "move it again"
         case .backUp: "fix the cause, and try again with \(command)"
+        case .repairBackups: "\(command) sends the lost files again, and deletes the backups that still lack data"
         case .restoreBackup: "\(command) starts it elsewhere from its last backup"
-        case .exportVolume: "\(command) saves them"
+        case .exportVolume: "\(command) saves them, and then \(last) deletes them there"
         case .noteLoss: "\(command) says that you have seen this, and ends the incident"
         case .inspectPolicy: "\(command) shows the figures; \(last) changes the policy"
         case .listen:

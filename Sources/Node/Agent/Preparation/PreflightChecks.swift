@@ -35,7 +35,9 @@ struct PreflightChecks: Sendable {
     private func check(_ order: Preflight, _ instance: InstanceID, _ progress: @escaping PreparedRun.Progress)
         async throws(Preflight.Failure)
     {
-        if let seed = order.seed { return try await fetch(seed, for: instance, progress) }
+        if let seed = order.seed {
+            return try await fetch(seed, for: instance, keeps: order.onlyReads != true, progress)
+        }
         let component = order.component
         // Anybody may have written the order.
         if let complaint = component.complaint { throw .init(.node, component.name, detail: complaint.description) }
@@ -71,11 +73,11 @@ struct PreflightChecks: Sendable {
         for case let images as NodeImages in parts { try await images.preflight(order, progress: progress) }
     }
 
-    private func fetch(_ seed: VolumeSeed, for instance: InstanceID, _ progress: PreparedRun.Progress)
+    private func fetch(_ seed: VolumeSeed, for instance: InstanceID, keeps: Bool, _ progress: PreparedRun.Progress)
         async throws(Preflight.Failure)
     {
         for case let volumes as any VolumeSeeding in parts {
-            do { try await volumes.fetch(seed, for: instance, progress: progress) } catch {
+            do { try await volumes.fetch(seed, for: instance, keeps: keeps, progress: progress) } catch {
                 let reason = (error as? BackupStatus.Failure)?.detail ?? "\(error)"
                 throw .init(.backup, "", detail: "its backup cannot be fetched, so its data is unchanged: \(reason)")
             }

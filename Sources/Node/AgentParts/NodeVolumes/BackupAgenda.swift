@@ -9,7 +9,11 @@ struct BackupAgenda {
         /// Reads it again between two backups, which count only while they are seen. Its failure is no failed attempt.
         case look
         case backUp(isRetry: Bool)
+        /// Sends again what the repository has lost, and gives up the backups that still lack data. Only a person orders it.
+        case repair
         case wait(until: Timestamp?)
+
+        var backsUp: Bool { self == .repair || self == .backUp(isRetry: false) || self == .backUp(isRetry: true) }
     }
 
     private static let firstBackupMilliseconds: Int64 = 15 * 60_000

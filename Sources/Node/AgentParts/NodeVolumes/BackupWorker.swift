@@ -11,9 +11,7 @@ import Waiting
 /// Backs up the volumes of one assignment, until its task is cancelled.
 struct BackupWorker: Sendable {
     /// The status of each volume, in the order of the specification. They differ only in their snapshots.
-    private typealias Statuses = [(key: VolumeKey, status: BackupStatus)]
-    /// By volume.
-    private typealias Snapshots = [String: [BackupStatus.Snapshot]]
+    typealias Statuses = [(key: VolumeKey, status: BackupStatus)]
 
     /// The wall clock may be set meanwhile.
     private static let longestSleepMilliseconds: Int64 = 600_000
@@ -27,7 +25,7 @@ struct BackupWorker: Sendable {
     let assignment: Assignment
     let backup: BackupSpecification
 
-    private var instance: InstanceID { assignment.instance }
+    var instance: InstanceID { assignment.instance }
     private var volumes: [BackupSpecification.Volume] { assignment.component.backedUpVolumes(of: instance) }
 
     private func key(_ name: String) throws(AgentError) -> VolumeKey {
@@ -49,6 +47,7 @@ struct BackupWorker: Sendable {
             timetable: timetable, isStopped: !assignment.run, beginsSoon: backup.isAutomatic == true)
         var asked = first
         var lookedAt = BootTime.now
+        var checkedFiles: Int?
         while !Task.isCancelled {
             guard var statuses = await resume(), let first = statuses.first?.status else {
                 try? await Task.sleep(for: .seconds(assignment.run ? 1 : 60))
@@ -65,7 +64,7 @@ struct BackupWorker: Sendable {
                 }
                 step = .look
             }
-            var failure = await attempt(step, &statuses)
+            var failure = await attempt(step, &statuses, &checkedFiles)
             if Task.isCancelled { return }
             lookedAt = .now
             if step == .look { continue }
@@ -110,7 +109,7 @@ struct BackupWorker: Sendable {
 
     /// Changes all statuses, and returns whether they are saved.
     @discardableResult
-    private func change(_ statuses: inout Statuses, _ change: (inout BackupStatus) -> Void) async -> Bool {
+    func change(_ statuses: inout Statuses, _ change: (inout BackupStatus) -> Void) async -> Bool {
         for index in statuses.indices { change(&statuses[index].status) }
         do {
             try await blocking { [statuses] in
@@ -126,13 +125,15 @@ struct BackupWorker: Sendable {
         }
     }
 
-    private func attempt(_ step: BackupAgenda.Step, _ statuses: inout Statuses) async -> BackupStatus.Failure? {
+    private func attempt(_ step: BackupAgenda.Step, _ statuses: inout Statuses, _ checkedFiles: inout Int?) async
+        -> BackupStatus.Failure?
+    {
         let start = Timestamp.now
-        if case .backUp(let isRetry) = step {
+        if step.backsUp {
             await change(&statuses) {
                 $0.attemptedAt = start
                 $0.isRunning = true
-                if !isRetry { $0.failures = 0 }
+                if step != .backUp(isRetry: true) { $0.failures = 0 }
             }
         }
         var isListed = false
@@ -150,17 +151,24 @@ struct BackupWorker: Sendable {
                 let listed = try await isFirst ? repository.snapshotsOrCreate() : repository.snapshots()
                 await see(listed, inherited, &statuses)
                 isListed = true
-                guard case .backUp = step else { return }
+                if step == .look, !listed.isEmpty, statuses.first?.status.doubt == nil {
+                    try await checkFiles(of: repository, unless: &checkedFiles)
+                }
+                guard step.backsUp else { return }
+                let repairs = step == .repair
                 try await repository.unlock()
+                if repairs { try await repository.rebuildIndex() }
                 try await runBefore()
                 guard try await hasContent(in: sources) || listed.isEmpty else {
+                    if repairs { try await giveUpDamagedSnapshots(in: repository, &statuses) }
                     try await repository.verify()
                     await change(&statuses) { ($0.verifiedAt, $0.doubt) = (.now, nil) }
                     return
                 }
                 let known = statuses.flatMap(\.status.snapshots) + listed.values.joined()
                 try await upload(
-                    sources, at: BackupStatus.time(after: known, at: start), to: repository, &statuses)
+                    sources, at: BackupStatus.time(after: known, at: start), to: repository, repairs: repairs, &statuses
+                )
             }
             return nil
         } catch {
@@ -174,10 +182,8 @@ struct BackupWorker: Sendable {
 
     /// Saves all volumes and checks the repository, and only then deletes old snapshots. The list is read also after a failure.
     private func upload(
-        _ sources: [VolumeKey], at time: Timestamp, to repository: Repository, _ statuses: inout Statuses
-    )
-        async throws
-    {
+        _ sources: [VolumeKey], at time: Timestamp, to repository: Repository, repairs: Bool, _ statuses: inout Statuses
+    ) async throws {
         // The command has made its own consistent copy.
         var moment: VolumeMoment?
         if backup.before == nil {
@@ -186,10 +192,11 @@ struct BackupWorker: Sendable {
                 of: sources, on: node, under: try await node.limits(forReading: sources[0]), timeout: timeout)
         }
         try await moment?.take()
-        var failure = await save(sources, as: moment, at: time, to: repository, &statuses)
+        var failure = await save(sources, as: moment, at: time, to: repository, readingAll: repairs, &statuses)
         await moment?.remove()
         do throws(BackupStatus.Failure) {
             if failure == nil {
+                if repairs { try await giveUpDamagedSnapshots(in: repository, &statuses) }
                 try await repository.verify()
                 for index in statuses.indices {
                     (statuses[index].status.verifiedAt, statuses[index].status.doubt) = (.now, nil)
@@ -211,7 +218,7 @@ struct BackupWorker: Sendable {
     /// Goes on with the next volume if files of one could not be read.
     private func save(
         _ sources: [VolumeKey], as moment: VolumeMoment?, at time: Timestamp, to repository: Repository,
-        _ statuses: inout Statuses
+        readingAll: Bool, _ statuses: inout Statuses
     ) async -> BackupStatus.Failure? {
         var failure: BackupStatus.Failure?
         let unsaved = await unsavedSize()
@@ -221,7 +228,8 @@ struct BackupWorker: Sendable {
             let before = await size(in: folder)
             do {
                 try await repository.save(
-                    "data", in: folder, as: key.id.name, at: time, ignoresCtime: moment?.hasLinks(source) == true)
+                    "data", in: folder, as: key.id.name, at: time, ignoresCtime: moment?.hasLinks(source) == true,
+                    readsAll: readingAll)
             } catch {
                 guard error.step == "incomplete" else { return error }
                 failure = error
@@ -236,50 +244,6 @@ struct BackupWorker: Sendable {
             statuses[index].status.measure = counted
         }
         return failure
-    }
-
-    /// Reads the repositories that the volumes had before their component was renamed. One that is gone has none.
-    private func formerSnapshots(under limits: ToolLimits) async throws -> Snapshots {
-        var found: Snapshots = [:]
-        for component in backup.formerComponents ?? [] {
-            let owner = node.owner(instance, formerly: component)
-            let listed = try? await Repository.open(backup, of: owner, under: limits, on: node) {
-                try await $0.snapshots()
-            }
-            try Task.checkCancellation()
-            for (volume, snapshots) in listed ?? [:] {
-                for var snapshot in snapshots {
-                    snapshot.formerComponent = component
-                    found[volume, default: []].append(snapshot)
-                }
-            }
-        }
-        return found
-    }
-
-    /// Takes a reading that has come before this attempt's own changes.
-    private func see(_ own: Snapshots, _ inherited: Snapshots, _ statuses: inout Statuses) async {
-        var seen = statuses
-        for (index, (key, _)) in statuses.enumerated() {
-            let listed = Self.newest(among: own[key.id.name, default: []] + inherited[key.id.name, default: []])
-            BackupAgenda.see(listed, of: instance.component, in: &seen[index].status, at: .now)
-        }
-        guard seen.map(\.status) != statuses.map(\.status) else { return }
-        statuses = seen
-        await change(&statuses) { _ in }
-    }
-
-    /// Takes the reading after a backup and its pruning.
-    private func note(_ own: Snapshots, _ statuses: inout Statuses) async {
-        for (index, (key, status)) in statuses.enumerated() {
-            let inherited = status.snapshots.filter { $0.formerComponent != nil }
-            statuses[index].status.snapshots = Self.newest(among: own[key.id.name, default: []] + inherited)
-        }
-        await change(&statuses) { $0.listedAt = .now }
-    }
-
-    private static func newest(among snapshots: [BackupStatus.Snapshot]) -> [BackupStatus.Snapshot] {
-        Array(snapshots.sorted { $0.time > $1.time }.prefix(BackupStatus.mostSnapshots))
     }
 
     /// An empty backup would count as a success, and in time push the good ones out.

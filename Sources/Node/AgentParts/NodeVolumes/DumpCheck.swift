@@ -1,3 +1,5 @@
+import ComponentFiles
+
 /// Finds a dump or a database file that is cut short, by its first and last bytes. It does no I/O.
 ///
 /// A dump whose command has failed half-way is saved and restored like a whole one, and many programs start on it.
@@ -14,12 +16,11 @@ enum DumpCheck {
         ("mysqldump", "-- MySQL dump ", "\n-- Dump completed"),
         ("mariadb-dump", "-- MariaDB dump ", "\n-- Dump completed"),
     ]
-    private static let sqliteSignature = Array("SQLite format 3\0".utf8)
     private static let sqliteHeaderBytes = 100
 
     /// Returns the end of a sentence about the file; nil if it is whole, or of no known kind.
     static func complaint(head: [UInt8], tail: [UInt8], length: Int64, hasJournal: Bool) -> String? {
-        if head.starts(with: sqliteSignature) {
+        if head.starts(with: FolderMirror.sqliteSignature) {
             return hasJournal ? nil : complaint(aboutSQLite: head, length: length)
         }
         let lines = head.split(separator: UInt8(ascii: "\n")).prefix(2)

@@ -10,7 +10,9 @@ extension NodeVolumes {
     /// A stage that no order has wanted at two looks is deleted. Between two assignments none does for a moment.
     private static let lookInterval: Duration = .seconds(60)
 
-    package func fetch(_ seed: VolumeSeed, for instance: InstanceID, progress: PreparedRun.Progress) async throws {
+    package func fetch(_ seed: VolumeSeed, for instance: InstanceID, keeps: Bool, progress: PreparedRun.Progress)
+        async throws
+    {
         guard let assignment = assignment(of: instance) else { throw AgentError("\(instance) is not on this node") }
         for source in seed.sources {
             let id: VolumeRecord.ID = assignment.component.volumeID(source.volume, of: instance)
@@ -19,12 +21,16 @@ extension NodeVolumes {
             guard let backup = source.backup ?? seed.backup, let stage = fetchedStage(of: source, for: key) else {
                 continue
             }
+            let saver = repositoryOwner(of: source, for: key, readBy: instance, of: assignment.organisation)
+            guard keeps else {
+                if store.find(key) != nil { try await readThrough(source, in: backup, of: saver, for: key, progress) }
+                continue
+            }
             // A cancelled attempt may still be ending. The volume's own lock stays free, so that a run can start meanwhile.
             try await volumeTurns.withLock([store.stage(key, Self.fetching)]) {
                 // Nothing runs on a volume that the disk has lost.
                 guard let record = store.find(key), access(stage, F_OK) != 0 else { return }
                 try await requireRoom(for: source, beside: record)
-                let saver = repositoryOwner(of: source, for: key, readBy: instance, of: assignment.organisation)
                 guard try await fetch(source, from: backup, of: saver, for: key, into: stage, progress) else { return }
                 Task { await removeWhenUnwanted(stage, of: key, fetchedFor: instance) }
             }
@@ -67,6 +73,18 @@ extension NodeVolumes {
         } catch { outcome = .failure(error) }
         try? await blocking { try removeIfPresent(folder) }
         return try outcome.get()
+    }
+
+    private func readThrough(
+        _ source: VolumeSeed.Source, in backup: BackupSpecification, of saver: Repository.Owner, for key: VolumeKey,
+        _ progress: PreparedRun.Progress
+    ) async throws {
+        let limits = try await limits(forReading: key, callsOut: backup.callsOut)
+        try await Repository.open(backup, of: saver, under: limits, on: self) { repository in
+            guard let snapshot = try await repository.snapshot(for: source) else { return }
+            progress("checking the backup of volume \(source.volume) of \(snapshot.time)")
+            try await repository.readThrough(snapshot.id)
+        }
     }
 
     /// A restore may be called off after its fetch.

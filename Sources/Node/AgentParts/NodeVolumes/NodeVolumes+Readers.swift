@@ -82,7 +82,7 @@ extension VolumeSeed {
                 let names: [String?] = [place.password, place.accessKey, place.secretKey]
                 return !place.isOffsite && names.contains(call.name)
             }
-        case .export, .read, .write, .finish, .lend, .backUp, .listBackups, .writeFile, .deleteFile, .archive:
+        case .export, .read, .write, .finish, .lend, .backUp, .repair, .listBackups, .writeFile, .deleteFile, .archive:
             return false
         }
     }

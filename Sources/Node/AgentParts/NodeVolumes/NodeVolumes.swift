@@ -57,6 +57,8 @@ package final class NodeVolumes: AgentPart {
         var token: Int64
         var assignment: Assignment
         var worker: Task<Void, Never>?
+        /// When a person has last ordered a backup from this worker.
+        var orderedAt: Timestamp?
     }
 
     let context: NodeContext
@@ -95,30 +97,37 @@ package final class NodeVolumes: AgentPart {
                     continue
                 }
                 held[instance] = Held(token: token, assignment: new, worker: old?.worker)
-                if let old, old.token == token, BackupWorker.worksAlike(old.assignment, new) { continue }
+                if let old, old.token == token, BackupWorker.worksAlike(old.assignment, new) {
+                    held[instance]?.orderedAt = old.orderedAt
+                    continue
+                }
                 held[instance]?.worker = replace(old?.worker, token, new, beginningWith: nil)
             }
         }
     }
 
     /// Begins a backup outside the schedule. One that is under way begins again.
-    func backUp(_ instance: InstanceID) throws(AgentError) {
+    func backUp(_ instance: InstanceID, repairs: Bool) throws(AgentError) {
         let hasBegun = held.withLock { held in
             guard let old = held[instance], old.assignment.component.backup != nil else { return false }
+            held[instance]?.orderedAt = .now
             held[instance]?.worker = replace(
-                old.worker, old.token, old.assignment, beginningWith: .backUp(isRetry: false))
+                old.worker, old.token, old.assignment, beginningWith: repairs ? .repair : .backUp(isRetry: false))
             return true
         }
         if !hasBegun { throw AgentError("it has no assignment of \(instance) with `backup` yet; try again") }
     }
 
-    /// Reads an instance's repository now, unless a backup is doing that.
+    /// Reads an instance's repository now, unless a backup does that, or is about to.
     func listBackups(of instance: InstanceID) throws {
         guard let assignment = assignment(of: instance) else { return }
         let keys = try assignment.component.volumeIDs(of: instance).map { try key($0.instance, $0.name) }
-        guard !keys.contains(where: { store.find($0)?.backups?.isRunning == true }) else { return }
+        let statuses: [BackupStatus] = keys.compactMap { store.find($0)?.backups }
+        guard !statuses.contains(where: \.isRunning) else { return }
+        let attemptedAt: Timestamp? = statuses.compactMap(\.attemptedAt).max()
         held.withLock { held in
             guard let old = held[instance] else { return }
+            if let orderedAt = old.orderedAt, attemptedAt.map({ $0 < orderedAt }) ?? true { return }
             held[instance]?.worker = replace(old.worker, old.token, old.assignment, beginningWith: .look)
         }
     }

@@ -188,21 +188,27 @@ struct Repository: Sendable {
 
     /// Saves a directory or a file of a folder.
     ///
-    /// - Parameter ignoresCtime: a file is read again only if its inode, its size or its mtime has changed.
-    func save(_ name: String, in folder: String, as volume: String, at time: Timestamp, ignoresCtime: Bool = false)
-        async throws(BackupStatus.Failure)
-    {
+    /// - Parameters:
+    ///   - ignoresCtime: a file is read again only if its inode, its size or its mtime has changed.
+    ///   - readsAll: no file counts as unchanged, so the parts that the repository has lost are sent again.
+    func save(
+        _ name: String, in folder: String, as volume: String, at time: Timestamp, ignoresCtime: Bool = false,
+        readsAll: Bool = false
+    ) async throws(BackupStatus.Failure) {
         let moment = time.description.prefix(19).replacing("T", with: " ")
         let words = ["backup", "--host", host, "--tag", volume, "--time", String(moment), name]
-        try await restic("upload", words + (ignoresCtime ? ["--ignore-ctime"] : []), in: folder)
+        try await restic(
+            "upload", words + (readsAll ? ["--force"] : ignoresCtime ? ["--ignore-ctime"] : []), in: folder)
     }
 
-    /// Deletes the snapshots of these volumes that `keep` does not cover.
+    /// Deletes the snapshots of these volumes that `keep` does not cover. A dead machine's lock leaves that to a later backup.
     func prune(_ volumes: [String]) async throws(BackupStatus.Failure) {
         var words = ["forget", "--prune", "--host", host, "--group-by", "host,tags"]
         for volume in volumes { words += ["--tag", volume] }
         for (period, count) in backup.keep where count > 0 { words += ["--keep-\(period)", "\(count)"] }
-        try await restic("retention", words)
+        do { _ = try await program.run(words) } catch {
+            if !error.isLocked { throw .init(step: "retention", detail: error.detail) }
+        }
     }
 
     /// Deletes snapshots by their ids. Only pruning frees their space, and it reads the whole index.
@@ -210,12 +216,43 @@ struct Repository: Sendable {
         try await restic("retention", ["forget"] + (prunes ? ["--prune"] : []) + ids.filter(Self.isID))
     }
 
-    func verify() async throws(BackupStatus.Failure) {
-        let share = backup.verify == 0 ? [] : ["--read-data-subset=\(backup.verify)%"]
+    /// - Parameter readsData: false to check only that no file is missing.
+    func verify(readsData: Bool = true) async throws(BackupStatus.Failure) {
+        let share = backup.verify == 0 || !readsData ? [] : ["--read-data-subset=\(backup.verify)%"]
         // The cache has copies of files that were just written, and the check must read the repository's own. The pruning
         // then uses what the check has read.
         await program.cache.remove()
         try await restic("verification", ["check", "--no-lock", "--with-cache"] + share)
+    }
+
+    /// Returns the names of the files that hold the snapshots' content. Each is named after its own content.
+    func fileNames() async throws(BackupStatus.Failure) -> Set<ArraySlice<UInt8>> {
+        let packs = try await restic("repository", ["list", "packs", "--no-lock"])
+        let indexes = try await restic("repository", ["list", "index", "--no-lock"])
+        return Set((packs + indexes).split(separator: UInt8(ascii: "\n")))
+    }
+
+    /// Has the index name only the files that exist, so that the next backup sends the rest again.
+    func rebuildIndex() async throws(BackupStatus.Failure) { try await restic("verification", ["rebuild-index"]) }
+
+    /// Whether a rebuilt index has all parts of a snapshot. A repository that cannot be read says nothing, and throws.
+    func isWhole(_ id: String) async throws(BackupStatus.Failure) -> Bool {
+        do { _ = try await program.run(["stats", "--no-lock", "--mode", "raw-data", id]) } catch {
+            guard error.lacksData else { throw .init(step: "verification", detail: error.detail) }
+            return false
+        }
+        return true
+    }
+
+    /// Reads all of a snapshot, and keeps nothing. restic checks each part against its hash.
+    func readThrough(_ id: String) async throws {
+        guard Self.isID(id) else { throw AgentError("the id of the snapshot is invalid") }
+        let sink = Glibc.open("/dev/null", O_WRONLY | O_CLOEXEC)
+        guard sink >= 0 else { throw AgentError(cannot: "open", "/dev/null") }
+        defer { close(sink) }
+        var reader = self
+        reader.program.sink = sink
+        try await reader.restic("restore", ["dump", id, "/data", "--no-lock"])
     }
 
     /// Writes `data` into a folder, and compares it with the snapshot. A lost node may have left a lock, so it takes none.

@@ -7,6 +7,10 @@ struct Restic: Sendable {
         var detail: String
         var ending: ChildProcess.Ending
         var isRefusal: Bool
+        /// A lock of another restic has stood in its way.
+        var isLocked = false
+        /// The repository's index lacks a part of the snapshot that it has read.
+        var lacksData = false
     }
 
     private typealias Outcome = Result<[UInt8], Failure>
@@ -15,6 +19,8 @@ struct Restic: Sendable {
     var tool: Tool
     let cache: RepositoryCache
     let faults = RepositoryFaults()
+    /// Gets the commands' output, which is then not returned.
+    var sink: CInt?
 
     /// Returns the output of a command that succeeds.
     func run(_ words: [String], in directory: String = "/") async throws(Failure) -> [UInt8] {
@@ -32,7 +38,7 @@ struct Restic: Sendable {
 
     /// A restic that was killed leaves its lock, which would hold another node up for half an hour.
     private func removeLock(of words: [String]) async {
-        guard words.first == "backup" || words.first == "forget" else { return }
+        guard ["backup", "forget", "rebuild-index"].contains(words.first) else { return }
         var brief = self
         brief.tool.timeout = .seconds(30)
         // A late refusal of one of the killed restic's other requests may end the first attempt.
@@ -47,7 +53,7 @@ struct Restic: Sendable {
         let caching = descriptor == nil ? ["--no-cache"] : ["--cache-dir", RepositoryCache.pathOfTool]
         tool.words = ["restic", "--quiet", "-o", "rest.connections=3"] + caching + words
         tool.directory = directory
-        let streams: [Int: Int32] = descriptor.map { [0: $0] } ?? [:]
+        let streams: [Int: Int32] = [0: descriptor, 1: sink].compactMapValues(\.self)
         let (result, fault) = await faults.watch { [tool] () async -> Result<[UInt8], Tool.Failure> in
             do throws(Tool.Failure) { return .success(try await tool.run(streams: streams)) } catch {
                 return .failure(error)
@@ -57,9 +63,23 @@ struct Restic: Sendable {
         if let fault, fault.isLasting {
             return .failure(Failure(detail: fault.reason, ending: .cancelled, isRefusal: true))
         }
-        return result.mapError { error -> Failure in
-            let reason = fault.map { "\($0.reason); " } ?? ""
-            return Failure(detail: reason + error.description, ending: error.ending, isRefusal: false)
+        return result.mapError { Failure($0, after: fault?.reason) }
+    }
+}
+
+extension Restic.Failure {
+    /// Debian 12's restic ends with 1 whatever has failed, so only its words tell. Its advice is for people who run it by hand.
+    init(_ error: Tool.Failure, after fault: String?) {
+        let words: String = error.description
+        self.init(detail: words, ending: error.ending, isRefusal: false)
+        isLocked = words.contains("the `unlock` command")
+        lacksData = words.contains(/blob <data\/\w+> not found|id \w+ not found in repository/)
+        if isLocked {
+            detail =
+                "another restic has locked the repository; if its machine has died, the lock ends after half an hour"
+        } else if let question = words.firstRange(of: " Is there a repository at") {
+            detail = "the repository is missing, or cannot be read: " + words[..<question.lowerBound]
         }
+        if let fault { detail = "\(fault); \(detail)" }
     }
 }

@@ -4,11 +4,11 @@ import GRPC
 import Isolation
 import NodeKit
 
-/// The exports and imports that are under way. A piece may be repeated, in case its answer was lost.
+/// The exports and imports that are under way. Pieces may be repeated, in case an answer was lost.
 actor Transfers {
     private enum Work {
         case export(ToolStream, lastPiece: [UInt8])
-        case `import`(Unpacking, folder: String, lastCount: Int)
+        case `import`(Unpacking, folder: String)
     }
 
     private struct Name: Hashable {
@@ -53,22 +53,23 @@ actor Transfers {
 
     func write(
         _ bytes: [UInt8], to id: String, of key: VolumeKey, at offset: Int, in store: VolumeStore,
-        under limits: ToolLimits
+        under findLimits: @Sendable () async throws -> ToolLimits
     ) async throws {
         if offset == 0, open[Name(key: key, id: id)] == nil {
+            let limits = try await findLimits()
             let name = try admit(id, key)
             let folder = try store.makeStage(key, "\(VolumeStore.partial)\(id)")
             let unpacking = try Unpacking(into: folder, under: limits)
-            pause(name, Transfer(work: .import(unpacking, folder: folder, lastCount: 0)))
+            pause(name, Transfer(work: .import(unpacking, folder: folder)))
         }
         try await advance(Name(key: key, id: id)) { transfer in
-            guard case .import(var unpacking, let folder, let last) = transfer.work else { throw Self.unknown }
-            if bytes.count == last, offset == transfer.offset - last { return }
+            guard case .import(var unpacking, let folder) = transfer.work else { throw Self.unknown }
+            if offset < transfer.offset, offset + bytes.count <= transfer.offset { return }
             guard offset == transfer.offset else {
                 throw AgentError("the next piece has the offset \(transfer.offset)")
             }
             try await unpacking.write(bytes)
-            transfer.work = .import(unpacking, folder: folder, lastCount: bytes.count)
+            transfer.work = .import(unpacking, folder: folder)
             transfer.offset += bytes.count
         }
     }
@@ -77,7 +78,7 @@ actor Transfers {
     func finish(_ id: String, of key: VolumeKey, in store: VolumeStore) async throws {
         let name = Name(key: key, id: id)
         try await advance(name) { transfer in
-            guard case .import(let unpacking, let folder, _) = transfer.work else { throw Self.unknown }
+            guard case .import(let unpacking, let folder) = transfer.work else { throw Self.unknown }
             try await unpacking.finish()
             try await Tool(words: ["sync", "-f", folder]).run()
             try await blocking { try store.keepImport(folder, of: key, as: id) }
@@ -137,7 +138,7 @@ actor Transfers {
         transfer.expiry?.cancel()
         switch transfer.work {
         case .export(let stream, _): await stream.cancel()
-        case .import(let unpacking, let folder, _):
+        case .import(let unpacking, let folder):
             await unpacking.cancel()
             try? await blocking { try removeIfPresent(folder) }
         }

@@ -99,7 +99,7 @@ extension NodeVolumes {
             }
             call.organisation = assignment?.organisation
         case .listBackups where worker == nil: break
-        case .write, .finish, .lend, .backUp, .listBackups, .archive, .secret:
+        case .write, .finish, .lend, .backUp, .repair, .listBackups, .archive, .secret:
             throw RPCError(.permissionDenied, "permission denied to agents")
         }
         if call.action == .writeFile, call.name == "config" || call.name.hasPrefix("data/") {
@@ -155,14 +155,15 @@ extension NodeVolumes {
         case .write:
             let key = try volume()
             try await transfers.write(
-                payload, to: call.name, of: key, at: call.offset, in: store, under: limits(forImportOf: key))
+                payload, to: call.name, of: key, at: call.offset, in: store
+            ) { try await self.limits(forImportOf: key) }
         case .finish: try await transfers.finish(call.name, of: volume(), in: store)
         case .lend:
             let key = try volume()
             try await blocking { [store] in try store.lend(key, to: call.name) }
-        case .backUp:
+        case .backUp, .repair:
             let now = Timestamp.now
-            try backUp(call.instance)
+            try backUp(call.instance, repairs: call.action == .repair)
             return Array("\(now.milliseconds)".utf8)
         case .listBackups: try await blocking { [self] in try listBackups(of: call.instance) }
         case .listFiles, .readFile, .writeFile, .deleteFile, .password:

@@ -101,20 +101,36 @@ extension LaunchStore {
     /// Takes back an order that has not touched the run, because it waits for a node or for its backup. Returns nil if
     /// the instance has none.
     func cancelWaitingOrder(of instance: InstanceID) async throws -> Moving? {
-        guard let given = try await assembly(instance.assembly).wanted?.moves?["\(instance)"] else { return nil }
-        if given.deferral == nil {
-            guard let node = given.node,
-                let stored = try await client.get(.key(Preflight.ID(instance, on: node).key)).first,
-                let fetch = try? Preflight(json: stored.value), fetch.seed != nil, fetch.result?.hasPassed != true
-            else { return nil }
-        }
+        let moves = try await assembly(instance.assembly).wanted?.moves ?? [:]
+        guard let given = moves["\(instance)"] else { return nil }
+        let sharers: [InstanceID] = moves.filter { given.groupSince != nil && $0.value.groupSince == given.groupSince }
+            .keys.compactMap { InstanceID($0) }.filter { $0 != instance }.sorted()
+        if given.deferral == nil, try await !isFetching(for: [instance] + sharers) { return nil }
         return try await order(instance) { assembly, _, dryRun in
             guard let held = dryRun.holdings(of: instance).first else {
                 throw OperationError(
                     .refused, "\(instance) is on no node", cause: .init(.conflict, .instance, "\(instance)"))
             }
-            return Route(staying: held, as: try assembly.steered.requireComponent(instance.component))
+            var route = Route(staying: held, as: try assembly.steered.requireComponent(instance.component))
+            for other in sharers {
+                guard let component = assembly.steered.component(other.component) else { continue }
+                route.members.append(
+                    Member(instance: other, component: component, token: moves["\(other)"]?.token ?? 0))
+            }
+            return route
         }
+    }
+
+    private func isFetching(for instances: [InstanceID]) async throws -> Bool {
+        let inventory = try await inventory([.prefix(Keys.agents)])
+        for instance in instances {
+            guard let node = inventory.node(of: instance),
+                let stored = try await client.get(.key(Preflight.ID(instance, on: node).key)).first,
+                let fetch = try? Preflight(json: stored.value)
+            else { continue }
+            if fetch.seed != nil, fetch.result?.hasPassed != true { return true }
+        }
+        return false
     }
 
     private func order(_ instance: InstanceID, along find: (Assembly, Inventory, DryRun) async throws -> Route)

@@ -201,7 +201,7 @@ struct Diagnosis {
         }
         let backups = inventory.backupStatus(of: holding.instance, component, on: holding.node)
         for cause in inventory.laterWrites(beside: holding) { add(.state, cause) }
-        if let failure = backups?.failure ?? backups?.doubt {
+        if let failure = backups?.trouble {
             add(.failing, Cause.backupFailed(of: holding, name: failure.step, detail: failure.detail))
         }
         guard holding.assignment.run else {

@@ -6,10 +6,9 @@ extension Inventory {
     package func backupStatus(of instance: InstanceID, _ component: ComponentSpecification, on node: String)
         -> BackupStatus?
     {
-        let status = component.backedUpVolumes(of: instance).first.flatMap {
-            volumes[node]?[component.volumeID($0.name, of: instance)]?.backups
+        component.backedUpVolumes(of: instance).first.flatMap {
+            backupStatuses(of: instance, component, on: node)[component.volumeID($0.name, of: instance)]
         }
-        return status?.repository == component.backup?.to ? status : nil
     }
 
     /// Returns true unless the newest backup is a command's copy or of one moment, and nil for false.

@@ -57,8 +57,11 @@ extension LaunchStore {
             var call = VolumeCall(.write, volume, name: id)
             call.offset = offset
             while case let piece = try next(), !piece.isEmpty {
-                try await link.send(call, piece)
-                call.offset += piece.count
+                for start in stride(from: 0, to: piece.count, by: VolumeCall.pieceBytes) {
+                    let part = Array(piece[start..<min(piece.count, start + VolumeCall.pieceBytes)])
+                    try await link.send(call, part)
+                    call.offset += part.count
+                }
             }
         }
     }

@@ -53,7 +53,7 @@ public struct InstanceBackups: Codable, Sendable {
         isRunning = status?.isRunning == true && inventory.presences[node ?? ""] != nil
         attemptedAt = status?.attemptedAt
         verifiedAt = status?.verifiedAt
-        failure = status?.failure ?? status?.doubt
+        failure = status?.trouble
         if let node {
             warnings = inventory.caveats(about: instance, component, on: node)
         }
@@ -89,7 +89,7 @@ extension Inventory {
         if ownBackups[InstanceID(assembly: assembly, component: component.name, index: 0)] != nil {
             throw OperationError(
                 .refused,
-                "\(component.name) keeps backups of its own; for the catalogue's PostgreSQL, see docs/guides/postgres.md"
+                "\(component.name) makes its backups by itself; megam backups list \(assembly) shows how far they reach"
             )
         }
         if component.archive != nil {
@@ -121,7 +121,14 @@ extension LaunchStore {
     }
 
     /// Begins a backup outside the schedule.
-    public func backUp(_ instance: InstanceID) async throws -> StartedBackup {
+    public func backUp(_ instance: InstanceID) async throws -> StartedBackup { try await begin(.backUp, of: instance) }
+
+    /// Begins a backup that sends again what the repository has lost. Earlier backups that still lack data are deleted.
+    public func repairBackups(of instance: InstanceID) async throws -> StartedBackup {
+        try await begin(.repair, of: instance)
+    }
+
+    private func begin(_ action: VolumeCall.Action, of instance: InstanceID) async throws -> StartedBackup {
         let (component, assembly, inventory) = try await component(of: instance)
         if let saver = assembly.steered.saver(of: component), saver.name != component.name {
             throw OperationError(
@@ -134,7 +141,7 @@ extension LaunchStore {
             throw OperationError(.refused, "\(instance) is on no node; megam why \(instance.assembly) says why")
         }
         try inventory.requireUp(node, with: "\(instance)")
-        let answer = try await withAgent(of: node) { try await $0.send(VolumeCall(.backUp, instance)) }
+        let answer = try await withAgent(of: node) { try await $0.send(VolumeCall(action, instance)) }
         let time = Int64(String(decoding: answer, as: UTF8.self)).map { Timestamp(milliseconds: $0) }
         return StartedBackup(instance: instance, node: node, time: time ?? .now)
     }

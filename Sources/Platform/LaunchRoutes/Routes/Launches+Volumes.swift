@@ -26,6 +26,11 @@ extension Launches {
                 .post, "/v2/instances/{id}/backup", "Begins a backup of an instance's volumes.", access: access,
                 parameters: instance, handler: backUp),
             .json(
+                .post, "/v2/instances/{id}/repair-backups", "Begins a backup that repairs the instance's repository.",
+                access: access, parameters: instance, handler: repairBackups
+            ).described(
+                "It sends again what the repository has lost. Earlier backups that still lack data are deleted."),
+            .json(
                 .post, "/v2/instances/{id}/restore", "Starts an instance again from a backup.", access: access,
                 parameters: instance, body: RestoreOrder.self, handler: restore
             ).conditional().described("The present content stays as a volume of another name, or on its lost node."),
@@ -45,8 +50,8 @@ extension Launches {
             .json(
                 .put, "/v2/volumes/{volume}/imports/{transfer}", "Adds a piece of a tar archive to an import.",
                 access: access, parameters: transfer, body: ImportPiece.self, handler: addPiece
-            ).unaudited().described(
-                "Choose a random id, and send the pieces in order. The volume does not change yet."),
+            ).unaudited().limitingBody(to: ImportPiece.longBytes / 2 * 3).described(
+                "Choose a random id, and send pieces of up to 8 MiB in order. The volume does not change yet."),
             .json(
                 .post, "/v2/volumes/{volume}/imports/{transfer}",
                 "Restarts the instance with the import as its volume.",
@@ -72,6 +77,11 @@ extension Launches {
     private func backUp(_ call: Call) async throws -> StartedBackup {
         let instance = try namedInstance(call)
         return try await perform(grantChange(of: instance.assembly, call)) { try await $0.backUp(instance) }
+    }
+
+    private func repairBackups(_ call: Call) async throws -> StartedBackup {
+        let instance = try namedInstance(call)
+        return try await perform(grantChange(of: instance.assembly, call)) { try await $0.repairBackups(of: instance) }
     }
 
     private func restore(_ call: Call, _ order: RestoreOrder) async throws -> Moving {

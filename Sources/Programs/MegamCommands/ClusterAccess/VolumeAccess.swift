@@ -8,13 +8,14 @@ import Operations
 public protocol VolumeAccess {
     func backups(of name: String) async throws -> [InstanceBackups]
     func backUp(_ instance: InstanceID) async throws -> StartedBackup
+    func repairBackups(of instance: InstanceID) async throws -> StartedBackup
     func restore(_ instance: InstanceID, from limit: Timestamp?, to node: String?) async throws -> Moving
     func moveWithData(_ instance: InstanceID, to node: String?) async throws -> Moving
     func cancelSeed(of instance: InstanceID) async throws -> Moving
     func undoRestore(of instance: InstanceID) async throws -> Moving
     func beginExport(of volume: VolumeRecord.ID, on node: String?) async throws -> VolumeExport
     func read(_ export: VolumeExport, of volume: VolumeRecord.ID, into write: ([UInt8]) throws -> Void) async throws
-    /// - Parameter next: returns at most `ImportPiece.mostBytes`.
+    /// - Parameter next: returns at most `ImportPiece.longBytes`.
     func write(import id: String, of volume: VolumeRecord.ID, at offset: Int, next: () throws -> [UInt8]) async throws
     func finish(import id: String, of volume: VolumeRecord.ID) async throws -> Moving
 }
@@ -35,6 +36,10 @@ extension RemoteCluster: VolumeAccess {
 
     func backUp(_ instance: InstanceID) async throws -> StartedBackup {
         try await gateway.send(.post, ["instances", "\(instance)", "backup"])
+    }
+
+    func repairBackups(of instance: InstanceID) async throws -> StartedBackup {
+        try await gateway.send(.post, ["instances", "\(instance)", "repair-backups"])
     }
 
     func restore(_ instance: InstanceID, from limit: Timestamp?, to node: String?) async throws -> Moving {
@@ -72,10 +77,22 @@ extension RemoteCluster: VolumeAccess {
     }
 
     func write(import id: String, of volume: VolumeRecord.ID, at offset: Int, next: () throws -> [UInt8]) async throws {
-        var offset = offset
+        func send(_ bytes: [UInt8], at offset: Int, inPiecesOf size: Int) async throws {
+            for start in stride(from: 0, to: bytes.count, by: size) {
+                let piece = ImportPiece(
+                    offset: offset + start, data: Data(bytes[start..<min(bytes.count, start + size)]))
+                try await gateway.perform(.put, ["volumes", "\(volume)", "imports", id], body: piece, mayRepeat: true)
+            }
+        }
+        // Each call costs the gateway several readings of the store, and a connection to the agent.
+        var (offset, size) = (offset, ImportPiece.longBytes)
         while case let bytes = try next(), !bytes.isEmpty {
-            let piece = ImportPiece(offset: offset, data: Data(bytes))
-            try await gateway.perform(.put, ["volumes", "\(volume)", "imports", id], body: piece, mayRepeat: true)
+            do { try await send(bytes, at: offset, inPiecesOf: size) } catch let error as GatewayError {
+                // A server that refuses a body may also just hang up.
+                guard size > ImportPiece.mostBytes, [413, nil].contains(error.status) else { throw error }
+                size = ImportPiece.mostBytes
+                try await send(bytes, at: offset, inPiecesOf: size)
+            }
             offset += bytes.count
         }
     }

@@ -72,7 +72,7 @@ struct VolumesImportCommand: StoreCommand {
         let id = UUID().uuidString.lowercased()
         var meter = TransferMeter("sent")
         try await session.cluster.write(import: id, of: volume, at: 0) {
-            let piece = Array(try input.read(upToCount: ImportPiece.mostBytes) ?? Data())
+            let piece = Array(try input.read(upToCount: ImportPiece.longBytes) ?? Data())
             if piece.isEmpty, meter.bytes == 0 { throw CommandFailure(.usage, "\(Words.file(file)) is empty") }
             meter.add(piece.count, in: session)
             return piece

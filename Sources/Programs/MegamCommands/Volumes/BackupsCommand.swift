@@ -78,15 +78,21 @@ struct BackupsRunCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "run", abstract: "Back an instance's volumes up now.", discussion: CommandStatus.help)
 
-    @Argument(help: "ASSEMBLY.COMPONENT.INDEX", transform: instanceID)
-    var instance: InstanceID
+    @Argument(help: "An instance, or an assembly or a component in which only one thing has backups.")
+    var name: String
+
+    @Flag(help: "Send again what a damaged repository has lost, and delete the backups that still lack data.")
+    var repair = false
 
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
+    func validate() throws { try BackupOwner.validate(name) }
+
     func run(in session: Session) async throws {
+        let instance = try await BackupOwner.find(name, in: session)
         let earlier = waiting.wait ? try await Self.state(of: instance, session) : nil
-        let started = try await session.cluster.backUp(instance)
+        let started = try await repair ? session.cluster.repairBackups(of: instance) : session.cluster.backUp(instance)
         if session.format == .table { session.progress("backing \(instance) up on \(started.node)") }
         guard waiting.wait else { return session.conclude(started) }
         let ended = try await within(waiting.waitTimeout) { try await Self.end(of: started, after: earlier, session) }
@@ -97,12 +103,18 @@ struct BackupsRunCommand: StoreCommand {
                     + "megam backups list \(instance.assembly) shows it")
         }
         if let failure = ended.failure {
-            let isDamaged = failure.step == "verification"
-            let advice = isDamaged ? "; for a damaged repository, see docs/operate/backups.md" : ""
+            let cure =
+                repair
+                ? "docs/operate/backups.md says how to replace it" : NextStep(.repairBackups, instance: instance).text
+            let advice = failure.isOfCheck ? "; \(cure)" : ""
             throw CommandFailure(
                 .failed, printable("the backup has failed at the step \(failure.step): \(failure.detail)\(advice)"))
         }
         session.progress("the backup of \(instance) is done and verified")
+        if repair, let earlier {
+            let kept = Set(earlier.backups).intersection(ended.backups).count
+            session.progress("\(kept) of its \(earlier.backups.count) earlier backups remain, and are whole")
+        }
         session.warn(ended.warnings)
         session.conclude(ended)
     }

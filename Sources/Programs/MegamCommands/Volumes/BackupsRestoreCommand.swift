@@ -39,18 +39,16 @@ struct BackupsRestoreCommand: StoreCommand {
     @OptionGroup var waiting: WaitOptions
     @OptionGroup var global: GlobalOptions
 
-    private var assembly: String { String(name.prefix { $0 != "." }) }
+    private var assembly: String { BackupOwner.assembly(of: name) }
 
     func validate() throws {
         if undo, from != nil || to != nil { throw ValidationError("--undo takes neither --from nor --to") }
-        guard [name, name + ".0", name + ".a.0"].contains(where: { InstanceID($0) != nil }) else {
-            throw ValidationError("write an instance such as shop.db.0 (ASSEMBLY.COMPONENT.INDEX), or shop.db, or shop")
-        }
+        try BackupOwner.validate(name)
     }
 
     func run(in session: Session) async throws {
         let all = try await session.cluster.backups(of: assembly)
-        let instance = try choose(among: all)
+        let instance = try BackupOwner.choose(name, among: all)
         if undo {
             let order = try await session.cluster.undoRestore(of: instance)
             return try await session.finish(
@@ -62,15 +60,6 @@ struct BackupsRestoreCommand: StoreCommand {
         let order = try await orderRestore(of: instance, in: session)
         try await session.finish(
             order, "restoring \(instance) on \(order.to)", title: "the restore of \(instance)", waiting)
-    }
-
-    private func choose(among all: [InstanceBackups]) throws -> InstanceID {
-        if let instance = InstanceID(name) { return instance }
-        let found = all.map(\.instance).filter { $0.description.hasPrefix(name + ".") }
-        if let only = found.first, found.count == 1 { return only }
-        throw found.isEmpty
-            ? CommandFailure(.failed, "\(name) has no backups; see megam backups list \(assembly)")
-            : CommandFailure(.usage, "choose one of \(some(found.map(\.description)))")
     }
 
     /// After a launch or a move, no backup is known until the node has read the repository. `--wait` waits for that.

@@ -137,6 +137,7 @@ extension Examination {
             }
             var cause = Cause.crashLoop(
                 of: holding, count: max(count, report.failures ?? 0), detail: report.lastEnd?.text ?? report.reason)
+            if holding.fault?.kind == .crashLoop { cause.total = holding.fault?.total }
             if !report.hasLog { cause.lastLines = [] }
             return (launch.finding(.crashLoop, cause), .brief)
         }
@@ -249,7 +250,7 @@ extension Examination {
                     loss, under: "lost-backups/\(holding.instance)", launch.finding(.backupsLost, cause),
                     assembly: launch.name)
             }
-            if let failure = status.failure ?? status.doubt {
+            if let failure = status.trouble {
                 let cause = Cause.backupFailed(
                     of: holding, name: String(failure.step.prefix(40)), detail: failure.detail)
                 var patience: Symptom.Patience =

@@ -65,6 +65,7 @@ extension AssemblyPlanning {
         guard let departure = departure(of: old) else { return false }
         if old.isUnreported, nodes.alive.contains(old.node) { return false }
         let (instance, reason) = (old.instance, departure.reason(leaving: old.node))
+        if departure.order != nil, !hasFetchedBackups(for: instance) { return true }
         if departure.order?.node == old.node || awaitsReplay(old) {
             makeWayForSeed(old, because: reason)
             return true

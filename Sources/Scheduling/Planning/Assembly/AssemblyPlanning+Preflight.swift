@@ -56,7 +56,7 @@ extension AssemblyPlanning {
         order.organisation = allowance.permissions == nil ? nil : allowance.organisation
         order.registryLogin = registryLogin(for: component, on: node)
         orders[node] = order
-        progress.preflights[instance] = orders
+        progress.preflights[instance, default: [:]].merge(orders) { _, new in new }
         if order.result?.hasPassed == true { return .passed }
 
         let decidesUpdate = goal.isUpdating && goal.isOutdated(old)

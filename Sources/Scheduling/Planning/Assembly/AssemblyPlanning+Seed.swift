@@ -9,52 +9,12 @@ extension AssemblyPlanning {
 
     /// Ends an assignment whose volumes get other content on the same node, or by a replay. The next round places the instance again.
     mutating func makeWayForSeed(_ old: Holding, because reason: Cause) {
-        guard hasFetchedBackups(for: old), letGo(old) else { return }
+        guard letGo(old) else { return }
         // A run sends its last files to the archive while it ends, and only an assignment gives it the right to.
         if awaitsReplay(old), old.assignment.run || old.latest?.state.isLive == true {
             return roster.change(old) { $0.assignment.run = false }
         }
         remove(old, because: reason)
-    }
-
-    /// Has a restore's backups fetched while the run goes on, and returns whether the run may end.
-    ///
-    /// A fetch that keeps failing blocks the request. The order ends with that, so the run is never touched.
-    private mutating func hasFetchedBackups(for old: Holding) -> Bool {
-        guard let order = fetchOrder(for: old) else { return true }
-        let (instance, node) = (old.instance, old.node)
-        progress.preflights[instance] = [node: order]
-        if nodes.draining.contains(node) {
-            // The drain has come during the fetch, and the node would take no new assignment.
-            progress.blockers[instance] = Cause.nodeDrained(node: node)
-        } else if let failure = order.result?.lastingFailure {
-            progress.blockers[instance] = Cause.preflightFailed(instance: instance, node: node, because: failure.cause)
-        } else if order.result?.hasPassed == true {
-            return true
-        } else {
-            let step = order.result?.failure?.detail ?? order.result?.step
-            progress.preparations[instance] = Cause.preparing(instance: instance, node: node, detail: step)
-        }
-        return false
-    }
-
-    /// Returns the preflight that must pass before a restore ends this assignment; nil if it has no run to protect.
-    ///
-    /// Sharers of a volume get none. One without a run has its seed at once, and would keep it after the others' fetch has failed.
-    private func fetchOrder(for holding: Holding) -> Preflight? {
-        guard let seed = goal.wanted.moveOrder(for: holding)?.seed, seed.groupSince == nil,
-            seed.sources.contains(where: { $0.snapshot != nil }),
-            goal.wanted.state == .running, holding.assignment.run, holding.assignment.seed == nil,
-            nodes.alive.contains(holding.node), nodes.records[holding.node]?.value?.has(.fetchesFirst) == true
-        else { return nil }
-        if let known = view.preflights[holding.instance]?[holding.node]?.value, known.replaces == holding.token,
-            known.seed == seed
-        {
-            return known
-        }
-        var order = Preflight(replaces: holding.token, component: holding.component.withoutBuildSecrets, ports: [])
-        order.seed = seed
-        return order
     }
 
     /// Whether an assignment must give way to a restore from its component's archive.

@@ -51,10 +51,12 @@ extension AssemblyPlanning {
             }.first
     }
 
-    /// Returns why an instance without an order of its own cannot join its group now.
+    /// Returns why an instance cannot join its group now.
     func objectionToJoining(_ instance: InstanceID, _ component: ComponentSpecification) -> Cause? {
-        guard component.sharesVolumes, let group = volumeGroups[component.name], group.pendingOrders[instance] == nil
-        else { return nil }
+        guard component.sharesVolumes, let group = volumeGroups[component.name] else { return nil }
+        guard group.pendingOrders[instance] == nil else {
+            return sharerThatFetches(beside: instance).map { Cause.waitsForVolume(instance: instance, holder: $0) }
+        }
         // It would use the volumes before they have their content, or at the node that they are leaving.
         let moving =
             group.pendingOrders.keys.min()
@@ -76,7 +78,9 @@ extension AssemblyPlanning {
         guard holding.component.sharesVolumes, !holding.isCompleted, let group = volumeGroups[holding.component.name]
         else { return nil }
         // A failed run would otherwise start again on the copy that the others have left.
-        if holding.hasEnded, let order = group.pendingOrders[holding.instance] {
+        if holding.hasEnded, let order = group.pendingOrders[holding.instance],
+            sharerThatFetches(beside: holding.instance) == nil
+        {
             return Departure.ordered(order).reason(leaving: holding.node)
         }
         // A move was given up before all had left.

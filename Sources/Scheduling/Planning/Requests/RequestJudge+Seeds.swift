@@ -11,7 +11,9 @@ extension RequestJudge {
         let failure: Cause? = request.failureToUndo
         if order.seed?.id == own {
             // The caretaker gives the order to return. If it cannot, the request is given up like any other.
-            if let failure { return .blocked(Cause.returningToData(because: failure)) }
+            if let failure, !hasServed(instance, after: order) {
+                return .blocked(Cause.returningToData(because: failure))
+            }
             guard goal.wants(instance), mayReturn(instance, after: order) else { return verdict }
             // A run that has ended several times gets no further attempts, because each of them is an outage.
             if case .blocked(let fault) = verdict,
@@ -34,15 +36,37 @@ extension RequestJudge {
         }
     }
 
-    private func mayReturn(_ instance: InstanceID, after order: MoveOrder) -> Bool {
-        guard order.returnsTo != nil else { return false }
+    /// Returns the verdict while an instance that shares the order has yet to start on its content; nil if none has.
+    func verdict(onSharersOf order: MoveOrder?, _ goal: Goal) -> RequestQueue.Verdict? {
+        guard let since = order?.groupSince else { return nil }
+        let sharers = (goal.wanted.moves ?? [:]).filter { $0.value.groupSince == since }.keys.compactMap {
+            InstanceID($0)
+        }
+        let unfilled = sharers.sorted().flatMap(view.holdings).first {
+            $0.assignment.run && $0.assignment.seed != nil && $0.latest?.startedAt == nil && !$0.hasEnded
+        }
+        return unfilled.map { holding in holding.fault.map { .blocked($0) } ?? .working(Cause.starting(of: holding)) }
+    }
+
+    /// After a return, the writes that it has acknowledged on the new data would leave the data in use.
+    private func hasServed(_ instance: InstanceID, after order: MoveOrder) -> Bool {
         let restored = view.assignments.keys.filter {
             order.seed?.replay == nil ? $0 == instance : $0.first == instance
         }
-        let holdings: [Holding] = restored.flatMap(view.holdings)
-        // The writes that it has acknowledged since would leave the data in use.
-        if holdings.contains(where: { $0.token > order.groupSince ?? order.token && $0.servesRestore }) { return false }
-        guard order.groupSince == nil else { return true }
+        return restored.flatMap(view.holdings).contains {
+            $0.token > order.groupSince ?? order.token && $0.servesRestore
+        }
+    }
+
+    private func mayReturn(_ instance: InstanceID, after order: MoveOrder) -> Bool {
+        guard order.returnsTo != nil, !hasServed(instance, after: order) else { return false }
+        let holdings: [Holding] = view.holdings(of: instance)
+        if let since = order.groupSince {
+            // No sharer is touched until each fetch has passed.
+            return !view.preflights.values.joined().compactMap(\.value.value).contains {
+                $0.seed?.groupSince == since && $0.result?.hasPassed != true
+            }
+        }
         // A return needs the same node that has not taken the instance, and the order lapses with its request.
         if holdings.isEmpty { return order.node != order.returnsTo }
         return !holdings.contains { $0.token == order.token }

@@ -102,7 +102,8 @@ struct RequestJudge {
                 return .ended(
                     .failed, Cause.placedElsewhere(instance: instance, node: node, from: holding.node))
             } else if holding.isUp || outcome.state == .stopped {
-                return .ended(.done, Cause.arrived(of: holding))
+                return verdict(onSharersOf: goal.wanted.moves?["\(instance)"], goal)
+                    ?? .ended(.done, Cause.arrived(of: holding))
             }
         }
         if let wait = outcome.blockers[instance]?.first(.waitsForDoors) { return .working(wait) }

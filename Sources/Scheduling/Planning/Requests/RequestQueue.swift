@@ -27,7 +27,8 @@ struct RequestQueue {
     /// A machine needs minutes to join, so a lack of nodes uses up no attempt meanwhile.
     var awaitsMachines = false
 
-    /// Returns the edits for the first request that goes on, and for all before it.
+    /// Returns the edits for the first request that goes on, and for all before it. A restore waits for its turn only
+    /// to end, because its instance returns to its data when the request has seen the failure.
     func edits(
         for requests: [String: StoreEntry<Request>], _ clocks: inout Clocks, judge: (Request, _ place: Int64) -> Verdict
     )
@@ -35,9 +36,11 @@ struct RequestQueue {
     {
         var edits: [Edit] = []
         let queue = requests.sorted { ($0.value.createRevision, $0.key) < ($1.value.createRevision, $1.key) }
+        var isBehindAnother = false
         for (id, stored) in queue.prefix(Self.batch) {
-            guard var old = stored.value else { continue }
+            guard var old = stored.value, !isBehindAnother || old.seedID != nil else { continue }
             let new = advanced(old, by: judge(old, stored.createRevision))
+            if isBehindAnother, new.state.isFinal { continue }
             if let retryAt = new.retryAt { clocks.wake(after: retryAt.milliseconds - now.milliseconds) }
             if new != old {
                 var edit = Edit(nil)
@@ -48,7 +51,7 @@ struct RequestQueue {
                 edit.isMinor = old == new
                 edits.append(edit)
             }
-            if !new.state.isFinal { break }
+            if !new.state.isFinal { isBehindAnother = true }
         }
         return edits
     }

@@ -142,7 +142,12 @@ extension TrialPlanning {
             guard let report = copy.view.holdings(of: instance).last?.latest, report.state == .waiting else { continue }
             let details = report.reason.map { ": \($0)" } ?? ""
             // A new backup builds on the damaged files, so it is no way out.
-            let advice = fault == .unreadable ? "; for a damaged repository, see docs/operate/backups.md" : ""
+            let saver = InstanceID(
+                assembly: copy.record.original, component: instance.component,
+                index: instance.index)
+            let advice =
+                fault == .unreadable
+                ? "; if the repository is damaged, " + NextStep(.repairBackups, instance: saver).text : ""
             return makeProblem(kind, text + details + advice, of: copy, instance: instance, lastLines: nil)
         }
         return nil

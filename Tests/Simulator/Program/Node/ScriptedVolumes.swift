@@ -68,7 +68,7 @@ struct ScriptedVolumes: AgentPart, VolumeSeeding {
 
     // MARK: Restores and moves
 
-    func fetch(_ seed: VolumeSeed, for instance: InstanceID, progress: PreparedRun.Progress) async throws {
+    func fetch(_ seed: VolumeSeed, for instance: InstanceID, keeps: Bool, progress: PreparedRun.Progress) async throws {
         for source in seed.sources {
             try await Task.sleep(for: .microseconds(world.scheduler.random.between(.seconds(2), .seconds(8))))
             _ = try restore(key(of: VolumeRecord.ID(instance, name: source.volume)), source)

@@ -95,6 +95,17 @@ function askToUndo(items) {
 }
 
 /** @param {Backups} item */
+function askToRepair({ instance }) {
+  ask({
+    title: `Repair the backups of ${shortName(instance)}?`,
+    body: () => h("p", {}, "A new backup sends again what the repository has lost. Earlier backups that still lack data are deleted."),
+    verb: "Repair",
+    isDangerous: true,
+    submit: async () => tell("The repair has started.", await change("POST", path`instances/${instance}/repair-backups`)),
+  });
+}
+
+/** @param {Backups} item */
 function condition({ backups: [newest], isRunning, failure, verifiedAt, warnings, mayBeInconsistent }) {
   return [
     isRunning ? state("busy", "backing up") : state(failure ? "bad" : newest ? "good" : "idle", newest ? ago(newest) : "none yet"),
@@ -127,6 +138,7 @@ export function backupSection({ signal, name }) {
       "Schedule.wide": each => !each.own && [h("code", {}, each.schedule), each.next && aside(`next ${when(each.next)}`)],
       ".actions": mayChange(assembly) && (each => [
         each.node && !each.isRunning && rowButton("Back up", shortName(each.instance), () => start(each.instance)),
+        each.failure?.step === "verification" && !each.isRunning && rowButton("Repair…", shortName(each.instance), () => askToRepair(each)),
         each.backups.length > 0 && rowButton("Restore…", shortName(each.instance), () => askRestore(each)),
         each.own && rowButton("Restore…", shortName(each.instance), () => askReplay(each)),
       ]),

@@ -65,6 +65,7 @@ const sufficient = {
   explain: tab("Show assembly", ""),
   "restore-backup": tab("Show backups", "data"),
   "back-up": tab("Show backups", "data"),
+  "repair-backups": tab("Show backups", "data"),
   "inspect-policy": tab("Show policies", "policies"),
   move: move("Move…", false),
   "move-with-data": move("Move with data…", true),

@@ -1,0 +1,66 @@
+import LaunchModel
+
+/// Has a restore's backups fetched while the runs go on. A fetch that keeps failing blocks the request. The order ends
+/// with that, so no run is touched.
+extension AssemblyPlanning {
+    private typealias Fetch = (holding: Holding, order: Preflight)
+
+    /// Orders the fetches that an instance's restore needs, and returns whether its run may end.
+    mutating func hasFetchedBackups(for instance: InstanceID) -> Bool {
+        var isDone = true
+        for (holding, order) in fetches(before: instance) {
+            let (fetcher, node) = (holding.instance, holding.node)
+            progress.preflights[fetcher, default: [:]][node] = order
+            if nodes.draining.contains(node), order.onlyReads != true {
+                // The drain has come during the fetch, and the node would take no new assignment.
+                progress.blockers[instance] = Cause.nodeDrained(node: node)
+            } else if let failure = order.result?.lastingFailure {
+                progress.blockers[instance] = Cause.preflightFailed(
+                    instance: fetcher, node: node, because: failure.cause)
+            } else if order.result?.hasPassed == true {
+                continue
+            } else {
+                let step = order.result?.failure?.detail ?? order.result?.step
+                progress.preparations[instance] = Cause.preparing(instance: fetcher, node: node, detail: step)
+            }
+            isDone = false
+        }
+        return isDone
+    }
+
+    /// Returns a sharer whose fetch has not passed yet. An instance that got its seed now would keep it if that fails.
+    func sharerThatFetches(beside instance: InstanceID) -> InstanceID? {
+        fetches(before: instance).first { $0.order.result?.hasPassed != true }?.holding.instance
+    }
+
+    /// The instances that share volumes have one order, and all wait for each of them.
+    private func fetches(before instance: InstanceID) -> [Fetch] {
+        guard let moves = goal.wanted.moves, let own = moves["\(instance)"], own.seed != nil else { return [] }
+        let sharers = moves.filter { own.groupSince != nil && $0.value.groupSince == own.groupSince }.keys
+        return Set(sharers.compactMap { InstanceID($0) } + [instance]).sorted().flatMap(view.holdings).compactMap {
+            holding in fetchOrder(for: holding).map { (holding, $0) }
+        }
+    }
+
+    /// Returns the preflight that must pass before a restore ends this assignment; nil if it has no run to protect.
+    private func fetchOrder(for holding: Holding) -> Preflight? {
+        guard let move = goal.wanted.moveOrder(for: holding), let seed = move.seed,
+            seed.sources.contains(where: { $0.snapshot != nil }),
+            goal.wanted.state == .running, holding.assignment.run, holding.assignment.seed == nil, !holding.hasEnded,
+            nodes.alive.contains(holding.node), nodes.records[holding.node]?.value?.has(.fetchesFirst) == true
+        else { return nil }
+        // The node that it leaves may be the very reason for the restore.
+        let leaves = move.node != holding.node
+        if leaves, !holding.isUp { return nil }
+        if let known = view.preflights[holding.instance]?[holding.node]?.value, known.replaces == holding.token,
+            known.seed == seed
+        {
+            return known
+        }
+        var order = Preflight(replaces: holding.token, component: holding.component.withoutBuildSecrets, ports: [])
+        order.seed = seed
+        // Another node gets the right to read the backups only with the instance.
+        order.onlyReads = leaves ? true : nil
+        return order
+    }
+}
