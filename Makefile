@@ -99,6 +99,10 @@ chaos: release deps-system
 	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 GULP_SEED=$(SEED) GULP_FAULTS=$(FAULTS) GULP_STRIKES=$(STRIKES) \
 		GULP_PROBES=$(PROBES) GULP_INCIDENT_AFTER=$(INCIDENT_AFTER) \
 		$(PYTHON) -m pytest Tests/EndToEnd/Applications/test_status_chaos.py::test_status_names_each_fault_and_nothing_else -s
+else ifeq ($(WORKLOAD),restores)
+chaos: release deps-long
+	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 GULP_SEED=$(SEED) GULP_FAULTS=$(FAULTS) GULP_STRIKES=$(or $(STRIKES),21) \
+		$(PYTHON) -m pytest Tests/EndToEnd/Applications/test_restore_chaos.py -s
 else
 chaos: release deps-test
 	$(PYTHON) chaos/run.py $(MINUTES:%=--minutes %) $(SEED:%=--seed %) $(MEMBERS:%=--members %) $(TARGET:%=--target %) $(FAULTS:%=--faults %) \

@@ -28,6 +28,7 @@ SCOPES = [
     (r"/megam/analytics/.*", "analytics"),
     (r"/megam/cloud/(?:credentials|clusters)/.*", "cloud"),
     (r"/megam/(?:registries|git-logins)/.*", "cloud"),
+    (r"/megam/upkeep/recovery", "cloud"),
     (r"/megam/hosts/keys/.*", "certificates"),
     (r"/camp/.*", "plans"),
     (r"(?:catalogue|signing key|upload) .*", "catalogue"),

@@ -14,6 +14,7 @@ EXEMPT = re.compile(r"EndToEnd/(waiting\.py|live_folder\.py|stamper\.py|clients/
 
 OWN_LOOPS = {
     "EndToEnd/Applications/ledger_writer.py": "it is an application, and measures its own pauses",
+    "EndToEnd/Applications/test_restore_chaos.py": "strikes within milliseconds of a swap, and holds a fault for a drawn time",
     "Conformance/fuzz.py": "shrinks a finding for as long as its budget lasts",
     "Counts/counts.py": "holds a stream open",
     "EndToEnd/Launches/test_launch_storm.py": "strikes at random moments",
