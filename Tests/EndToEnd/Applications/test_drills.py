@@ -2,7 +2,6 @@
 
 import base64
 import json
-import re
 import signal
 import sqlite3
 import urllib.parse
@@ -12,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from advice import advising, follow
 from container_harness import busybox_layer
 from harness import Processes
 from launch_harness import Programs
@@ -113,11 +113,12 @@ def test_a_damaged_repository_fails_the_drill_and_opens_an_incident(scene: Drill
     assert problem["kind"] == "restore-failed" and problem["text"].count("cannot be restored") == 1
     assert "cannot be restored" in scene.ask_megam("backups", "list", damage).out
     assert f"{damage}: failed" in scene.ask_megam("status").out
-    wait_until(lambda: any(damage in json.dumps(each) for each in failed_drills(scene)), "the incident")
+    [incident] = wait_until(lambda: [each for each in failed_drills(scene) if each.get("name") == damage], "the incident")
 
-    [advice] = re.findall(r"megam (backups run \S+ --repair)", problem["text"])
-    scene.ask_megam(*advice.split(), "--wait")
-    assert result(scene, damage)["outcome"] == "checked"
+    follow("repair-backups", problem["text"], lambda *words: scene.ask_megam(*words, "--wait"))
+    follow("drill-again", incident["next"], scene.ask_megam)
+    assert row(scene, damage)["verdict"]["outcome"] == "checked"
+    wait_until(lambda: incident["id"] not in [each["id"] for each in failed_drills(scene)], "the incident to end")
 
 
 def test_a_truncated_dump_fails_the_drill_until_a_whole_one_is_saved(scene: DrillScene) -> None:
@@ -146,6 +147,22 @@ def test_a_drill_opens_each_database_and_fails_for_a_damaged_one(scene: DrillSce
         assert "any-name in the backup of data is damaged" in found["problem"]["text"] if expect else found["outcome"] == "checked"
 
 
+def test_a_look_between_two_backups_finds_a_lost_file(scene: DrillScene) -> None:
+    launch(scene, "holed")
+    scene.ask_megam("offsite", "run")
+    # The loss of the cluster's own repository has the nodes look at once, and not within the hour.
+    for entry in scene.bucket_files("cluster/"):
+        scene.minio.call("DELETE", f"/{BUCKET}/{entry.split()[0]}")
+    scene.minio.call("DELETE", packs(scene, "volumes/default/holed.app.0")[0])
+    scene.ask_megam("offsite", "run")
+    printed = wait_until(lambda: advising("repair-backups", scene.ask_megam("incidents", "-o", "json").json), "the advice to repair")
+    follow("repair-backups", printed, lambda *words: scene.ask_megam(*words, "--wait"))
+    assert result(scene, "holed")["outcome"] == "checked"
+    for incident in scene.ask_megam("incidents", "-o", "json").json:
+        if incident["kind"] == "backups-lost" and "recoveredAt" not in incident:
+            follow("note-loss", incident["next"], scene.ask_megam)
+
+
 def test_an_emptied_bucket_is_an_incident_until_a_person_has_seen_it(scene: DrillScene) -> None:
     def losses() -> list[dict[str, Any]]:
         return [each for each in scene.ask_megam("incidents", "-o", "json").json if each["kind"] == "backups-lost" and "recoveredAt" not in each]
@@ -159,8 +176,7 @@ def test_an_emptied_bucket_is_an_incident_until_a_person_has_seen_it(scene: Dril
     assert scene.ask_megam("backups", "list", "emptied", "-o", "json").json[0]["backups"] == []
     scene.back_up("emptied")
     for incident in losses():
-        [command] = re.findall(r"megam (incidents silence \d+)", incident["next"])
-        scene.ask_megam(*command.split())
+        follow("note-loss", incident["next"], scene.ask_megam)
     wait_until(lambda: not losses(), "the incidents to end")
 
 

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from advice import follow
 from harness import Processes, Server
 from launch_harness import Programs, Site, running_site
 from live_folder import paths_in
@@ -133,8 +134,7 @@ def test_a_node_that_returns_with_later_writes_is_named_and_the_advice_saves_the
     lost.start()
     site.wait_up()
     [step] = [each["next"] for each in site.megam("why", name, "--json", expect=None).json["findings"] if "export" in each["next"]]
-    words = step.removeprefix("megam ").removesuffix(" saves them").replace("FILE", str(tmp_path / "later.tar")).split()
-    site.megam(*words)
+    follow("export-volume", step, site.megam, FILE=tmp_path / "later.tar")
     assert b"present" in (tmp_path / "later.tar").read_bytes() and note_of(site, db) == "saved"
     site.megam("backups", "restore", db, "--undo", "--wait")
     assert node_of(site, db) == lost.name and note_of(site, db) == "present"
