@@ -39,6 +39,9 @@ public struct Assignment: Record {
     /// The image's `HEALTHCHECK` may be meant for another component, so it counts only once the run has passed it; nil for
     /// false. The engine keeps this up to date, which restarts nothing.
     public var doubtsImageCheck: Bool?
+    /// The run is on trial in an update, so each port with a route must accept a connection before its own check counts;
+    /// nil for false. The engine keeps this up to date, which restarts nothing.
+    public var provesRoutes: Bool?
     public var notes: Notes?
 
     public init(instance: InstanceID, launch: Int64, generation: Int, run: Bool, component: ComponentSpecification) {

@@ -2,13 +2,22 @@ import LaunchModel
 import RunModel
 
 extension InstanceMachine {
-    /// The check that the present run must pass: its component's, or else its image's. Without either, each port with a
-    /// route must accept one connection.
-    var dueCheck: HealthCheck? {
-        guard let record, let component = record.assignment?.component else { return nil }
-        if let check = component.health ?? record.image?.check { return check }
+    /// Its component's check, or else its image's.
+    private var ownCheck: HealthCheck? { record?.assignment?.component.health ?? record?.image?.check }
+
+    /// The next port with a route that must accept one connection. A run with a check of its own needs that only on trial.
+    private var duePort: String? {
+        guard let record, let assignment = record.assignment, record.state != .running,
+            ownCheck == nil || (assignment.provesRoutes == true && record.unhealthy == nil)
+        else { return nil }
+        let component = assignment.component
         let routed = Set((component.routes ?? []).compactMap { component.port(of: $0)?.name }).sorted()
-        guard record.state != .running, let port = routed.dropFirst(notes.openRoutePorts).first else { return nil }
+        return routed.dropFirst(notes.openRoutePorts).first
+    }
+
+    /// The check that the present run must pass now.
+    var dueCheck: HealthCheck? {
+        guard let port = duePort else { return ownCheck }
         // A check names an exposed port by its number.
         var check = HealthCheck(.tcp, port: NetworkPort(port).map { "\($0.number)" } ?? port)
         // The run never counts as unhealthy for this check, so no policy restarts it.
@@ -21,24 +30,24 @@ extension InstanceMachine {
     var doubtsCheck: Bool {
         guard let record, let assignment = record.assignment, let image = record.image else { return false }
         return assignment.doubtsImageCheck == true && assignment.component.health == nil && image.check != nil
-            && image.hasPassed != true
+            && image.hasPassed != true && duePort == nil
     }
 
     /// Has a run probed for as long as it is up. An adopted run keeps its health until the probes say otherwise.
     mutating func settleChecks(_ now: Now) -> [Effect] {
-        if let (key, openPorts) = checked {
+        if let (key, port) = checked {
             guard case .up(let run, _) = state, run.key == key else {
                 checked = nil
                 return [.endChecks(key)]
             }
-            if openPorts == notes.openRoutePorts { return [] }
+            if port == duePort { return [] }
             checked = nil
             return [.endChecks(key)] + settleChecks(now)
         }
         guard case .up(let run, let since) = state, let record, let component = record.assignment?.component,
             let check = dueCheck
         else { return [] }
-        checked = (run.key, notes.openRoutePorts)
+        checked = (run.key, duePort)
         let target = ProbeTarget(check, of: component, numbers: record.ports ?? [:])
         let known = record.state == .running ? .healthy : record.unhealthy.map(Health.unhealthy) ?? .pending(nil)
         let health = doubtsCheck ? .pending(nil) : known
@@ -56,11 +65,11 @@ extension InstanceMachine {
 
     mutating func healthChanged(_ key: RunKey, to health: Health, _ now: Now) {
         guard case .up(let run, _) = state, run.key == key, notes.endDueAt == nil else { return }
-        let isImplied = record?.assignment?.component.health == nil && record?.image?.check == nil
+        let isImplied = ownCheck == nil || checked?.port != nil
         switch health {
         case .healthy where isImplied:
             notes.openRoutePorts += 1
-            // From here on `ready-after` decides.
+            // From here on its own check decides, or else `ready-after`.
             if record?.state != .running { record?.enter(.starting, now) }
         case .healthy:
             record?.image?.hasPassed = true

@@ -42,8 +42,8 @@ struct InstanceMachine: Sendable {
 
     let instance: InstanceID
     var notes = RunNotes()
-    /// The run whose health is being probed, and how many of its ports with routes were open by then.
-    var checked: (key: RunKey, openRoutePorts: Int)?
+    /// The run whose health is being probed, and the port with a route if that is what the probes wait for.
+    var checked: (key: RunKey, port: String?)?
     /// The run whose role is being probed, and whether it has the order to hand over.
     var watchedRole: (key: RunKey, handsOver: Bool)?
     var state = InstanceState.idle

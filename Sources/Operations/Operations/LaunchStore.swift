@@ -9,16 +9,6 @@ public struct LaunchStore: Sendable {
     /// Returns current records of all nodes, agents and engines, for a program that follows them anyway. Without it,
     /// the checks of a launch read every node's record.
     package var followedRecords: (@Sendable () async throws -> Inventory)?
-    /// Returns the additions to the transaction of a request. It is asked before each attempt, and throws to prevent it.
-    package var rider: (@Sendable (_ request: Request, _ id: String) async throws -> Rider)?
-    /// Judges a changed revision that is ready to be written. If it returns true, the call throws ``HeldRevision``.
-    package var holdsBack: (@Sendable (_ next: AssemblySpecification, _ current: AssemblySpecification) -> Bool)?
-    /// Gets the logs of the builds.
-    package var buildWatch: BuildWatch?
-    /// Set while the engine launches or changes the copy of a preview.
-    package var previewing: Previewing?
-    /// The commit that a new revision notes.
-    package var gitCommit: GitCommit?
     /// A deployment is stored or superseded only while these hold, such as an engine's leadership.
     package var conditions: [Transaction.Compare] = []
     package let caller: String?

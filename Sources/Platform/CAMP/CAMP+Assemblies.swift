@@ -82,9 +82,11 @@ extension CAMP {
                 "organisation", "the plan belongs to \(plan.organisation); register it in \(organisation) too")
         }
         if let complaint = submission.name.flatMap(Names.complaint(about:)) { throw Problem.invalid("name", complaint) }
-        let (loaded, labels) = try await reading(bytes, inputs: submission.inputs) { file in
-            let labels = plan?.labels ?? file.labels
-            return (try file.load(name: submission.name ?? labels.name.asName, inputs: submission.inputs), labels)
+        let labels = try await reading(bytes, inputs: submission.inputs) { plan?.labels ?? $0.labels }
+        let name = submission.name ?? labels.name.asName
+        let waiting = try await launches.waitingSettings(of: name, in: organisation, for: call.caller)
+        let loaded = try await reading(bytes, inputs: submission.inputs) {
+            try $0.load(name: name, inputs: submission.inputs, waiting: waiting)
         }
         call.audit(subject: loaded.specification.name, organisation: organisation)
         let launched = try await launches.launch(loaded, organisation: organisation, as: call.caller)

@@ -134,6 +134,11 @@ extension ComponentSpecification {
         return isMeant || written > readyAfterMilliseconds ? written : written + readyAfterMilliseconds
     }
 
+    /// The time that a run of a launch has from its start: that of an update, and at least `ready-after` and its check's grace.
+    package var launchDeadlineMilliseconds: Int64 {
+        max(healthDeadlineMilliseconds, readyAfterMilliseconds, health?.graceMilliseconds ?? 0)
+    }
+
     public var hasVolumes: Bool { volumes?.isEmpty == false }
 
     /// The numbers that the component reserves at its node's address, for TCP and UDP alike.

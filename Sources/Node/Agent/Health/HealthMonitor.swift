@@ -65,6 +65,7 @@ final class HealthMonitor: Sendable {
         _ key: RunKey, _ check: HealthCheck, hasPassed: Bool, _ network: NetworkProbe?, _ runtime: any Runtime
     ) async -> String? {
         guard check.kind == .command else {
+            if let own = runtime as? any PortChecking { return await own.connectionFailure(of: key) }
             guard let network else { return "the number of its port is not known" }
             return await network.failure()
         }

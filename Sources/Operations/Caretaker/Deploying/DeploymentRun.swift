@@ -127,13 +127,8 @@ struct DeploymentRun {
             try await follower.conclude(with: result, &transcript)
             return .after(.zero)
         case .wait(let reason):
-            if let assembly = situation.assembly,
-                let late = await starts.look(at: assembly, leading: journal.leading, &transcript),
-                deployment.revision == 1
-            {
-                // The engine has no deadline for a launch, and the next deployment may be its fix.
-                verdict = .end(.failed, late)
-                return .after(.zero)
+            if let assembly = situation.assembly {
+                await starts.look(at: assembly, leading: journal.leading, &transcript)
             }
             try await note(reason, in: deployment, &transcript)
             var ranges: [KeyRange] = []
@@ -269,10 +264,10 @@ struct DeploymentRun {
         // Somebody else's later revision must not be taken back.
         canceller.expectation = Expectation(
             deployment.assembly, launch: deployment.launch, revision: deployment.revision)
-        if TrialID(ofAssembly: deployment.assembly) != nil { canceller.previewing = Previewing() }
+        let isPreview = TrialID(ofAssembly: deployment.assembly) != nil
         var effect: String
         do {
-            let revised = try await canceller.cancelUpdate(deployment.assembly)
+            let revised = try await canceller.cancelUpdate(deployment.assembly, isPreview: isPreview)
             for warning in revised.warnings { transcript.add("warning: \(warning)") }
             effect = "revision \(revised.revision) goes back to the last one that ran"
             if !revised.changed { effect = "revision \(revised.revision) has the content of the last one that ran" }

@@ -43,9 +43,9 @@ struct DeploymentTranscript {
     }
 
     /// Adds the lines of builds that are new.
-    mutating func add(buildsOf watch: BuildWatch) {
+    mutating func add(buildsOf round: BuildRound) {
         var follower = BuildFollower(seen: log.buildOffsets)
-        for line in follower.newLines(in: watch.logs) {
+        for line in follower.newLines(in: round.logs) {
             let text = hidingKnownSecrets(redaction.hide(line.text))
             log.append(DeploymentLogPiece.Line(time: .now, step: .build, component: line.component, text: text))
         }

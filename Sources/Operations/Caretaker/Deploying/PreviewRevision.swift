@@ -12,9 +12,6 @@ import SecretHiding
 ///
 /// It takes only the added routes from production, and the backups if a person has allowed that.
 struct PreviewRevision: Sendable {
-    /// The attempt cannot be made yet, and is repeated.
-    struct NotYet: Error {}
-
     private let journal: DeploymentJournal
     private let trial: Trial
     private let key: String
@@ -42,10 +39,15 @@ struct PreviewRevision: Sendable {
         return order
     }
 
-    /// Makes a store launch or update the copy, and returns warnings. It refuses a copy without capacity before any build.
-    func prepare(_ store: inout LaunchStore, for file: AssemblySpecification) async throws -> [String] {
+    /// Makes a release that of the copy. It refuses a copy without capacity before any build.
+    ///
+    /// - Returns: nil if the attempt cannot be made yet.
+    func prepare(_ release: inout ReleaseCandidate) async throws -> (
+        rider: LaunchStore.RiderSource, warnings: [String]
+    )? {
         guard let view = await journal.leading.snapshot(), view.trials[trial.id] != nil, !hasPredecessor(in: view)
-        else { throw NotYet() }
+        else { return nil }
+        let (store, file) = (LaunchStore(client: journal.leading.client), release.specification)
         guard let production = view.assemblies[trial.assembly]?.specification?.value else { throw Self.ended }
         var shape = try await store.shape(ofPreview: key, of: production)
         shape.hasInternet = settings.rules.hasInternet
@@ -58,9 +60,9 @@ struct PreviewRevision: Sendable {
             trial, file: file, copy: copy, hasData: settings.rules.hasData, in: view, at: .now)
         var variables: [String: String] = [:]
         for variable in settings.variables where variable.component == nil { variables[variable.name] = variable.value }
-        store.previewing = Previewing(shape, variables: variables)
+        release.preview = Previewing(shape, variables: variables)
         let preview = self
-        store.rider = { request, id in
+        let rider: LaunchStore.RiderSource = { request, id in
             let own = try await preview.journal.rider(for: request, id: id)
             let placing = try await preview.rider(isLaunch: request.action == .launch, file: file, copy: copy)
             return own.adding(placing)
@@ -73,7 +75,7 @@ struct PreviewRevision: Sendable {
         } else if copy.routes.isEmpty {
             warnings.append("the preview has no address, because no component has a route or a TCP port")
         }
-        return warnings
+        return (rider, warnings)
     }
 
     /// Whether the copy of an ended preview with this key is still there. That one holds the hosts, and capacity.
@@ -94,7 +96,7 @@ struct PreviewRevision: Sendable {
         -> LaunchStore.Rider
     {
         let found = try await Self.readTrial(trial.id, for: journal, isLaunch: isLaunch)
-        guard let view = await journal.leading.snapshot() else { throw NotYet() }
+        guard let view = await journal.leading.snapshot() else { throw DeploymentJournal.Outdated() }
         let placement = try PreviewPlacement(
             found.trial, file: file, copy: copy, hasData: settings.rules.hasData, in: view, at: .now)
         let json: [UInt8] = placement.trial.json(keepingUnknownFieldsOf: found.stored.value)

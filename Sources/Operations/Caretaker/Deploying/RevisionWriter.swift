@@ -1,5 +1,4 @@
 import AdmissionReader
-import AgentCalls
 import AssemblySources
 import Deployments
 import Engine
@@ -9,7 +8,7 @@ import Operations
 import Planning
 import Refusals
 
-/// Turns a deployment's order into a revision, by the same calls as `megam launch` and `megam update`.
+/// Turns a deployment's order into a revision, by the same steps as `megam launch` and `megam update`.
 struct RevisionWriter {
     enum Outcome {
         /// The record has its revision, or its rehearsal.
@@ -25,7 +24,8 @@ struct RevisionWriter {
         var loaded: LoadedAssembly
         /// The launch and the revision that it builds on; empty for a launch.
         var basis: [Int64]
-        var hasSentFiles = false
+        /// nil until the agents have the files.
+        var fileWarnings: [String]?
     }
 
     /// A conflict that comes back this often is no race.
@@ -35,7 +35,7 @@ struct RevisionWriter {
     private var reading: Reading?
     private var conflicts = 0
     /// The builds of the last attempt that has reached a node.
-    private var builds: BuildWatch?
+    private var builds = BuildRound()
 
     init(_ journal: DeploymentJournal) { self.journal = journal }
 
@@ -49,15 +49,13 @@ struct RevisionWriter {
         var store = LaunchStore(
             client: journal.leading.client, caller: deployment.by, isVerified: deployment.verified == true)
         store.expectation = Expectation(deployment.assembly, launch: current?.launch)
-        store.gitCommit = deployment.source.commit
         do {
             let preview = try await PreviewRevision.read(for: journal, isLaunch: current == nil)
             try await read(deployment, on: current, as: preview, in: store, &transcript)
-            if let rehearsal = deployment.rehearsal {
-                try await write(rehearsed: rehearsal, of: deployment, in: store, &transcript)
-            } else {
-                try await write(deployment, on: current, as: preview, in: store, &transcript)
+            guard let rehearsal = deployment.rehearsal else {
+                return try await release(deployment, on: current, as: preview, in: store, &transcript)
             }
+            try await write(rehearsed: rehearsal, of: deployment, in: store, &transcript)
             return .written
         } catch {
             try Task.checkCancellation()
@@ -69,7 +67,7 @@ struct RevisionWriter {
     mutating func forgetReading() { reading = nil }
 
     /// Stops the builds that are under way, and returns the nodes on which one may go on.
-    func stopBuilds() async -> [String] { await builds?.stopBuilds(as: journal.leading.client) ?? [] }
+    func stopBuilds() async -> [String] { await builds.stop(as: journal.leading.client) }
 
     /// Reads the order, unless the last reading still holds. It logs and records what the reading would change.
     private mutating func read(
@@ -123,61 +121,59 @@ struct RevisionWriter {
         try await transcript.flush()
     }
 
-    private mutating func write(
-        _ deployment: Deployment, on current: Assembly?, as preview: PreviewRevision?, in reader: LaunchStore,
+    private mutating func release(
+        _ deployment: Deployment, on current: Assembly?, as preview: PreviewRevision?, in store: LaunchStore,
+        _ transcript: inout DeploymentTranscript
+    ) async throws -> Outcome {
+        guard let read = reading else { return .pending }
+        let (loaded, order) = (read.loaded, read.order)
+        let target: ReleaseCandidate.Target =
+            current.map { .update(inputsFrom: $0.specification) } ?? .launch(organisation: deployment.organisation)
+        var release = ReleaseCandidate(loaded.specification, source: loaded.source, as: target)
+        release.commit = deployment.source.commit
+        release.rehearsal = order.rehearses.map { .chosen($0) } ?? .bySettings
+        var rider: LaunchStore.RiderSource = journal.rider
+        var warnings: [String] = (order.warnings ?? []) + loaded.warnings
+        if let preview {
+            guard let prepared = try await preview.prepare(&release) else { return .pending }
+            (rider, warnings) = (prepared.rider, warnings + prepared.warnings)
+        }
+        if current == nil { try await requireNoNewForeignData() }
+
+        let checked = try await store.check(release)
+        if read.fileWarnings == nil { reading?.fileWarnings = try await loaded.deliverFiles(as: store.client) }
+        warnings += reading?.fileWarnings ?? []
+        if checked.needsBuild, deployment.currentStep != .build {
+            try await journal.update { $0.begin(.build, at: .now) }
+        }
+        let (outcome, round) = try await store.build(checked, seenLines: transcript.log.buildOffsets)
+        if !round.isEmpty { builds = round }
+        transcript.add(buildsOf: round)
+        switch outcome {
+        case .pending: return .pending
+        case .failed(let failure):
+            // An agent of release 0.3 sends only this end of its log.
+            if round.logs.isEmpty { for line in failure.lines { transcript.add(line) } }
+            return .failed(Deployment.Reason(.buildFailed, failure.reason, refusal: failure.error.cause))
+        case .done(let built):
+            try await note(store.commit(built, with: rider), of: order, warnings: warnings, &transcript)
+            return .written
+        }
+    }
+
+    private func note(
+        _ outcome: CommitOutcome, of order: DeploymentOrder, warnings: [String],
         _ transcript: inout DeploymentTranscript
     ) async throws {
-        guard let read = reading else { return }
-        let (journal, loaded) = (self.journal, read.loaded)
-        let isBuilding = deployment.currentStep == .build
-        let watch = BuildWatch(seenLines: transcript.log.buildOffsets) {
-            if !isBuilding { try await journal.update { $0.begin(.build, at: .now) } }
+        var (revised, warnings): (Revised?, [String]) = (nil, warnings)
+        switch outcome {
+        case .held(let held):
+            return try await beginRehearsal(of: held, order, warnings: warnings + held.warnings, &transcript)
+        case .launched(let launched): warnings += launched.warnings
+        case .revised(let result): (revised, warnings) = (result, warnings + result.warnings)
         }
-        var store = reader
-        store.buildWatch = watch
-        store.rider = { request, id in try await journal.rider(for: request, id: id) }
-        let order = read.order
-        store.holdsBack = { next, earlier in
-            order.wantsRehearsal(of: next, after: earlier) && earlier.runsDifferently(in: next)
-        }
-        var warnings: [String] = (order.warnings ?? []) + loaded.warnings
-        if let preview { warnings += try await preview.prepare(&store, for: loaded.specification) }
-        var hasSentFiles = read.hasSentFiles
-        var revised: Revised?
-        var failure: (any Error)?
-        do {
-            if let current {
-                let result = try await store.update(
-                    loaded.specification, source: loaded.source, inputsFrom: current.specification
-                ) {
-                    if !hasSentFiles { warnings += try await Self.deliverFiles(of: loaded, as: reader.client) }
-                    hasSentFiles = true
-                }
-                warnings += result.warnings
-                revised = result
-            } else {
-                try await requireNoNewForeignData()
-                let result = try await store.launch(
-                    loaded.specification, source: loaded.source, organisation: deployment.organisation
-                ) {
-                    if !hasSentFiles { warnings += try await Self.deliverFiles(of: loaded, as: reader.client) }
-                    hasSentFiles = true
-                }
-                warnings += result.warnings
-            }
-        } catch {
-            failure = error
-        }
-        reading?.hasSentFiles = hasSentFiles
-        if watch.hasReplies { builds = watch }
-        transcript.add(buildsOf: watch)
-        if let held = failure as? HeldRevision {
-            try await beginRehearsal(of: held, order, warnings: warnings + held.warnings, &transcript)
-            return
-        }
-        if let failure { throw failure }
         if order.rehearses == true {
-            let reason = current == nil ? "a new assembly has no data yet" : "no component runs differently"
+            let reason = revised == nil ? "a new assembly has no data yet" : "no component runs differently"
             transcript.step = .rollout
             transcript.add("nothing was rehearsed, because \(reason)")
         }
@@ -197,20 +193,19 @@ struct RevisionWriter {
 
     /// Writes the very specification that has passed its rehearsal.
     private func write(
-        rehearsed rehearsal: Deployment.Rehearsal, of deployment: Deployment, in reader: LaunchStore,
+        rehearsed rehearsal: Deployment.Rehearsal, of deployment: Deployment, in store: LaunchStore,
         _ transcript: inout DeploymentTranscript
     ) async throws {
         guard let read = reading else { return }
-        let journal = self.journal
         guard let next = try await journal.readRehearsed(in: rehearsal.trial), let basis = rehearsal.revision else {
             throw OperationError(
                 .refused, "the rehearsed revision is not kept any more; deploy again",
                 cause: RefusalCause(.notFound, .trial, rehearsal.trial.description))
         }
         transcript.hide(values: read.order.secrets(of: [next]))
-        var store = reader
-        store.rider = { request, id in try await journal.rider(for: request, id: id) }
-        let revised = try await store.writeRehearsed(next, source: read.loaded.source, basis: basis)
+        var release = ReleaseCandidate(next, source: read.loaded.source, as: .update(inputsFrom: nil))
+        release.commit = deployment.source.commit
+        let revised = try await store.commit(rehearsed: release, after: basis, with: journal.rider)
         try await record(revised, warnings: revised.warnings, after: deployment.warnings ?? [], &transcript)
     }
 
@@ -247,16 +242,6 @@ struct RevisionWriter {
         for warning in shown { transcript.add("warning: \(warning)") }
         let isSame = revised?.changed == false
         transcript.add(isSame ? "revision \(number) has this content already" : "stored revision \(number)")
-    }
-
-    /// Makes sure that the agents have the files, and returns warnings.
-    private static func deliverFiles(of loaded: LoadedAssembly, as client: EtcdClient) async throws -> [String] {
-        if let bundle = try await BundleRelay.firstMissing(of: Array(loaded.sentAhead), in: client) {
-            throw OperationError(
-                .refused, "no live node has the files \(bundle.digest); deploy again",
-                cause: RefusalCause(.notFound, .files, bundle.digest))
-        }
-        return try await BundleUpload(client).send(loaded.bundles)
     }
 
     /// A launch takes over the volumes and keys that its name has left. The gateway has checked those of the time when
@@ -304,20 +289,12 @@ struct RevisionWriter {
             for line in faults.linesOfDeployment { transcript.add(line) }
             return .failed(faults.reasonOfDeployment)
         }
-        if error is PreviewRevision.NotYet { return .pending }
         if let problem = error as? TrialProblem {
             return .failed(Deployment.Reason(.refused, "the preview cannot be deployed: \(problem.text)"))
         }
         if error is Expectation.Unmet, mayReadAgain() { return .pending }
         guard let refusal = error as? OperationError else { return .failed(Deployment.Reason(.refused, "\(error)")) }
         if refusal.kind == .unreachable || refusal.cause.mayHaveBeenDone == true { throw refusal }
-        if refusal.cause.isBuildUnderWay { return .pending }
-        if refusal.cause.isFailedBuild {
-            let lines = refusal.description.split(whereSeparator: \.isNewline).map { String($0) }
-            // An agent of release 0.3 sends only this end of its log.
-            if builds?.logs.isEmpty != false { for line in lines.dropFirst() { transcript.add(line) } }
-            return .failed(Deployment.Reason(.buildFailed, lines.first ?? "", refusal: refusal.cause))
-        }
         // The next round reads the assembly and the record again. It sees a destroy or a cancellation as such.
         let code = refusal.cause.code
         let isRace = code == .changed || code == .conflict || code == .notFound || code == .beingDestroyed

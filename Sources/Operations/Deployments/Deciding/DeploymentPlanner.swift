@@ -184,6 +184,11 @@ package enum DeploymentPlanner {
             let isStuck = assembly.record?.isRolloutStuck == true && assembly.record?.revision == revision
             guard let text = request.reason else { return .wait(nil) }
             let reason = Deployment.Reason(.rollout, text, cause: cause)
+            // The engine goes on with the launch, and the next deployment may be its fix.
+            if request.action == .launch, request.retryAt == nil, cause?.kind == .notHealthyInTime {
+                let advice = "correct it and deploy again, or give a slow program more by update.healthy-within"
+                return .end(.failed, Deployment.Reason(.rollout, "\(text); it stays launched; \(advice)", cause: cause))
+            }
             guard request.retryAt != nil || isStuck else {
                 // The engine still waits for a node, so the deployment only says why.
                 return .wait(cause?.isForLackOfNode == true ? reason : nil)

@@ -35,9 +35,4 @@ public struct DeploymentOrder: Record {
         self.revision = revision
         self.rights = rights
     }
-
-    /// Whether the person or the settings ask for a rehearsal of this update.
-    package func wantsRehearsal(of next: AssemblySpecification, after current: AssemblySpecification) -> Bool {
-        rehearses ?? current.asksForRehearsal(of: next)
-    }
 }

@@ -157,7 +157,7 @@ extension LaunchStore {
             if let obstacle = result.obstacle { throw obstacle }
             result.plan.warnings = loaded.warnings + result.plan.warnings
             if result.plan.changed, let running = current?.specification,
-                order.wantsRehearsal(of: loaded.specification, after: running),
+                order.rehearses ?? running.asksForRehearsal(of: loaded.specification),
                 let obstacle = running.trialObstacle ?? loaded.specification.trialObstacle
             {
                 result.plan.warnings.append(

@@ -46,7 +46,7 @@ extension LaunchStore {
         if all != stored { claim.operations = [.put(key, all.json)] }
         let wanted = RouteClaim(organisation: organisation, addresses: all.addresses.filter { !held.contains($0) })
         // Previews have limits of their own, so that a branch cannot take the routes that production needs.
-        if previewing == nil, let quota = read.rules[organisation]?.value.quota {
+        if TrialID(ofAssembly: next.name) == nil, let quota = read.rules[organisation]?.value.quota {
             let others = read.hosts.routeCount(of: organisation) - (stored?.addresses.count ?? 0)
             let counts = [current?.specification, next].map { Set(($0?.routes ?? []).map(\.address)).count }
             let cause = quota.refusal(

@@ -97,11 +97,12 @@ extension LaunchStore {
     /// Turns a file into the copy of a preview, and gives each stored secret of that a value. Otherwise it does nothing.
     ///
     /// It must follow `resolveGeneratedInputs`, which reads the file again.
-    func reshapeForPreview(
-        _ specification: inout AssemblySpecification, from source: RevisionSource, adding generated: NewSecrets
+    func reshape(
+        _ specification: inout AssemblySpecification, as previewing: Previewing?, from source: RevisionSource,
+        adding generated: NewSecrets
     ) async throws -> NewSecrets {
-        guard let previewing, let shape = previewing.shape else { return generated }
-        specification = try specification.previewCopy(shape)
+        guard let previewing else { return generated }
+        specification = try specification.previewCopy(previewing.shape)
         var new = generated
         let records = Self.records(among: try await client.get(.prefix(Keys.secretRecords(new.assembly))).kvs)
         for (id, record) in records where record.organisation == new.organisation { new.present[id.name] = record }

@@ -6,13 +6,15 @@ extension LaunchStore {
     /// A launch and a plan both go by this list, so that the plan foresees the launch's answer.
     ///
     /// - Parameter current: nil for a launch.
-    func obstacles(to next: AssemblySpecification, organisation: String?, replacing current: Assembly?) async throws
+    func obstacles(
+        to next: AssemblySpecification, organisation: String?, replacing current: Assembly?, isPreview: Bool = false
+    ) async throws
         -> [OperationError]
     {
         var found: [OperationError] = []
         do {
             try next.requireSound()
-            if previewing == nil { try OperationError.refuseCopy(next.name) }
+            if !isPreview { try OperationError.refuseCopy(next.name) }
             if current == nil {
                 try await requireFreeName(next.name)
                 _ = try await requireOwnSecrets(of: next.name, organisation: organisation)

@@ -58,7 +58,8 @@ extension LaunchStore: BuilderAccess {
                     cause: .init(.unavailable, .node, node.name))
             }
         }
-        try BuildReply.requireImages(replies)
+        let round = BuildRound(replies: replies)
+        if let refusal = round.failure?.error ?? round.delay { throw refusal }
         return try await builder()
     }
 }

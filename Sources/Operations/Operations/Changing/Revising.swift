@@ -18,15 +18,6 @@ public struct Revised: Codable, Sendable {
     public var warnings: [String] = []
 }
 
-/// A revision that is built, pinned and checked, and that ``LaunchStore/holdsBack`` has kept from being written.
-package struct HeldRevision: Error {
-    package let specification: AssemblySpecification
-    /// The launch and the revision that it would follow.
-    package let launch: Int64
-    package let basis: Int
-    package var warnings: [String]
-}
-
 /// The content that a command wants for the next revision.
 struct RevisionDraft {
     var specification: AssemblySpecification
@@ -38,10 +29,22 @@ struct RevisionDraft {
     /// The revision before it has its file.
     var keepsFile = false
     var source = RevisionSource()
+    var commit: GitCommit?
     var warnings: [String] = []
     /// Warnings about images. They count also if nothing changes, because a moved tag may have gone unseen.
     var pinWarnings: [String] = []
     var failedLookups: [FailedLookup] = []
+}
+
+/// A draft that has passed the checks, with the state of the store that they have seen.
+struct CheckedRevision {
+    var draft: RevisionDraft
+    let cause: RevisionNote.Cause
+    let assembly: Assembly
+    /// The store's revision at which the assembly was read.
+    let position: Int64
+    let claim: Claim
+    let isChange: Bool
 }
 
 extension LaunchStore {
@@ -59,74 +62,84 @@ extension LaunchStore {
     }
 
     func writeRevision(
-        of name: String, cause: RevisionNote.Cause, prepare: () async throws -> Void = {},
+        of name: String, cause: RevisionNote.Cause, isPreview: Bool = false, with rider: RiderSource? = nil,
         _ makeDraft: (Assembly) async throws -> RevisionDraft
     ) async throws -> Revised {
-        if previewing == nil { try OperationError.refuseCopy(name) }
+        if !isPreview { try OperationError.refuseCopy(name) }
         while true {
-            let (assembly, inventory) = try await read(name, with: [])
-            try assembly.wanted?.refuseDestroyed(name)
-            var draft = try await makeDraft(assembly)
-            // Only a cancellation takes a restart back.
-            if cause != .cancel, draft.restarts == nil {
-                draft.specification = draft.specification.keepingRestarts(of: assembly.specification)
+            if let revised = try await write(checkRevision(of: name, cause: cause, makeDraft), with: rider) {
+                return revised
             }
-            try draft.specification.requireSound(named: name)
-            var result = Revised(name: name, launch: assembly.launch, revision: assembly.specification.revisionNumber)
-            result.warnings = draft.pinWarnings
-            result.changed = !draft.specification.hasContent(of: assembly.specification)
-            if result.changed { try await requireUpgrade(for: "a new revision of \(name)") }
-            if result.changed, cause != .cancel {
-                try await requireCapabilities(for: draft.specification)
-                try await requireRules(
-                    for: draft.specification, organisation: assembly.organisation, replacing: assembly,
-                    changesRuns: cause != .scale && cause != .policy)
-            }
-            let claim = try await claim(
-                for: draft.specification, organisation: assembly.organisation, replacing: assembly)
-            try claim.requireFree()
-            try await prepare()
-            if result.changed, holdsBack?(draft.specification, assembly.specification) == true {
-                throw HeldRevision(
-                    specification: draft.specification, launch: assembly.launch, basis: result.revision,
-                    warnings: draft.pinWarnings + draft.warnings)
-            }
-            // A destroy that comes in between changes `wanted`.
-            let unchanged = Transaction.if(
-                .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
-                .modRevision(.key(Keys.wanted(name)), .less, inventory.revision + 1))
-            let newFile = try await fileToStore(of: draft, after: assembly)
-            guard result.changed else {
-                // A new comment makes no revision, but the next update must start from the new text.
-                if let newFile {
-                    result.warnings += await keep(newFile, of: name, revision: result.revision, if: unchanged)
-                }
-                result.request = try await openRequest(of: assembly)
-                if let failure = draft.failedLookups.first, result.request == nil {
-                    throw failure.error(about: name)
-                }
-                return result
-            }
-            let claiming = unchanged.and(claim.compares).then(claim.operations)
-            guard let written = try await commit(draft, newFile: newFile, after: assembly, cause: cause, if: claiming)
-            else { continue }
-            result.request = written.request
-            result.revision += 1
-            result.restores = draft.restores
-            result.changes = FieldChange.between(assembly.specification, draft.specification)
-            result.warnings += draft.warnings + assembly.warnings(about: draft.specification) + written.warnings
-            // A rollback may restore a limit that a person has raised since.
-            if draft.specification.keepRevisions != nil, draft.restores == nil {
-                result.warnings += await pruneRevisions(of: name, launch: assembly.launch)
-            }
-            return result
         }
     }
 
-    private func commit(
-        _ draft: RevisionDraft, newFile: [UInt8]?, after assembly: Assembly, cause: RevisionNote.Cause,
-        if unchanged: Transaction
-    ) async throws -> (request: TrackedRequest, warnings: [String])? {
+    func checkRevision(
+        of name: String, cause: RevisionNote.Cause, _ makeDraft: (Assembly) async throws -> RevisionDraft
+    )
+        async throws -> CheckedRevision
+    {
+        let (assembly, inventory) = try await read(name, with: [])
+        try assembly.wanted?.refuseDestroyed(name)
+        var draft = try await makeDraft(assembly)
+        // Only a cancellation takes a restart back.
+        if cause != .cancel, draft.restarts == nil {
+            draft.specification = draft.specification.keepingRestarts(of: assembly.specification)
+        }
+        try draft.specification.requireSound(named: name)
+        let isChange = !draft.specification.hasContent(of: assembly.specification)
+        if isChange { try await requireUpgrade(for: "a new revision of \(name)") }
+        if isChange, cause != .cancel {
+            try await requireCapabilities(for: draft.specification)
+            try await requireRules(
+                for: draft.specification, organisation: assembly.organisation, replacing: assembly,
+                changesRuns: cause != .scale && cause != .policy)
+        }
+        let claim = try await claim(for: draft.specification, organisation: assembly.organisation, replacing: assembly)
+        try claim.requireFree()
+        return CheckedRevision(
+            draft: draft, cause: cause, assembly: assembly, position: inventory.revision, claim: claim,
+            isChange: isChange)
+    }
+
+    /// Returns nil if the store has changed since the check, so that nothing was written.
+    func write(_ checked: CheckedRevision, with rider: RiderSource?) async throws -> Revised? {
+        let (draft, assembly, name) = (checked.draft, checked.assembly, checked.assembly.name)
+        var result = Revised(name: name, launch: assembly.launch, revision: assembly.specification.revisionNumber)
+        (result.changed, result.warnings) = (checked.isChange, draft.pinWarnings)
+        // A destroy that comes in between changes `wanted`.
+        let unchanged = Transaction.if(
+            .modRevision(.key(Keys.specification(name)), .equal, assembly.stored.modRevision),
+            .modRevision(.key(Keys.wanted(name)), .less, checked.position + 1))
+        let newFile = try await fileToStore(of: draft, after: assembly)
+        guard result.changed else {
+            // A new comment makes no revision, but the next update must start from the new text.
+            if let newFile {
+                result.warnings += await keep(newFile, of: name, revision: result.revision, if: unchanged)
+            }
+            result.request = try await openRequest(of: assembly)
+            if let failure = draft.failedLookups.first, result.request == nil { throw failure.error(about: name) }
+            return result
+        }
+        let claiming = unchanged.and(checked.claim.compares).then(checked.claim.operations)
+        guard let written = try await submit(checked, newFile: newFile, if: claiming, with: rider) else { return nil }
+        result.request = written.request
+        result.revision += 1
+        result.restores = draft.restores
+        result.changes = FieldChange.between(assembly.specification, draft.specification)
+        result.warnings += draft.warnings + assembly.warnings(about: draft.specification) + written.warnings
+        // A rollback may restore a limit that a person has raised since.
+        if draft.specification.keepRevisions != nil, draft.restores == nil {
+            result.warnings += await pruneRevisions(of: name, launch: assembly.launch)
+        }
+        return result
+    }
+
+    private func submit(
+        _ checked: CheckedRevision, newFile: [UInt8]?, if unchanged: Transaction, with rider: RiderSource?
+    )
+        async throws -> (request: TrackedRequest, warnings: [String])?
+    {
+        let (draft, assembly, cause) = (checked.draft, checked.assembly, checked.cause)
         let (name, current) = (assembly.name, assembly.specification.revisionNumber)
         guard (1..<Int.max).contains(current) else {
             throw OperationError(
@@ -137,7 +150,7 @@ extension LaunchStore {
         var note = RevisionNote(
             number: current + 1, cause: cause, time: request.time, by: caller, restores: draft.restores)
         note.verified = verified
-        note.commit = gitCommit
+        note.commit = draft.commit
         if assembly.settledRevision != current, !assembly.isStopped { note.followsUnsettled = true }
         note.restarts = draft.restarts
         if draft.source.json != nil || draft.restarts != nil || draft.keepsFile, newFile == nil {
@@ -154,7 +167,7 @@ extension LaunchStore {
         let pruning = newFile == nil ? [] : try await sourcesToPrune(of: assembly)
         do {
             return try await submit(
-                request, with: unchanged.then(values.map { .put($0, $1) } + pruning), source: newFile)
+                request, with: unchanged.then(values.map { .put($0, $1) } + pruning), source: newFile, rider: rider)
         } catch let error as OperationError where error.kind == .tooLarge {
             let bytes = values.reduce(0) { $0 + $1.1.count }
             throw OperationError(.tooLarge, "\(name) is not changed: \(Self.sizeComplaint(bytes: bytes))")

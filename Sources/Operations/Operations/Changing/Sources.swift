@@ -123,18 +123,20 @@ extension LaunchStore {
     /// Commits a revision together with its file. A file that does not fit follows in a transaction of its own.
     ///
     /// - Returns: nil if a comparison failed, so that nothing was written.
-    func submit(_ request: Request, with change: Transaction, source: [UInt8]?) async throws -> (
+    func submit(_ request: Request, with change: Transaction, source: [UInt8]?, rider: RiderSource?) async throws -> (
         request: TrackedRequest, warnings: [String]
     )? {
         let (name, number) = (request.subject, request.revision ?? 1)
         if let source, source.count <= RevisionSource.maximumBytes {
             do {
-                return try await submit(request, with: change.then(.put(Keys.source(name, number), source))).map {
+                return try await submit(
+                    request, with: change.then(.put(Keys.source(name, number), source)), rider: rider
+                ).map {
                     ($0, [])
                 }
             } catch let error as OperationError where error.kind == .tooLarge {}
         }
-        guard let submitted = try await submit(request, with: change) else { return nil }
+        guard let submitted = try await submit(request, with: change, rider: rider) else { return nil }
         guard let source else { return (submitted, []) }
         let isStored = Transaction.if(.createRevision(.key(Keys.revision(name, number)), .equal, submitted.position))
         return (submitted, await keep(source, of: name, revision: number, if: isStored))

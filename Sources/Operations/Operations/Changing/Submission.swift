@@ -17,6 +17,9 @@ extension LaunchStore {
         }
     }
 
+    /// Returns the additions to the transaction of a request. It is asked before each attempt, and throws to prevent it.
+    package typealias RiderSource = @Sendable (_ request: Request, _ id: String) async throws -> Rider
+
     func newRequest(_ action: Request.Action, _ subject: String) -> Request {
         var request = Request(action, subject: subject, time: .now, by: caller)
         request.verified = verified
@@ -29,7 +32,8 @@ extension LaunchStore {
     ///
     /// - Parameter change: a transaction without an `else`.
     /// - Returns: nil if a comparison failed, so that nothing was written.
-    func submit(_ request: Request, with change: Transaction) async throws -> TrackedRequest? {
+    func submit(_ request: Request, with change: Transaction, rider: RiderSource? = nil) async throws -> TrackedRequest?
+    {
         let id = String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16)
         let key = Keys.request(id)
         var change = change

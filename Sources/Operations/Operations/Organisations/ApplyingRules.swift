@@ -65,7 +65,7 @@ extension LaunchStore {
             }
         }
         // The placement of a preview charges it to the quota.
-        if previewing != nil { return causes }
+        if TrialID(ofAssembly: next.name) != nil { return causes }
         causes += changed.compactMap { rules.quota.undeclaredResource(of: $0, organisation: organisation) }
         guard causes.isEmpty, rules.quota != Quota() else { return causes }
         let dryRun = try await usageInventory(of: organisation).dryRun

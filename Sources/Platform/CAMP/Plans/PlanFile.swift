@@ -60,9 +60,9 @@ struct PlanFile {
         guard errors.isEmpty else { throw located(errors) }
     }
 
-    func load(name: String, inputs: [String: String]) throws -> LoadedAssembly {
+    func load(name: String, inputs: [String: String], waiting: SettingOrder) throws -> LoadedAssembly {
         do {
-            var loaded = try source.load(name: name, inputs: inputs)
+            var loaded = try source.load(name: name, inputs: inputs, waiting: waiting)
             if translation != nil { loaded.file?.plan = text }
             return loaded
         } catch let error as SourceError {

@@ -36,15 +36,6 @@ extension Launches {
     }
 
     /// Makes sure that the agents have an assembly's files, and returns warnings.
-    func deliverFiles(of loaded: LoadedAssembly) async throws -> [String] {
-        if let bundle = try await BundleRelay.firstMissing(of: Array(loaded.sentAhead), in: client) {
-            throw Problem.conflict(
-                "no node has the files \(bundle.digest); send them again",
-                cause: .init(.notFound, .files, bundle.digest))
-        }
-        return try await BundleUpload(client).send(loaded.bundles)
-    }
-
     private func relay(_ call: Call, _ step: BundleRelay.Step) async throws -> BundleRelay.Outcome {
         if let (field, text) = step.complaint { throw Problem.invalid(field, text) }
         return try await explaining { try await BundleRelay.perform(step, in: client) }

@@ -47,7 +47,7 @@ extension Launches {
                 specification, source: loaded.source, organisation: organisation
             ) {
                 try await requireNoForeignData(specification.name, for: organisation, caller)
-                warnings += try await deliverFiles(of: loaded)
+                warnings += try await loaded.deliverFiles(as: client)
             }
             launched.warnings = (warnings + launched.warnings).map(Redaction([specification]).hide)
             return launched
@@ -229,7 +229,7 @@ extension Launches {
             var revised = try await store.update(
                 loaded.specification, source: loaded.source, inputsFrom: grant.assemblySnapshot().assembly.specification
             ) {
-                warnings += try await deliverFiles(of: loaded)
+                warnings += try await loaded.deliverFiles(as: client)
             }
             revised.warnings = warnings + revised.warnings
             call.audit(detail: revised.changed ? "revision \(revised.revision)" : "no change")

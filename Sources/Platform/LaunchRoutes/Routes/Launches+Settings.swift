@@ -17,7 +17,7 @@ extension Launches {
     }
 
     /// Returns the settings that wait for a caller's launch; none if the launch will be refused anyway.
-    func waitingSettings(of name: String?, in named: String?, for caller: Caller) async throws -> SettingOrder {
+    package func waitingSettings(of name: String?, in named: String?, for caller: Caller) async throws -> SettingOrder {
         guard let name, let narrowed = try? caller.about(name),
             let organisation = try? await choose(named, for: narrowed)
         else { return SettingOrder() }

@@ -1,4 +1,3 @@
-import AgentCalls
 import AnalyticsClient
 import AssemblyFile
 import AssemblySources
@@ -32,11 +31,9 @@ extension LaunchStore: Cluster {
         var loaded = try file.source.load(name: file.name, inputs: file.inputs, waiting: waiting)
         if file.hasOwnMachines { loaded.specification.reserveMachines() }
         loaded.warnings.forEach(warn)
-        var unsent = loaded.bundles
-        return try await waitingForBuilds(file.progress) {
-            try await launch(loaded.specification, source: loaded.source, organisation: organisation) {
-                try await BundleUpload(client).send(exchange(&unsent, with: [])).forEach(warn)
-            }
+        return try await release(loaded, warn: warn, progress: file.progress) {
+            try await attemptLaunch(
+                loaded.specification, source: loaded.source, organisation: organisation, prepare: $0)
         }
     }
 
@@ -60,14 +57,32 @@ extension LaunchStore: Cluster {
     func update(_ loaded: LoadedAssembly, after earlier: AssemblySpecification?, warn: Warn, progress: BuildProgress)
         async throws -> Revised
     {
-        var unsent = loaded.bundles
-        var revised = try await waitingForBuilds(progress) {
-            try await update(loaded.specification, source: loaded.source, inputsFrom: earlier) {
-                try await BundleUpload(client).send(exchange(&unsent, with: [])).forEach(warn)
-            }
+        var revised = try await release(loaded, warn: warn, progress: progress) {
+            try await attemptUpdate(loaded.specification, source: loaded.source, inputsFrom: earlier, prepare: $0)
         }
         revised.warnings = loaded.warningsWithNotes + revised.warnings
         return revised
+    }
+
+    /// Repeats an attempt while its images are being built, and sends the files once.
+    private func release<Result>(
+        _ loaded: LoadedAssembly, warn: Warn, progress: BuildProgress,
+        by attempt: (_ prepare: () async throws -> Void) async throws -> ReleaseAttempt<Result>
+    ) async throws -> Result {
+        var follower = BuildFollower()
+        var hasSentFiles = false
+        while true {
+            var warnings: [String] = []
+            defer { warnings.forEach(warn) }
+            let outcome = try await attempt {
+                if !exchange(&hasSentFiles, with: true) { warnings = try await loaded.deliverFiles(as: client) }
+            }
+            switch outcome {
+            case .done(let result): return result
+            case .building(let round):
+                follower.news(in: round.delay?.cause.builds, summary: round.delay?.description ?? "").forEach(progress)
+            }
+        }
     }
 
     /// Reads the file with the inputs that were given earlier. `earlier` is nil if the assembly is not launched.

@@ -1,6 +1,23 @@
 import LaunchModel
 
 extension AssemblyPlanning {
+    /// Has the new runs of an update prove their routes' ports, since a health check may pass without them.
+    mutating func passOnRouteProofs() {
+        func wanted(for holding: Holding) -> Bool? {
+            let component = holding.component
+            // Without a check the agent does that anyway. A replica need not listen where its primary does.
+            let applies =
+                component.routes != nil && component.primary == nil
+                && (component.health != nil || component.container != nil)
+            return applies && goal.triesNewRuns && !goal.isRestoring && decidesUpdate(holding) ? true : nil
+        }
+        let outdated = roster.holdings.values.joined().filter { $0.assignment.provesRoutes != wanted(for: $0) }
+        for holding in outdated.sorted(by: { ($0.instance, $0.node) < ($1.instance, $1.node) }) {
+            let proves = wanted(for: holding)
+            roster.change(holding) { $0.assignment.provesRoutes = proves }
+        }
+    }
+
     /// Tells the agents whose image's check may be meant for another component. An agent sees only its own component.
     mutating func passOnDoubtedChecks() {
         let doubted = goal.specification.componentsWithBorrowedChecks

@@ -72,6 +72,23 @@ extension AssemblyPlanning {
             ? UpdateRule.defaultJobMilliseconds : turn.rule.healthyWithinMilliseconds
     }
 
+    /// Returns a run of a launch that is up and has not become ready in its time. There is no revision to go back to.
+    mutating func lateStartOfLaunch() -> Cause? {
+        guard goal.number == 1, goal.settled == nil else { return nil }
+        var late: Cause?
+        for holding in roster.holdings.inOrder.flatMap(\.value) where !holding.isJob {
+            guard let report = holding.report, report.state == .starting, report.pid != nil,
+                let start = report.startedAt
+            else { continue }
+            let limit = holding.component.launchDeadlineMilliseconds
+            let slowness = Clocks.Condition.slow(
+                holding.instance, token: holding.token, since: max(start, report.since))
+            guard draft.clocks.hasHeld(slowness, for: limit), let reason = report.reason else { continue }
+            late = late ?? Cause.notHealthyInTime(of: holding, milliseconds: limit, detail: reason, because: nil)
+        }
+        return late
+    }
+
     /// Whether a new run has crashed so often that the update need not wait for its deadline.
     func isHopeless(_ holding: Holding, _ turn: Turn) -> Bool {
         // A user who sets the attempts expects failures, and a missing prerequisite may be their cause.

@@ -113,9 +113,11 @@ struct AssemblyPlanning {
         passOnLogins()
         passOnGuests()
         passOnDoubtedChecks()
+        passOnRouteProofs()
         dateClaims()
         announcePrimaries()
         var outcome = runOutcome()
+        outcome.lateStart = lateStartOfLaunch()
         describeRollout(&outcome, wayBack)
         emitHealth(&outcome)
         // Endpoints come first. If the edits need several steps, an address is then withdrawn early, never late.

@@ -30,7 +30,7 @@ struct RequestJudge {
             guard goal.wanted.state == .running else { return otherwise }
             if outcome.state == .running { return .ended(.done, nil) }
             if request.action == .launch, let verdict = supersession(of: 1, goal) { return verdict }
-            return outcome.error.map { .blocked($0) } ?? .working(outcome.reason)
+            return outcome.error.map { .blocked($0) } ?? .working(outcome.lateStart ?? outcome.reason)
         case .move:
             if isStoppedLater, goal.wanted.state == .stopped { return otherwise }
             return seedVerdict(on: request, goal, given: move(request.instance, goal, outcome))

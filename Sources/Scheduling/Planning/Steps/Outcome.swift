@@ -19,6 +19,8 @@ struct Outcome {
     var preparations: [InstanceID: Cause] = [:]
     /// The instances that are unready beyond their time.
     var overdue: Set<InstanceID> = []
+    /// A run of the launch that is up, and has not become ready in its time.
+    var lateStart: Cause?
     var waitsForRoom = false
 
     /// How far the update has come, if one is under way.

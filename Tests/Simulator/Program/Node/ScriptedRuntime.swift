@@ -5,7 +5,7 @@ import NodeKit
 import RunModel
 
 /// The runtime of one agent. Its processes are ``ScriptedRun``s.
-struct ScriptedRuntime: Runtime {
+struct ScriptedRuntime: Runtime, PortChecking {
     let data: DataDirectory
     let agent: SimulatedProcess
     let kind: ComponentSpecification.Kind
@@ -14,6 +14,10 @@ struct ScriptedRuntime: Runtime {
     private var world: World { machine.world }
 
     private func run(_ key: RunKey) -> ScriptedRun? { machine.runs.last { $0.key == key } }
+
+    func connectionFailure(of key: RunKey) async -> String? {
+        run(key).map { $0.isAlive && $0.hasBeenReady && $0.release.flaw != .closedPort } == true ? nil : "refused"
+    }
 
     func owns(_ key: RunKey) -> Bool { true }
 

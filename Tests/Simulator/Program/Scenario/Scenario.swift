@@ -90,7 +90,7 @@ extension Scenario {
     private static func draw(_ verb: Verb, at time: Microseconds, _ random: inout SimulationRandom) -> Step {
         var arguments = verb.form.parameters.map { random.pick($0.choices) }
         if let place = verb.form.parameters.firstIndex(of: .flaw) {
-            // A closed port shows a known fault: see scenarios/closed-port.txt.
+            // A launch with a closed port would run, and the simulator lacks the probes that open its incident.
             let flaws: [Release.Flaw] = [.sound, .sound, .sound, .crashes, .crashesLate, .neverReady]
             arguments[place] = random.pick(flaws).rawValue
         }

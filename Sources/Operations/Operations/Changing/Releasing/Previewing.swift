@@ -1,14 +1,13 @@
 import HostModel
 import LaunchModel
 
-/// Lets a launch or an update write the copy of a preview, which nobody else may change.
+/// Turns a file into the copy of a preview.
 package struct Previewing: Sendable {
-    /// Turns the file into the copy; nil if the call only restores an earlier revision of the copy.
-    let shape: PreviewShape?
+    let shape: PreviewShape
     /// The previews' own variables. Each is the value of the copy's stored secret of its name.
     let variables: [String: String]
 
-    package init(_ shape: PreviewShape? = nil, variables: [String: String] = [:]) {
+    package init(_ shape: PreviewShape, variables: [String: String]) {
         self.shape = shape
         self.variables = variables
     }

@@ -1,31 +1,17 @@
 import AgentCalls
 import EtcdClient
 import LaunchModel
-import Refusals
 import SecretHiding
 
-extension RefusalCause {
-    /// Whether a launch or an update was put off because an image is still being built. The same call can be sent again.
-    public var isBuildUnderWay: Bool { code == .timeout && subject == .component }
-    /// Whether the build of an image has failed. The lines of the error after its first are the end of the log.
-    public var isFailedBuild: Bool { code == .invalidFile && subject == .component }
-}
-
 /// Has the images of `build` built before the revision is written, so that the revision can pin them.
-///
-/// No call waits for a long build. It ends after a few seconds with ``Refusals/RefusalCause/isBuildUnderWay``, while the
-/// node builds on (docs/decisions/builds.md).
 extension LaunchStore {
-    /// Builds the images of an update whose recipes have changed, or whose copies are all lost.
+    /// Pins the images of an update that the current revision has, unless their copies are all lost.
     ///
     /// - Parameter keepingBuilds: ask for no newer base images.
-    /// - Returns: the warnings; nil if nothing was to build, and so `prepare` has not run.
-    func buildImages(
-        ofUpdate specification: inout AssemblySpecification, keepingBuilds: Bool, prepare: () async throws -> Void
-    ) async throws -> [String]? {
-        guard specification.hasPendingBuilds else { return nil }
-        let assembly = try await assembly(specification.name)
-        try assembly.wanted?.refuseDestroyed(assembly.name)
+    func reuseBuilds(of assembly: Assembly, in specification: inout AssemblySpecification, keepingBuilds: Bool)
+        async throws
+    {
+        guard !specification.componentsToBuild.isEmpty else { return }
         var current = assembly.specification
         for (index, component) in current.components.enumerated() {
             guard let build = component.container?.imageBuild else { continue }
@@ -34,35 +20,28 @@ extension LaunchStore {
             if isOutdated || isLost { current.components[index].container?.imageId = nil }
         }
         specification.reuseBuilds(of: current)
-        guard specification.hasPendingBuilds else { return nil }
-        // A build runs the organisation's code on a node, so the rules are checked before it.
-        try specification.requireSound()
-        try await requireCapabilities(for: specification)
-        try await requireRules(for: specification, organisation: assembly.organisation, replacing: assembly)
-        try await prepare()
-        return try await buildImages(of: &specification, for: assembly.organisation)
     }
 
-    /// Pins each component with a `build` to its image, and returns warnings. The agents must have the contexts.
-    func buildImages(of specification: inout AssemblySpecification, for organisation: String?) async throws -> [String]
+    /// Orders the images that are not pinned yet, or repeats that order. Each node answers within some seconds.
+    func askForImages(of specification: AssemblySpecification, for organisation: String?, seenLines: [String: Int]?)
+        async throws -> BuildRound
     {
         var seen: Set<ImageBuild> = []
         let components = specification.components.filter { $0.pendingBuild.map { seen.insert($0).inserted } ?? false }
-        guard !components.isEmpty else { return [] }
+        guard !components.isEmpty else { return BuildRound() }
         guard components.count <= 32 else { throw OperationError(.invalid, "an assembly builds at most 32 images") }
         let (name, nodes) = (specification.name, try await builders(for: specification.name))
-        let isPreview = previewing != nil
+        let isPreview = TrialID(ofAssembly: name) != nil
         let ofOrganisation: Permissions? = try await enforcedPermissions(of: organisation)
         let granted: Permissions? = isPreview ? ofOrganisation?.ofTrialCopy : ofOrganisation
         let ofBuilds = specification.components.compactMap(\.container?.imageBuild?.secretTexts).flatMap(\.values)
         let secrets = SecretFilter(SecretInputs.values(of: [specification]).union(ofBuilds))
-        try await buildWatch?.willBuild()
-        let replies = try await withThrowingTaskGroup(of: BuildReply.self) { [client, buildWatch] group in
+        let replies = try await withThrowingTaskGroup(of: BuildReply.self) { [client] group in
             for component in components {
                 guard let recipe = component.pendingBuild else { continue }
                 var order = BuildOrder(assembly: name, recipe: recipe)
                 order.organisation = organisation ?? Ownership.standard
-                order.seenLines = buildWatch?.seenLines
+                order.seenLines = seenLines
                 if isPreview {
                     order.isPreview = true
                     if ofOrganisation?.allows(.previewBuilds) == true { order.mayLackUserNamespace = true }
@@ -74,11 +53,7 @@ extension LaunchStore {
                 group.addTask { [order] in try await BuildReply.ask(order, for: component, among: nodes, as: client) }
             }
             var replies: [BuildReply] = []
-            for try await reply in group {
-                let hidden = reply.hiding(secrets)
-                buildWatch?.add(hidden)
-                replies.append(hidden)
-            }
+            for try await reply in group { replies.append(reply.hiding(secrets)) }
             return replies.sorted { $0.component < $1.component }
         }
         if replies.contains(where: { $0.answer.failure != nil }) || replies.allSatisfy({ $0.answer.imageId != nil }) {
@@ -89,14 +64,7 @@ extension LaunchStore {
                 _ = try? await BuildReply.send(receipt, to: reply.node, as: client)
             }
         }
-        try BuildReply.requireImages(replies)
-        for reply in replies {
-            specification.pin(
-                reply.order.recipe, toImage: reply.answer.imageId ?? "", archive: reply.answer.archive,
-                architecture: reply.node.architecture)
-        }
-        try specification.requireSound()
-        return Set(replies.compactMap(\.warning)).sorted()
+        return BuildRound(replies: replies)
     }
 
     /// Returns the nodes that may build, in an order that depends only on the assembly. So a repeated call finds its build,
@@ -108,14 +76,12 @@ extension LaunchStore {
                 $0.has(.containers) && $0.has(Capability.builds) && ($0.reservation?.assembly ?? assembly) == assembly
             }
         // An older agent would build a preview with production's cache, and without its walls.
-        let fit: [NodeRecord] = previewing == nil ? able : able.filter { $0.has(Capability.git) }
+        let fit: [NodeRecord] = TrialID(ofAssembly: assembly) == nil ? able : able.filter { $0.has(Capability.git) }
         return fit.filter { $0.fullDisk == nil } + fit.filter { $0.fullDisk != nil }
     }
 }
 
 extension AssemblySpecification {
-    fileprivate var hasPendingBuilds: Bool { components.contains { $0.pendingBuild != nil } }
-
     /// The components whose images a launch or an update would build.
     var componentsToBuild: [String] { components.filter { $0.pendingBuild != nil }.map(\.name) }
 }

@@ -13,52 +13,54 @@ public struct Launched: Codable, Sendable {
     public var addresses: [String]?
 }
 
+/// The findings of the check of a launch.
+struct CheckedLaunch {
+    /// It holds while the name's stored secrets are as they were checked.
+    var secretsStay: Transaction.Compare
+    var addresses: [String]?
+    var warnings: [String]
+}
+
 extension LaunchStore {
-    /// Stores a new assembly, if nothing of its name is left in the store.
-    ///
-    /// - Parameter organisation: nil for `default`.
-    /// - Parameter prepare: runs after the checks and before the write, to send the assembly's files.
-    public func launch(
-        _ specification: AssemblySpecification, source: RevisionSource = RevisionSource(), organisation: String? = nil,
-        prepare: () async throws -> Void = {}
-    ) async throws -> Launched {
-        let name = specification.name
-        var specification = specification
-        let generated = try await resolveGeneratedInputs(
-            of: &specification, from: source, replacing: nil, organisation: organisation)
-        let newSecrets = try await reshapeForPreview(&specification, from: source, adding: generated)
-        try await requireSealedSecrets(in: specification, from: source, replacing: nil)
+    func checkLaunch(_ release: inout ReleaseCandidate, in organisation: String?) async throws -> CheckedLaunch {
+        var specification = release.specification
+        try await requireSealedSecrets(in: specification, from: release.source, replacing: nil)
         specification = try await namingRoutes(of: specification, after: nil)
         _ = try await keepVolumes(of: &specification, after: nil)
         let backupNotes = try await addBackups(to: &specification, after: nil)
-        if let first = try await obstacles(to: specification, organisation: organisation, replacing: nil).first {
-            throw first
-        }
+        let obstacles = try await obstacles(
+            to: specification, organisation: organisation, replacing: nil, isPreview: release.preview != nil)
+        if let first = obstacles.first { throw first }
         try await requireRules(for: specification, organisation: organisation, replacing: nil)
-        var secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
+        let secretsStay = try await requireOwnSecrets(of: specification.name, organisation: organisation)
         try await claim(for: specification, organisation: organisation, replacing: nil).requireFree()
-        let addresses = try await addresses(of: specification)
-        let userWarnings = try await imageUserWarnings(about: specification, organisation: organisation, replacing: nil)
-        let portWarnings = try await doorPortWarnings(about: specification) + networkWarnings(about: specification)
-        let bindingWarnings = try await providerWarnings(about: specification, organisation: organisation)
-        try await prepare()
-        if !newSecrets.isEmpty {
-            try await store(newSecrets)
-            secretsStay = try await requireOwnSecrets(of: name, organisation: organisation)
-        }
-        var pinWarnings = try await buildImages(of: &specification, for: organisation)
-        pinWarnings += try await pinImages(of: &specification, replacing: nil, organisation: organisation).warnings
+        var warnings = try await imageUserWarnings(about: specification, organisation: organisation, replacing: nil)
+        warnings += try await doorPortWarnings(about: specification) + networkWarnings(about: specification)
+        warnings += try await providerWarnings(about: specification, organisation: organisation)
+        release.specification = specification
+        return CheckedLaunch(
+            secretsStay: secretsStay, addresses: try await addresses(of: specification),
+            warnings: warnings + backupNotes)
+    }
+
+    func commitLaunch(_ built: BuiltRelease, _ checked: CheckedLaunch, with rider: RiderSource?) async throws
+        -> Launched
+    {
+        let (release, organisation) = (built.checked.release, built.checked.organisation)
+        let (name, source) = (release.specification.name, release.source)
+        var specification = release.specification
+        let pinWarnings = try await pinImages(of: &specification, replacing: nil, organisation: organisation).warnings
 
         var request = newRequest(.launch, name)
         (request.revision, request.generation, request.organisation) = (1, 1, organisation)
         specification.revision = RevisionNote(number: 1, cause: .launch, time: request.time, by: caller)
         specification.revision?.verified = verified
-        specification.revision?.commit = gitCommit
+        specification.revision?.commit = release.commit
         let json = specification.json
         // An empty range meets any compare; a key that exists was created after revision 0.
-        let isFree = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0), secretsStay)
+        let isFree = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0), checked.secretsStay)
         // The rider of a preview writes the ownership, with the copy's mark.
-        let owner: String? = previewing == nil ? organisation : nil
+        let owner: String? = release.preview == nil ? organisation : nil
         let launch = source.takingWaitingSettings(isFree)
             .then(.put(Keys.specification(name), json), .put(Keys.wanted(name), Wanted(.running).json))
             .then(owner.map { [.put(Keys.organisation(name), Ownership(organisation: $0).json)] } ?? [])
@@ -67,14 +69,14 @@ extension LaunchStore {
         do {
             let whole = launch.then(.put(Keys.revision(name, 1), json))
             let result = try await claiming(specification, in: organisation, whole) {
-                try await submit(request, with: $0, source: source.json)
+                try await submit(request, with: $0, source: source.json, rider: rider)
             }
             submitted = result?.request
             warnings = result?.warnings ?? []
         } catch let error as OperationError where error.kind == .tooLarge {
             // The first release stored one copy, and its files must still launch. `spec` then stands for revision 1.
             submitted = try await claiming(specification, in: organisation, launch) {
-                try await submit(request, with: $0)
+                try await submit(request, with: $0, rider: rider)
             }
             warnings = ["\(name) cannot be updated or scaled: \(Self.sizeComplaint(bytes: 2 * json.count))"]
         }
@@ -88,11 +90,10 @@ extension LaunchStore {
             }
             throw try await nameTaken(name)
         }
-        warnings += backupNotes
         return Launched(
             name: name, launch: submitted.position, instances: specification.steered(by: nil).instances,
-            request: submitted, warnings: pinWarnings + userWarnings + portWarnings + bindingWarnings + warnings,
-            addresses: addresses)
+            request: submitted, warnings: built.warnings + pinWarnings + checked.warnings + warnings,
+            addresses: checked.addresses)
     }
 
     func requireFreeName(_ name: String) async throws {

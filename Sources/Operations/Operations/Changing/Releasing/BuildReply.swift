@@ -70,15 +70,6 @@ struct BuildReply: Sendable {
         return try BuildOrder.Answer(json: json)
     }
 
-    /// Throws the first failure, or else the delay of the builds that are under way.
-    static func requireImages(_ replies: [BuildReply]) throws {
-        if let failure = replies.compactMap(\.failure).first { throw failure }
-        guard var delay = replies.compactMap(\.delay).first else { return }
-        let logs = replies.compactMap(\.log)
-        delay.cause.builds = logs.isEmpty ? nil : logs
-        throw delay
-    }
-
     /// Says why BuildKit has not made the image; nil if it has.
     var warning: String? {
         let reason = node.has(Capability.buildKit) ? answer.warning : "the gulpd of \(node.name) is older than 0.5"
@@ -109,8 +100,7 @@ struct BuildReply: Sendable {
         return reply
     }
 
-    /// The log of a build that is under way.
-    private var log: RefusalCause.BuildLog? { answer.imageId == nil ? output : nil }
+    var isUnderWay: Bool { answer.imageId == nil && answer.failure == nil }
 
     /// The lines in the answer, also if the build has ended.
     var output: RefusalCause.BuildLog? {
@@ -119,23 +109,13 @@ struct BuildReply: Sendable {
             component: component, node: node.name, attempt: output.attempt, offset: output.offset, lines: output.lines)
     }
 
-    /// The error of a failed build. The end of the log follows its first line.
-    private var failure: OperationError? {
+    var failure: BuildFailure? {
         answer.failure.map { reason in
             let failed: String = "the build of \(component) has failed on \(node.name)"
             let first: String =
                 answer.isRegistryUnreachable == true
                 ? "\(reason), so \(failed); \(ImageLookup.adviceWithoutRegistry)" : "\(failed): \(reason)"
-            let lines = [first] + answer.log
-            return OperationError(
-                .refused, lines.joined(separator: "\n"), cause: .init(.invalidFile, .component, component))
+            return BuildFailure(component: component, reason: first, lines: answer.log)
         }
-    }
-
-    private var delay: OperationError? {
-        guard answer.imageId == nil else { return nil }
-        return OperationError(
-            .refused, "building \(component) on \(node.name): \(answer.log.last ?? "starting")",
-            cause: .init(.timeout, .component, component))
     }
 }
