@@ -631,7 +631,7 @@ addWing(
             imports: """
                 AccountModel Analytics AnalyticsModel AssemblyFile AssemblySources EtcdAPI EtcdClient Feedback
                 HostPort LaunchModel LaunchRoutes Logging NIOHTTP1 Planning Prometheus REST SeededRandom TestSupport
-                WebClient
+                WebClient Deployments Digests
                 """),
     ])
 

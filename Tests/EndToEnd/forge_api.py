@@ -24,6 +24,14 @@ class Refusal(Exception):
         self.status, self.is_fair = status, is_fair
 
 
+class Moved(Exception):
+    """The repository has another name now."""
+
+    def __init__(self, status: int, path: str) -> None:
+        super().__init__(path)
+        self.status, self.path = status, path
+
+
 class Request(NamedTuple):
     method: str
     path: str
@@ -39,6 +47,7 @@ class Pull:
     branch: str
     is_fork: bool
     is_open: bool = True
+    is_of_bot: bool = False
     #: The texts by their ids, oldest first.
     comments: dict[int, str] = field(default_factory=dict)
 
@@ -52,6 +61,8 @@ class Project:
     pulls: dict[int, Pull] = field(default_factory=dict)
     #: Those of each commit, oldest first, with the forge's own word as `state`.
     statuses: dict[str, list[dict[str, str]]] = field(default_factory=dict)
+    #: The token's role at GitLab. By default only a Maintainer may set a status on the default branch.
+    role: str = "Maintainer"
 
 
 def pull_ref(kind: str, number: int) -> str:
@@ -64,6 +75,8 @@ class ForgeAPI:
     def __init__(self, kind: str) -> None:
         self.kind, self.is_gitlab = kind, kind == "gitlab"
         self.projects: dict[str, Project] = {}
+        #: The present names of the projects that were renamed.
+        self.renamed: dict[str, str] = {}
         self.lock = threading.Lock()
         self._comment_ids = itertools.count(5_000_000_001)
 
@@ -76,14 +89,25 @@ class ForgeAPI:
             raise Refusal(403, "the request has no User-Agent")
         if self._token_in(request.headers) != token:
             raise Refusal(401, "Bad credentials", is_fair=True)
-        named = re.fullmatch(r"/projects/([^/]+)(.*)" if self.is_gitlab else r"/repos/([^/]+/[^/]+)(.*)", request.path.removeprefix(prefix))
+        named = re.fullmatch(r"/projects/([^/]+)(.*)" if self.is_gitlab else r"/(?:repos|repositories)/(\d+(?=/|$)|[^/]+/[^/]+)(.*)", request.path.removeprefix(prefix))
         if not named:
             raise Refusal(404, "Not Found")
         name = urllib.parse.unquote(named[1])
         with self.lock:
+            name = next((known for known, project in self.projects.items() if str(project.id) == name), name)
+            if name in self.renamed:
+                raise self._redirect(request, self.renamed[name], named[2])
             if name not in self.projects:
                 raise Refusal(404, "Not Found", is_fair=True)
             return self._route(request, self.projects[name], named[2])
+
+    def _redirect(self, request: Request, name: str, rest: str) -> Exception:
+        if self.is_gitlab and request.method != "GET":
+            return Refusal(405, "Non GET methods are not allowed for moved projects", is_fair=True)
+        number = self.projects[name].id
+        place = {"github": f"/repositories/{number}", "gitlab": f"/projects/{number}", "gitea": f"/repos/{name}"}[self.kind]
+        query = f"?{urllib.parse.urlencode(request.query)}" if request.query else ""
+        return Moved(301 if request.method == "GET" else 307, f"{PREFIXES[self.kind]}{place}{rest}{query}")
 
     def _token_in(self, headers: Mapping[str, str]) -> str:
         if self.is_gitlab and "private-token" in headers:
@@ -150,6 +174,8 @@ class ForgeAPI:
             raise self._invalid("target_url must use http(s) scheme")
         if not project.repository.find(commit):
             raise Refusal({"github": 422, "gitlab": 404, "gitea": 500}[self.kind], f"No commit found for SHA: {commit}", is_fair=self.kind == "gitea")
+        if self.is_gitlab and project.role == "Developer" and commit == project.repository.git("rev-parse", "main"):
+            raise Refusal(403, "403 Forbidden", is_fair=True)
         statuses = project.statuses.setdefault(commit, [])
         last = [each["state"] for each in statuses if each["context"] == context][-1:]
         if self.is_gitlab and (last, state) in [(["pending"], "pending"), (["running"], "pending"), (["running"], "running")]:
@@ -190,11 +216,13 @@ class ForgeAPI:
             common = {"id": 900_000 + pull.number, "state": self._state(pull.is_open)}
             origin = project.id + 1_000 * pull.is_fork
             if self.is_gitlab:
+                author = {"username": f"project_{project.id}_bot_1a2b" if pull.is_of_bot else "developer"}
                 sides = {"source_branch": pull.branch, "source_project_id": origin, "target_branch": "main", "target_project_id": project.id}
-                described.append({**common, "iid": pull.number, "sha": head, **sides})
+                described.append({**common, "iid": pull.number, "sha": head, "author": author, **sides})
             else:
                 ends = {"head": {"ref": pull.branch, "sha": head, "repo": {"id": origin}}, "base": {"ref": "main", "repo": {"id": project.id}}}
-                described.append({**common, "number": pull.number, **ends})
+                user = {"login": "dependabot[bot]", "type": "Bot"} if pull.is_of_bot else {"login": "developer", "type": "User"}
+                described.append({**common, "number": pull.number, "user": user, **ends})
         return described
 
     def _list_comments(self, request: Request, pull: Pull) -> list[dict[str, Any]]:

@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import gzip
+import hashlib
 import hmac
 import json
 import re
@@ -21,7 +22,7 @@ from typing import Any, NamedTuple, Self
 
 from bare_repository import BareRepository, git_environment
 from bare_repository import Files as Files
-from forge_api import GITLAB_STATES, PREFIXES, STATES, ForgeAPI, Project, Pull, Refusal, Request, pull_ref
+from forge_api import GITLAB_STATES, PREFIXES, STATES, ForgeAPI, Moved, Project, Pull, Refusal, Request, pull_ref
 from harness import Processes, free_ports
 from hosts import Host
 from namespace_sockets import socket_in
@@ -63,17 +64,26 @@ class Repository(BareRepository):
         with forge.api.lock:
             self._project = forge.api.projects[name] = Project(len(forge.api.projects) + 1, self)
 
+    def rename(self, name: str) -> str:
+        """Returns the new URL. git and the API redirect from the old one."""
+        (self.forge.folder / f"{name}.git").symlink_to(self.path)
+        with self.forge.api.lock:
+            self.forge.api.projects[name] = self.forge.api.projects.pop(self.name)
+            self.forge.api.renamed[self.name] = name
+        self.forge.move(self, name)
+        return self.url
+
     def lose_lfs(self) -> None:
         """Deletes all objects of LFS, and keeps their pointers."""
         shutil.rmtree(self.lfs_object(""))
 
-    def open_pull(self, branch: str, fork: bool = False) -> int:
+    def open_pull(self, branch: str, fork: bool = False, bot: bool = False) -> int:
         """Returns its number. Its head and its ref follow the branch until it is closed."""
         assert self.find(f"refs/heads/{branch}"), f"{self.name} has no branch {branch}"
         with self.forge.api.lock:
             number = len(self._project.pulls) + 1
             self.git("symbolic-ref", pull_ref(self.forge.kind, number), f"refs/heads/{branch}")
-            self._project.pulls[number] = Pull(number, branch, fork)
+            self._project.pulls[number] = Pull(number, branch, fork, is_of_bot=bot)
         return number
 
     def close_pull(self, number: int) -> None:
@@ -125,6 +135,8 @@ class Forge:
         self.environment = git_environment(self.folder)
         self.api, self.token = ForgeAPI(kind), secrets.token_hex(20)
         self.seen: list[Seen] = []
+        #: The calls of the API that count against GitHub's hourly limit. One that is answered with 304 does not.
+        self.counted_calls = 0
         self.complaints: list[str] = []
         self._repositories: dict[str, Repository] = {}
         self._redirects: dict[str, str] = {}
@@ -149,6 +161,11 @@ class Forge:
         """Makes one such as `acme/shop`, without a commit."""
         self._repositories[name] = Repository(self, name, private)
         return self._repositories[name]
+
+    def move(self, repository: Repository, name: str) -> None:
+        self._repositories[name] = repository
+        old, repository.name, repository.url = repository.name, name, f"{self.url}/{name}.git"
+        self.redirect(old, repository.url)
 
     def revoke(self) -> str:
         """Replaces the token, and returns the new one."""
@@ -177,7 +194,13 @@ class Forge:
     def reply(self, request: Request) -> Reply:
         """Any thread may call it."""
         if request.path.startswith("/api/"):
-            return self._reply_by_api(request)
+            reply = self._reply_by_api(request)
+            if request.method == "GET" and reply.status == 200 and self.kind != "gitea":
+                reply.headers["ETag"] = f'W/"{hashlib.sha256(reply.body).hexdigest()}"'
+                if request.headers.get("if-none-match") == reply.headers["ETag"]:
+                    return Reply(304, {"ETag": reply.headers["ETag"]})
+            self.counted_calls += 1
+            return reply
         named = re.fullmatch(r"/(.+?)(?:\.git)?(/info/refs|/git-upload-pack|/info/lfs/.*)", request.path)
         if not named:
             return Reply(404, {})
@@ -203,6 +226,8 @@ class Forge:
             return json_reply(failure, {"message": "the forge fails"})
         try:
             return json_reply(*self.api.answer(request, self.token))
+        except Moved as moved:
+            return Reply(moved.status, {"Location": moved.path if self.kind == "gitea" else self.url + moved.path})
         except Refusal as refusal:
             if not refusal.is_fair:
                 self.complaints.append(f"{request.method} {request.path} {request.query} {request.body[:300]!r}: {refusal}")

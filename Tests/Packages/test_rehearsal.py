@@ -145,7 +145,8 @@ def rehearse(db: Database, visitor: Visitor, name: str, has_own_database: bool) 
     wait_until(lambda: no_complaint([each["name"] for each in laptop.json("list") if "copyOf" in each]), "the copies to be removed", seconds=PATIENCE)
 
 
-def test_a_migration_that_fails_only_on_real_rows_is_stopped_by_its_rehearsal(db: Database) -> None:  # noqa: F811
+def create_cluster(db: Database) -> Visitor:  # noqa: F811
+    """It has a domain, a bucket, and the image `django`."""
     laptop = db.laptop
     db.internet.registry.push_layer("library/django", "latest", django_layer(), Env=[debian_images.PATH])
     made = laptop.json(*laptop.create, "--domain", "example.test")
@@ -154,7 +155,32 @@ def test_a_migration_that_fails_only_on_real_rows_is_stopped_by_its_rehearsal(db
     visitor = Visitor(address, Path(made["authorityFile"]).read_text() + laptop.megam("certificates", "authority").stdout)
     laptop.environment |= KEYS
     laptop.megam("offsite", "set", f"s3:{MinIO(db.internet.processes, host=ADDRESS).make_bucket('backups')}/shop")
+    return visitor
 
+
+def test_a_preview_gets_a_database_of_its_own_from_the_catalogues_postgresql(db: Database) -> None:  # noqa: F811
+    laptop, visitor = db.laptop, create_cluster(db)
+    db.launch("db", "--input", "instances=1")
+    launched, _ = deploy(laptop, "shop", "first", has_own_database=False)
+    live = launched["addresses"][0].removeprefix("https://").rstrip("/")
+    visitor.expect(live, "200 ", PATIENCE)
+    before = visitor.ask(live, body="ann@example.test")
+    await_archive(db, after=now())
+    (laptop.folder / "shop/compose.yaml").write_text(json.dumps(compose_file("shop", "fixed", has_own_database=False)))
+
+    for flag, rows in [("--no-data", 0), ("--data", 1)]:
+        laptop.megam("preview", "set", "shop", "--public", flag)
+        laptop.megam("preview", "deploy", "1", str(laptop.folder / "shop"), "--name", "shop", seconds=3 * PATIENCE)
+        visitor.expect(f"preview-1--{live}", "200 ", PATIENCE)
+        answer = json.loads(visitor.ask(f"preview-1--{live}", body="bob@example.test").removeprefix("200 "))
+        assert (answer["rows"], answer["columns"]) == (rows + 1, ["id", "email", "note"])
+        assert visitor.ask(live) == before
+    laptop.megam("preview", "remove", "1", "--name", "shop", "--wait")
+    assert sorted(each["name"] for each in laptop.json("list")) == ["db", "shop"]
+
+
+def test_a_migration_that_fails_only_on_real_rows_is_stopped_by_its_rehearsal(db: Database) -> None:  # noqa: F811
+    visitor = create_cluster(db)
     rehearse(db, visitor, "store", has_own_database=True)
     db.launch("db", "--input", "instances=1")
     rehearse(db, visitor, "shop", has_own_database=False)

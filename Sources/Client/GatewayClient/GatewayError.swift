@@ -19,6 +19,7 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
     /// Whether the gateway, its store or its database is unreachable, so that a later call may succeed.
     public private(set) var isOutage = false
     private(set) var mayHaveBeenDone = false
+    private var faultyFields: [String] = []
 
     init(_ description: String, status: Int? = nil) {
         self.description = description
@@ -47,6 +48,7 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
             part = problem.part
             cause = problem.cause
             faults = (problem.errors ?? []).map(\.text)
+            faultyFields = (problem.errors ?? []).map(\.field)
             if faults.count == 1, let fault = problem.errors?.first { onlyFault = (fault.field, fault.message) }
             isOutage = problem.status == 503 && [nil, "store", "database"].contains(part)
         } else if (502...504).contains(status) {
@@ -74,6 +76,11 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
     private init(away address: GatewayAddress, _ reason: String) {
         self.init("the gateway \(address) cannot be reached: \(reason)")
         isOutage = true
+    }
+
+    /// Whether every fault of the request is in a field of this name, at any depth.
+    package func refuses(onlyField name: String) -> Bool {
+        !faultyFields.isEmpty && faultyFields.allSatisfy { $0.hasSuffix(".\(name)") }
     }
 
     /// Notes that the call was a change, and may have arrived.

@@ -10,6 +10,8 @@ public struct AssemblyFileError: Error, Hashable, Sendable, CustomStringConverti
     public var field: String
     /// Says what is wrong and what to do.
     public var text: String
+    /// The fault ends when a variable or a file of variables is given.
+    package var lacksValue = false
 
     package init(file: String, line: Int?, column: Int?, field: String, text: String) {
         self.file = file
@@ -17,6 +19,13 @@ public struct AssemblyFileError: Error, Hashable, Sendable, CustomStringConverti
         self.column = column
         self.field = field
         self.text = text
+    }
+
+    /// The same error, marked by ``lacksValue``.
+    package var forLackOfValue: AssemblyFileError {
+        var error = self
+        error.lacksValue = true
+        return error
     }
 
     public var description: String {

@@ -36,6 +36,11 @@ public struct ComposeFile {
         public var settings: [String: String] = [:]
         /// The components that have settings of their own.
         public var componentsWithSettings: Set<String> = []
+        /// The paths of the files of `env_file` that have settings of their own.
+        package var filesWithSettings: Set<String> = []
+        /// ``settings`` stand in for every missing `env_file`, as in release 0.5, and not only for a project's only one.
+        package var settingsFillEveryFile = false
+        package var advice = ValueAdvice.folder
         public var kept = KeptValues()
         /// A later reading has the cluster's values, so this one tolerates a missing `env_file` or secret's file.
         public var lacksValues = false

@@ -1,3 +1,4 @@
+import AssemblyFile
 import LaunchModel
 
 /// Follows the values that come from outside the compose file, and the services that get them.
@@ -6,7 +7,10 @@ extension Translator {
     ///
     /// - Parameter service: nil for the file of an included project.
     func toleratesMissing(_ path: String, of service: Service?) -> Bool {
-        let hasSettings = !around.settings.isEmpty || around.componentsWithSettings.contains(service?.component ?? "")
+        let hasSettings: Bool =
+            (!around.settings.isEmpty && (service == nil || path == ".env" || settingsStandIn(for: path)))
+            || around.filesWithSettings.contains(path)
+            || around.componentsWithSettings.contains(service?.component ?? "")
         let isKept = service == nil && !around.kept.variables.isEmpty
         guard around.lacksValues || hasSettings || isKept || around.kept.missingFiles.contains(path) else {
             return false
@@ -14,6 +18,25 @@ extension Translator {
         if !outside.inUse.missingFiles.contains(path) { outside.inUse.missingFiles.append(path) }
         if let service { outside.lackingComponents[path, default: []].insert(service.component) }
         return true
+    }
+
+    /// Whether the settings of the whole assembly take the place of a missing `env_file`.
+    ///
+    /// They do so only for a project's only file. Otherwise one service would get the values that are meant for another.
+    func settingsStandIn(for path: String) -> Bool {
+        !around.filesWithSettings.contains(path) && (around.settingsFillEveryFile || envFilePaths == [path])
+    }
+
+    /// Returns the paths of all files of `env_file`. The services' own reading reports their faults.
+    func pathsOfEnvFiles(in active: [Service]) -> Set<String> {
+        var paths: Set<String> = []
+        for item in active.flatMap({ (try? $0.keys["env_file"]?.oneOrMore()) ?? [] }) {
+            let written: Element? = item.isMap ? try? item.entries().first { $0.key == "path" }?.value : item
+            guard let text = try? written.map(string) else { continue }
+            let whole = path(text, at: item.place)
+            paths.insert(FileRequest.cleaned(whole) ?? whole)
+        }
+        return paths
     }
 
     /// Returns the kept lines of a service's files, for the names to which no file gives a value now.

@@ -43,6 +43,8 @@ final class Translator {
     var folders: [String: String] = [:]
     /// The variables that files of `env_file` name.
     var namedVariables: [String] = []
+    /// The cleaned paths of the active services' `env_file`.
+    private(set) var envFilePaths: Set<String> = []
     /// The further host names of each service.
     var aliases: [String: [(name: String, origin: Place)]] = [:]
     /// The ports of each service on a bridge that only other services call.
@@ -133,6 +135,7 @@ final class Translator {
                 builds[image] = build
             }
         }
+        envFilePaths = pathsOfEnvFiles(in: active)
         for service in active {
             attempt { try readImage(of: service) }
             attempt { try readCommand(of: service) }

@@ -18,6 +18,7 @@ final class Variables {
     private let given: [String: String]
     private let settings: [String: String]
     private let shell: (String) -> String?
+    private let advice: ValueAdvice
     /// The kept values of the names that `.env` lacks.
     private var kept: [String: String]
     /// The kept values that were read.
@@ -41,6 +42,7 @@ final class Variables {
         self.given = given
         settings = around.settings
         shell = around.variable
+        advice = around.advice
         kept = around.kept.variables
     }
 
@@ -130,7 +132,7 @@ final class Variables {
         var waiting = names + Array(inputs.keys) + Array(missing.keys)
         var seen: Set<String> = ["COMPOSE_PROJECT_NAME"]
         while let name = waiting.popLast() {
-            guard seen.insert(name).inserted else { continue }
+            guard seen.insert(name).inserted, !isOfPlatform(name) else { continue }
             if inputs[name] == nil { inputs[name] = Input(value: value(of: name) ?? "", isFromOutside: true) }
             if missing[name] != nil { inputs[name]?.value = nil }
             waiting += dotenv[name]?.names ?? []
@@ -151,7 +153,7 @@ final class Variables {
 
     /// Returns a variable that is passed on under its own name; nil if it is not set.
     func passing(_ name: String) -> Text? {
-        guard !name.isEmpty, name.unicodeScalars.allSatisfy(Template.isInName) else {
+        guard !name.isEmpty, name.unicodeScalars.allSatisfy(Template.isInName), !isOfPlatform(name) else {
             return value(of: name).map { Text($0) }
         }
         let found = value(of: name)
@@ -212,6 +214,7 @@ final class Variables {
             try expand(reference.argument, at: place, isInEnvFile: isInEnvFile, local: local)
         }
         let name = reference.name
+        if isOfPlatform(name) { return try mark(for: reference, argument: argument(), at: place) }
         let own = name == "COMPOSE_PROJECT_NAME" ? projectName.map { Text($0) } : nil
         let found = own ?? value(of: name).map { use(name, value: $0, isFromOutside: true) } ?? local(name)
         if let found, !(reference.skipsEmpty && found.isKnown && found.string.isEmpty) {
@@ -225,7 +228,8 @@ final class Variables {
         case .require:
             let reason = try argument().pieces.compactMap { if case .literal(let text) = $0 { text } else { nil } }
             let note = reason.isEmpty ? "" : " (\(reason.joined().prefix(200)))"
-            missing[name] = missing[name] ?? place.error("\(name) needs a value\(note); \(Self.advice(name))")
+            missing[name] =
+                missing[name] ?? place.error("\(name) needs a value\(note); \(advice.toSet(name))").forLackOfValue
             if inputs[name] == nil { inputs[name] = Input(isFromOutside: true) }
             return Text(input: name, value: nil)
         case nil:
@@ -233,7 +237,7 @@ final class Variables {
             let text =
                 isInEnvFile
                 ? "uses a variable that is not set; put the value in single quotes if its $ is meant as it is"
-                : "\(name) is not set, so it is empty; \(Self.advice(name))"
+                : "\(name) is not set, so it is empty; \(advice.toSet(name))"
             unset[name] = unset[name] ?? place.error(text)
             return isInEnvFile ? Text() : use(name, value: "", isFromOutside: false)
         }
@@ -246,5 +250,18 @@ final class Variables {
         return inputs[name]?.value == value ? Text(input: name, value: value) : Text(value)
     }
 
-    private static func advice(_ name: String) -> String { "set it in .env, or give --input \(name)=VALUE" }
+    /// Whether the platform gives a variable its value, when the release is made.
+    private func isOfPlatform(_ name: String) -> Bool { PlatformValues.names.contains(name) && value(of: name) == nil }
+
+    private func mark(for reference: Template.Reference, argument: Text, at place: Place) throws -> Text {
+        let sign: String? = reference.action == .orElse ? ":-" : reference.action == .ifSet ? ":+" : nil
+        guard let sign else { return Text(PlatformValues.mark(reference.name)) }
+        guard !argument.string.contains("}") else {
+            throw place.error("the text after \(reference.name)\(sign) cannot have a } or another value of megam")
+        }
+        var text = Text("%{\(reference.name)\(sign)")
+        text.append(argument)
+        text.append(.literal("}"))
+        return text
+    }
 }

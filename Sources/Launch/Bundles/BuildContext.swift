@@ -23,6 +23,8 @@ package final class BuildContext {
     private var trail: [(name: [UInt8], lastMatch: Int)] = []
     private let budget: IgnoreBudget
     private let namesGit: Bool
+    /// The Dockerfile's path in the bundle.
+    package let dockerfilePath: String
     /// Whether ``pack(_:)`` has left `.git` out for its size.
     package private(set) var lacksGit = false
 
@@ -35,6 +37,7 @@ package final class BuildContext {
     {
         self.budget = budget ?? IgnoreBudget(steps: isUpload ? 20_000_000 : .max)
         let place = dockerfile.hasPrefix("../") ? FileBundle.outsideDockerfile : dockerfile
+        dockerfilePath = place
         if !dockerfile.isEmpty {
             guard let text = try read(dockerfile) else {
                 throw BundleError("the context has no \(dockerfile); add one, or name it as `dockerfile`")
@@ -68,6 +71,8 @@ package final class BuildContext {
             exceptionSteps += text.utf8.count
         }
     }
+
+    package var dockerfile: [UInt8] { kept[dockerfilePath] ?? [] }
 
     /// Whether a path travels. The last pattern that matches it, or a folder above it, decides.
     package func includes(_ path: String) throws -> Bool {

@@ -141,7 +141,11 @@ public struct Capability: Hashable, Sendable {
     /// The agent runs git, calls forges, and knows the builds and the walls of previews. Release 0.4 lacks this too.
     public static let git = Capability(name: "git", program: .agent)
 
+    /// The engine keeps a setting within its `env_file`. Release 0.5 lacks this.
+    public static let scopedSettings = Capability(name: "scoped-settings", program: .engine)
+
     private static let all = [
+        scopedSettings,
         git, gitInEngine,
         trialCopies, trialCopiesInEngine,
         deployments, buildControl,

@@ -40,9 +40,13 @@ public struct LoadedAssembly: Sendable {
     /// The specification before the settings were merged into it; nil without settings.
     var withoutSettings: AssemblySpecification?
     var use = VariableUse()
+    /// The components whose builds get each setting, by its input's name.
+    var builtWith: [String: Set<String>] = [:]
     /// Empty for any other form than a compose file.
     var outside = OutsideValues()
     var waitingSettings: RevisionSource.Waiting?
+    /// The commit that the file comes from.
+    package var commit: GitCommit?
 
     public init(specification: AssemblySpecification) { self.specification = specification }
 
@@ -57,6 +61,7 @@ public struct LoadedAssembly: Sendable {
         var source = RevisionSource(json: file?.json, basis: basis, keepsChanges: keepsChanges)
         source.keepsBuilds = keepsBuilds
         source.generated = generated
+        source.commit = commit
         source.waitingSettings = waitingSettings
         if let reading {
             source.generated.read = { [specification] values in

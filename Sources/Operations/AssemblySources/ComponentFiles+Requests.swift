@@ -30,7 +30,7 @@ extension ComponentFiles {
             let context = try BuildContext(dockerfile: dockerfile, isUpload: false) {
                 try Disk.contents(ofFile: "\(source)/\($0)")
             }
-            return (try context.pack(source), context.lacksGit)
+            return (noting(context, packedAs: try context.pack(source)), context.lacksGit)
         }
         guard !tree.contents.isEmpty, let real = tree.resolve(source) else { throw tree.absence(of: path) }
         // An ignored context is asked for whole, before the look-up of its Dockerfile can fail.
@@ -40,6 +40,14 @@ extension ComponentFiles {
         }
         try allowance.spend(8 << 20)
         try tree.omissions?.notePacking(of: real) { try context.needs($0, isFolder: $1) }
-        return (try allowance.pack(context.select(from: tree.entries(below: real))), false)
+        let packed = try allowance.pack(context.select(from: tree.entries(below: real)))
+        return (noting(context, packedAs: packed), false)
+    }
+
+    private func noting(_ context: BuildContext, packedAs packed: PackedBundle) -> PackedBundle {
+        let key = DockerfileValues.key(context: packed.bundle, dockerfile: context.dockerfilePath)
+        dockerfiles[key] = DockerfileValues(
+            Dockerfile.text(of: Array(context.dockerfile.prefix(AssemblyFile.maximumBytes))))
+        return packed
     }
 }

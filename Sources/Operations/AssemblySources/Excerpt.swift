@@ -24,6 +24,8 @@ public struct Excerpt: Codable, Hashable, Sendable {
         /// The agents must get these before the excerpt is launched.
         public var bundles: [PackedBundle]
         public var warnings: [String]
+        /// The name that a clone of a commit's project would give its assembly, if the project has one.
+        package var ownName: String?
     }
 
     package var fileName: String
@@ -35,6 +37,15 @@ public struct Excerpt: Codable, Hashable, Sendable {
     var compose: ComposeExcerpt?
     /// The bundle for each value of a field `files`. The content travels apart, because it may have 512 MiB.
     var bundles: [String: FileBundle] = [:]
+    /// By ``DockerfileValues/key(context:dockerfile:)``; nil if no Dockerfile asks for a value.
+    var dockerfiles: [String: DockerfileValues]?
+
+    /// The excerpt as a gateway of release 0.5 takes it.
+    package var withoutDockerfiles: Excerpt {
+        var excerpt = self
+        excerpt.dockerfiles = nil
+        return excerpt
+    }
 }
 
 extension Excerpt.Template {
@@ -51,6 +62,7 @@ final class ExcerptRecorder: Sendable {
     /// Warnings about packed files. The machine that gets the excerpt cannot see those.
     fileprivate let advice = Mutex<Set<String>>([])
     fileprivate let bundles = Mutex<[String: FileBundle]>([:])
+    fileprivate let dockerfiles = Mutex<[String: DockerfileValues]>([:])
     fileprivate let compose = Mutex<ComposeExcerpt?>(nil)
 
     func noteCompose(_ change: (inout ComposeExcerpt) -> Void) {
@@ -120,6 +132,7 @@ extension SourceFile {
     func excerpt(recordedBy recorder: ExcerptRecorder) -> Excerpt {
         var excerpt = Excerpt(fileName: shownName, content: Data(bytes), bundles: recorder.bundles.withLock { $0 })
         excerpt.compose = recorder.compose.withLock { $0 }
+        excerpt.dockerfiles = received?.dockerfiles ?? recorder.dockerfiles.withLock { $0.isEmpty ? nil : $0 }
         guard case .template(let root, let folder, let entry) = form else { return excerpt }
         var template = recorder.template.withLock { $0 }
         (template.root, template.entry) = (root, entry)
@@ -154,6 +167,7 @@ extension SourceFile {
             recorder?.packed.withLock { $0[path] = files.bundles.first { $0.bundle == bundle } }
             var isContext = false
             if case .context = FileRequest(key: path) { isContext = true }
+            if isContext { recorder?.dockerfiles.withLock { $0.merge(files.dockerfiles) { known, _ in known } } }
             if let recorder, let advice = isContext ? files.adviceOnContext(bundle) : files.advice(on: bundle) {
                 let paths = FileRequest(key: path).paths.joined(separator: ", ")
                 recorder.advice.withLock {

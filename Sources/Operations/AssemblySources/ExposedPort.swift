@@ -14,33 +14,8 @@ struct ExposedPort {
 
     static func first(in dockerfile: String) -> Int? {
         var reader = ExposedPort()
-        var instruction = ""
-        var heredocEnds: ArraySlice<String> = []
-        for line in dockerfile.split(whereSeparator: \.isNewline) {
-            if let end = heredocEnds.first {
-                if String(line.drop(while: { $0 == "\t" })) == end { heredocEnds.removeFirst() }
-                continue
-            }
-            guard let last = line.lastIndex(where: { !$0.isWhitespace }), line.first(where: { !$0.isWhitespace }) != "#"
-            else { continue }
-            let continues = line[last] == "\\"
-            instruction.append(contentsOf: continues ? line[..<last] : line)
-            if continues { continue }
-            let words: [String] = instruction.split(whereSeparator: \.isWhitespace).map { String($0) }
-            reader.read(words.map(unquoted))
-            heredocEnds = ArraySlice(words.compactMap(heredocEnd))
-            instruction = ""
-        }
+        Dockerfile.forEachInstruction(in: dockerfile) { reader.read($0) }
         return reader.stage.port
-    }
-
-    private static func unquoted(_ word: String) -> String { word.filter { $0 != "\"" && $0 != "'" } }
-
-    /// Returns `EOF` for the word `<<-"EOF"`.
-    private static func heredocEnd(_ word: String) -> String? {
-        guard word.hasPrefix("<<") else { return nil }
-        let name = unquoted(String(word.dropFirst(word.hasPrefix("<<-") ? 3 : 2)))
-        return name.first?.isLetter == true ? name : nil
     }
 
     private mutating func read(_ words: [String]) {

@@ -1,4 +1,4 @@
-import TextForms
+import LaunchModel
 
 /// Writes the compose file of a project that has only a Dockerfile.
 enum ImpliedCompose {
@@ -6,15 +6,20 @@ enum ImpliedCompose {
     /// Names the text in messages, and in the revision that keeps it.
     static let fileName = "implied-compose.yaml"
 
-    static func text(forDockerfile bytes: [UInt8]) -> String {
-        // A comment in another encoding does not stop a build.
-        let content = (try? TextFile.decode(bytes)) ?? String(decoding: bytes, as: UTF8.self)
-        return text(port: ExposedPort.first(in: content))
+    /// - Parameter path: the Dockerfile's path from the context.
+    static func text(forDockerfile bytes: [UInt8], at path: String = dockerfile) -> String {
+        let usual = text(port: ExposedPort.first(in: Dockerfile.text(of: bytes)))
+        if path == dockerfile { return usual }
+        let quoted = String(decoding: JSONTree.text(path.replacing("$", with: "$$")).json, as: UTF8.self)
+        return usual.replacing("build: .", with: "build: {context: ., dockerfile: \(quoted)}")
     }
 
     /// Returns the warnings for any file's content. They follow from the text, because the cluster reads only that.
     static func warnings(about bytes: [UInt8]) -> [String] {
-        guard bytes.elementsEqual(text(port: nil).utf8) else { return [] }
+        let lines: [Substring] = text(port: nil).split(separator: "\n")
+        guard bytes.starts(with: (lines.first ?? "").utf8),
+            bytes.reversed().starts(with: "\(lines.last ?? "")\n".utf8.reversed())
+        else { return [] }
         return ["the Dockerfile exposes no TCP port, so web gets no address; for one, add a line such as EXPOSE 8000"]
     }
 

@@ -37,6 +37,8 @@ public struct KeptFile: Record {
     var package: Package?
     /// Only for a compose file.
     var compose: ComposeExcerpt?
+    /// See ``Excerpt/dockerfiles``.
+    var dockerfiles: [String: DockerfileValues]?
 
     /// The paths that the file refers to, and that are kept with it.
     public var otherFiles: [String] {
@@ -61,6 +63,7 @@ public struct KeptFile: Record {
         fileName = SourceFile.split(excerpt.fileName).name
         bundles = excerpt.bundles
         compose = excerpt.compose
+        dockerfiles = excerpt.dockerfiles
         text = ""
         if let template = excerpt.template, let path = loaded.templatePath {
             var files = template.files
@@ -104,6 +107,7 @@ public struct KeptFile: Record {
     func excerpt(text: String, packedFiles: [String: Data]) -> Excerpt {
         var excerpt = Excerpt(fileName: fileName, content: Data(text.utf8), bundles: bundles)
         excerpt.compose = compose
+        excerpt.dockerfiles = dockerfiles
         guard let package else { return excerpt }
         var files = package.files.merging(packedFiles) { own, _ in own }
         files[package.template] = excerpt.content

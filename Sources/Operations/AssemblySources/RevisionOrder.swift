@@ -30,11 +30,30 @@ public struct RevisionOrder: Record {
     public func load(name: String, organisation: String, after current: Assembly?, in store: LaunchStore) async throws
         -> LoadedAssembly
     {
+        try await load(name: name, organisation: organisation, after: current, in: store, as: .upload)
+    }
+
+    /// Says where an order comes from. That decides the values which it gets, and the advice on those that it lacks.
+    package enum Origin: Sendable {
+        case upload, push
+        /// - Parameter variables: those of the previews, in place of any settings.
+        case preview(of: String, variables: [SettingChanges.Value])
+    }
+
+    package func load(
+        name: String, organisation: String, after current: Assembly?, in store: LaunchStore, as origin: Origin
+    ) async throws -> LoadedAssembly {
         var upload = Upload(inputs: inputs, name: name, organisation: organisation)
         upload.excerpt = excerpt
         let reset = resetInputs ?? []
         var order = SettingOrder()
         if current == nil { order = try await store.waitingSettings(of: name, organisation: organisation) }
+        switch origin {
+        case .upload: break
+        case .push: order.advice = .push(assembly: name)
+        case .preview(let production, let variables):
+            (order.advice, order.waiting) = (.preview(assembly: production), variables)
+        }
         if let settings { order.changes = try settings.resolved() }
         guard let current else {
             var loaded = try await upload.load(

@@ -224,7 +224,11 @@ extension SourceFile {
         var found = ComposeFile.Surroundings()
         found.overlays = overlays
         found.settings = settings.valuesOfAssembly
-        found.componentsWithSettings = Set(settings.variables.compactMap(\.component))
+        found.componentsWithSettings = Set(
+            settings.variables.flatMap { [$0.component].compactMap(\.self) + ($0.replacesFileOf ?? []) })
+        found.filesWithSettings = Set(settings.variables.compactMap(\.file))
+        found.settingsFillEveryFile = settings.fillEveryFile
+        found.advice = settingOrder.advice
         found.lacksValues = lacksValues
         if let received {
             let known = received.compose ?? ComposeExcerpt()

@@ -18,8 +18,10 @@ extension SourceFile {
     ) throws -> LoadedAssembly {
         var kept = received?.compose?.kept ?? KeptValues()
         if settingOrder.deployment != nil { kept = isCompose ? earlier?.valuesToKeep() ?? KeptValues() : KeptValues() }
+        var order = settingOrder
+        if order.hasImports { order.settleImports(among: envFiles(name: name, after: earlier)) }
         let step = try SettingStep(
-            settingOrder, inputs: inputs, reset: reset, after: earlier?.specification, kept: kept)
+            order, inputs: inputs, reset: reset, after: earlier?.specification, kept: kept)
         var source = self
         source.received?.compose?.kept = step.kept
         do {
@@ -69,6 +71,15 @@ extension SourceFile {
         var loaded = try load(name: name, inputs: inputs)
         loaded.waitingSettings = order.waitingRecord
         return loaded
+    }
+
+    /// Returns the paths of the services' `env_file`; none if the file cannot be read, which the reading will report.
+    private func envFiles(name: String?, after earlier: EarlierRevision?) -> Set<String> {
+        var source = self
+        source.settings =
+            earlier.map { SettingValues(of: $0.specification) } ?? SettingValues(waiting: settingOrder.waiting)
+        guard isCompose, let compose = try? source.composeFile(name: name, inputs: [:]) else { return [] }
+        return Set(compose.use.envFiles.values.joined())
     }
 
     /// Returns the inputs other than settings.

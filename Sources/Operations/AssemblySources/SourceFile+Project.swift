@@ -81,13 +81,15 @@ extension SourceFile {
 
     /// Opens the compose file that a Dockerfile implies.
     ///
-    /// - Parameter tree: the upload that holds the Dockerfile; nil for the disk.
-    init(dockerfile bytes: [UInt8], at path: String, in tree: FileTree?) throws {
+    /// - Parameters:
+    ///   - tree: the upload that holds the Dockerfile; nil for the disk.
+    ///   - buildsFromRoot: the context is the tree's root, and not the Dockerfile's folder.
+    init(dockerfile bytes: [UInt8], at path: String, in tree: FileTree?, buildsFromRoot: Bool = false) throws {
         guard bytes.count <= AssemblyFile.maximumBytes else {
             throw SourceError(file: path, "\(path) is too large for a Dockerfile; keep data in files beside it")
         }
-        let text = ImpliedCompose.text(forDockerfile: bytes)
-        let place = Self.split(path).folder + ImpliedCompose.fileName
+        let text = ImpliedCompose.text(forDockerfile: bytes, at: buildsFromRoot ? path : ImpliedCompose.dockerfile)
+        let place = (buildsFromRoot ? "" : Self.split(path).folder) + ImpliedCompose.fileName
         self.init(
             bytes: Array(text.utf8), shownName: place, form: .assembly(path: place), tree: tree, isUpload: tree != nil)
         dockerfilePath = path

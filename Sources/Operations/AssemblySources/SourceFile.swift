@@ -84,9 +84,10 @@ public struct SourceFile: Sendable {
         let all = try addingDeclaredSettings(to: inputs)
         var loaded = try source.template?.load(name: name, inputs: all) ?? source.loadAssembly(name: name, inputs: all)
         loaded.specification.givenInputs = inputs.keys.sorted()
-        applySettings(to: &loaded)
-        loaded.warnings += ImpliedCompose.warnings(about: bytes)
         let touched = excerpt(recordedBy: recorder)
+        applySettings(to: &loaded)
+        loaded.passValuesToBuilds(of: touched.dockerfiles ?? [:], settings: settings)
+        loaded.warnings += ImpliedCompose.warnings(about: bytes)
         if received == nil, touched.bundles.values.contains(GitContext.placeholder) {
             throw SourceError.unfetchedContext(in: shownName)
         }
@@ -137,7 +138,12 @@ public struct SourceFile: Sendable {
             loaded.warnings = warnings(about: read, among: files).map(\.message)
             if received != nil { loaded.sentAhead = read.packedFiles }
             return loaded
-        } catch { throw SourceError([Remark(error)]) }
+        } catch var error {
+            if error.lacksValue, let name = error.field.split(separator: ".").last, settingOrder.isOfRepository {
+                error.text = "has no default; \(settingOrder.advice.toSet(String(name)))"
+            }
+            throw SourceError([Remark(error)])
+        }
     }
 
     private func checkAssembly(name: String?, given: [String: String], into result: inout CheckResult)

@@ -1,8 +1,10 @@
+import Digests
+import Foundation
 import LaunchModel
 
 /// An order to follow a repository, or to change a source. A field that is nil stays as it is, and an empty text resets it.
 public struct GitChange: Codable, Sendable {
-    /// A new source needs it.
+    /// A new source needs it. A stored one takes another path on its host, unless ``deploys`` is set.
     public var url: String?
     /// Each of these two replaces the other.
     public var branch: String?
@@ -52,6 +54,11 @@ public struct GitSourceDetail: Codable, Sendable {
     public var forgeFault: GitFault?
     /// The number of open pull requests from forks, which get no preview.
     public var forks: Int?
+    /// The same for those of bots, and for those beyond the limit.
+    public var bots: Int?
+    public var unfollowed: Int?
+    /// The failed commit is deployed again when a variable is set; nil for false.
+    public var waitsForValues: Bool?
     /// The consequences of a change that the person may not expect.
     public var warnings: [String] = []
 
@@ -68,7 +75,8 @@ public struct GitSourceDetail: Codable, Sendable {
         // The fault of an earlier order may be the very one that this order has fixed.
         if status.lookedOrder == source.order { fault = status.fault }
         forgeFault = status.forgeFault
-        forks = status.forks
+        (forks, bots, unfollowed) = (status.forks, status.bots, status.unfollowed)
+        waitsForValues = status.head?.waitsForValues
     }
 }
 
@@ -77,10 +85,18 @@ public struct GitHook: Codable, Sendable {
     /// The whole URL; only its path if no gateway is known.
     public var url: String
     public var secret: String
+    /// The value for GitLab's field "Signing token"; nil from release 0.5.
+    public var signingToken: String?
 
     public init(url: String, secret: String) {
         self.url = url
         self.secret = secret
+        signingToken = "whsec_" + Data(Self.signingKey(of: secret)).base64EncodedString()
+    }
+
+    /// Derives the key of that token. An HMAC by the secret itself would be the signature of a webhook's body.
+    package static func signingKey(of secret: String) -> [UInt8] {
+        Digest.hmacSHA256(of: Array("signing token".utf8), key: Array("gitlab \(secret)".utf8))
     }
 }
 

@@ -11,6 +11,8 @@ public struct PreviewChange: Codable, Sendable {
     public var lifetimeSeconds: Int?
     /// An empty text returns to production's file.
     public var file: String?
+    public var bots: Bool?
+    public var statuses: Bool?
     public var renewsPassword: Bool?
     /// Only its `set`, `unset` and `envFile` may be given.
     public var variables: SettingChanges?
@@ -59,11 +61,15 @@ public struct PreviewSummary: Codable, Hashable, Sendable {
     }
 }
 
-/// An assembly's previews, and their settings without any value.
+/// An assembly's previews, and their settings without any secret.
 public struct PreviewOverview: Codable, Sendable {
     public var rules: PreviewSettings.Rules
     /// The names of the previews' own variables.
     public var variables: [SettingChanges.Name]
+    /// The same with their values, unless those are secret or the reader is no operator; nil from release 0.5.
+    public var values: [SettingList.Variable]?
+    /// The numbers of the pull requests that wait for a preview; nil for none.
+    public var waiting: [Int]?
     /// The newest preview of each key, sorted by key. A removed one stays for an hour.
     public var previews: [PreviewSummary]
     /// The consequences of a change that the person may not expect.

@@ -129,7 +129,7 @@ package struct IncidentPlanner: Sendable {
         // These causes change only with a new attempt or a moved instance. The others count seconds and restarts.
         let steady: [Incident.Kind] = [
             .jobFailed, .backupFailed, .drillFailed, .nodeLost, .controllerFailing, .wayBroken, .networkBroken,
-            .gitFailed, .memberSick,
+            .gitFailed, .pushFailed, .memberSick,
         ]
         let isSteady = steady.contains(symptom.finding.kind)
         if isWorse || isReminded || isSteady {

@@ -130,6 +130,72 @@ def test_a_preview_has_its_own_values_and_none_of_production(scene: PreviewScene
     assert variables(scene, "vault")["API_KEY"] == SETTING
 
 
+def test_values_that_wait_for_the_launch_reach_only_their_own_side_and_service(scene: PreviewScene) -> None:
+    files = scene.compose("page", env_file=["web.env"], environment={"SITE": "${MEGAM_URL}"})
+    compose = json.loads(files["compose.yaml"])
+    compose["services"]["db"] = {"image": scene.base_image, "command": "sleep 9000", "stop_signal": "SIGKILL", "env_file": ["db.env"]}
+    folder = scene.write_folder({"compose.yaml": json.dumps(compose)})
+    for side, command in [("live", ["env"]), ("trial", ["preview", "env"])]:
+        values = scene.write_folder({f"{service}.env": f"LOGIN={side}-{service}\nonly.{service}=1\n" for service in ("web", "db")})
+        for file in values.iterdir():
+            scene.megam(*command, "import", file, "--name", "duo")
+    assert "trial-db" in scene.megam("preview", "env", "list", "--name", "duo").out
+    [address] = scene.megam("deploy", folder, "--name", "duo", "--json").json["addresses"]
+    scene.megam("preview", "deploy", "1", folder, "--name", "duo")
+    made = scene.wait_preview("duo", "1")
+    for assembly, side, url in [("duo", "live", address), (made["copy"], "trial", made["addresses"][0])]:
+        assert scene.shell(f"{assembly}.web", "echo $LOGIN $SITE $MEGAM_URL").split() == [f"{side}-web", url, url]
+        assert scene.shell(f"{assembly}.db", "echo $LOGIN; grep -ao 'only[.][a-z]*' /proc/$$/environ").split() == [f"{side}-db", "only.db"]
+
+
+def test_a_dockerfile_in_a_subfolder_builds_with_the_values_of_its_side(scene: PreviewScene) -> None:
+    dockerfile = f"""FROM {scene.base_image}
+        ARG API_URL MEGAM_BRANCH
+        COPY shared.txt /www/index.html
+        RUN --mount=type=secret,id=npm_token echo " $API_URL $MEGAM_BRANCH $(wc -c </run/secrets/npm_token)" >>/www/index.html
+        EXPOSE 8000
+        STOPSIGNAL SIGKILL
+        CMD ["httpd", "-f", "-p", "8000", "-h", "/www"]
+    """
+    repository = scene.forge("gitlab").repository("acme/front")
+    repository.commit({"apps/web/Dockerfile": dockerfile, "shared.txt": "one"})
+    scene.megam("env", "set", "API_URL=live", "NPM_TOKEN=token-of-20-letters-", "--name", "front")
+    scene.megam("preview", "env", "set", "API_URL=trial", "NPM_TOKEN=twelve-signs", "--name", "front")
+    [address] = scene.follow(repository, "front", "--folder", ".", "--file", "apps/web/Dockerfile").json["addresses"]
+    assert scene.visit(address)[1].split() == ["one", "live", "main", "20"]
+
+    scene.megam("preview", "on", "front", "--public")
+    repository.commit({"shared.txt": "bump"}, branch="bump")
+    head = repository.commit({"shared.txt": "two"}, branch="feature")
+    repository.open_pull("bump", bot=True)
+    made = scene.wait_preview("front", str(repository.open_pull("feature")))
+    assert scene.visit(made["addresses"][0])[1].split() == ["two", "trial", "feature", "12"]
+    assert scene.shell(f"{made['copy']}.web", "echo $MEGAM_COMMIT") == head
+    assert (scene.source("front")["bots"], len(scene.previews("front"))) == (1, 1)
+    assert repository.statuses(head) == [], "a status would join GitLab's pipeline"
+
+
+def test_twenty_idle_sources_with_previews_use_none_of_githubs_hourly_limit(scene: PreviewScene) -> None:
+    forge = scene.forge()
+    names = [f"idle{number}" for number in range(20)]
+    for name in names:
+        repository = forge.repository(f"acme/{name}")
+        repository.commit({"compose.yaml": json.dumps({"services": {"web": {"image": scene.base_image, "pull_policy": "never", "scale": 0}}})})
+        repository.commit({"README": "text"}, branch="feature")
+        repository.open_pull("feature", fork=True)
+        scene.follow(repository, name)
+        scene.megam("preview", "on", name)
+
+    def wait_listings(count: int) -> None:
+        start = len(forge.seen)
+        wait_until(lambda: all(sum(f"/{name}/pulls?" in each.path for each in forge.seen[start:]) >= count for name in names), "the listings")
+
+    wait_listings(2)
+    before = forge.counted_calls
+    wait_listings(5)
+    assert forge.counted_calls == before
+
+
 def test_a_file_that_names_a_secret_of_production_or_another_assembly_fails(scene: PreviewScene) -> None:
     launch(scene, "bank")
     answer = deploy(scene, "bank", "1", expect=None, secrets={"TOKEN": {"key": "/app/bank/secrets/token"}})

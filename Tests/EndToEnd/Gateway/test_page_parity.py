@@ -26,6 +26,7 @@ PLACES = {
         "preview list": 'section("Previews"', "preview remove": "`preview ${each.key}`", "preview on, preview off": "Preview each pull request",
         "preview set": "Set up previews…", "preview env list": "Variables of previews", "preview env set": "Set a variable…",
         "preview env unset": "The variable is removed.", "preview password": "Show the password",
+        "preview env import": "Import for previews…",
     },
     "parts/source.js": {"check": '"POST", "check"'},
     "parts/troubles.js": {"why": "What needs you"},

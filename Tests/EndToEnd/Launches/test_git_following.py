@@ -3,6 +3,7 @@
 The simulation in GitFollowingTests.swift has the crashes between two writes.
 """
 
+import json
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
@@ -79,8 +80,8 @@ def slow_project(word: str) -> dict[str, str]:
     return project(word) | {"megam.yaml": app(word, **{"ready-after": "10m"})}
 
 
-def incidents(scene: GitSite, name: str) -> list[dict[str, Any]]:
-    return [each for each in scene.site.megam("incidents", "--json").json if each["kind"] == "git-failed" and each["name"] == name]
+def incidents(scene: GitSite, name: str, kind: str = "git-failed") -> list[dict[str, Any]]:
+    return [each for each in scene.site.megam("incidents", "--json").json if each["kind"] == kind and each["name"] == name]
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -100,6 +101,57 @@ def test_a_push_is_found_without_a_webhook_and_a_broken_one_is_tried_once(scene:
 
     shop.push("three")
     assert shop.word() == "three"
+
+
+def test_a_push_that_lacks_a_value_is_an_incident_until_the_printed_advice_is_followed(scene: GitSite) -> None:
+    shop = follow(scene, "lacking")
+    needing = json.loads(app("${GREETING}")) | {"inputs": {"GREETING": None}}
+    commit = shop.repository.commit(project("two") | {"megam.yaml": json.dumps(needing)})
+    advice = scene.wait_commit(shop.name, commit, "failed")["reason"]["text"].partition("set it by megam ")[2]
+    [incident] = wait_until(lambda: incidents(scene, shop.name, "push-failed"), "the incident")
+    assert commit[:8] in json.dumps(incident)
+
+    assert "is tried again" in scene.megam(*advice.replace("VALUE", "hello").split()).text
+    shop.repository.wait_status(commit, "success")
+    assert shop.word() == "two"
+    wait_until(lambda: all("recoveredAt" in each for each in incidents(scene, shop.name, "push-failed")), "the incident to end")
+
+
+def test_a_commits_status_follows_what_runs(scene: GitSite) -> None:
+    shop = follow(scene, "truth")
+    second = shop.push("two")
+    scene.megam("rollback", shop.name, "--wait")
+    assert "not live" in shop.repository.wait_status(second, "error")["description"]
+    assert "not live" in shop.repository.wait_status(shop.repository.commit({"README": "text"}), "error")["description"]
+
+    scene.megam("stop", shop.name, "--wait")
+    third = shop.repository.commit(project("three"))
+    assert "is stopped" in shop.repository.wait_status(third, "success")["description"]
+    scene.megam("start", shop.name, "--wait")
+    wait_until(lambda: shop.repository.statuses(third)[-1]["description"] == "deployed", "the status to follow the start")
+    assert scene.source(shop.name)["outcome"] == "succeeded"
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_renamed_repository_gets_its_statuses_and_can_be_followed_at_its_new_url(scene: GitSite, kind: str) -> None:
+    shop = follow(scene, f"moved-{kind}", kind)
+    hook = scene.megam("git", "hook", shop.name, "--json").json
+    url = shop.repository.rename("acme/store")
+    shop.repository.wait_status(shop.push("two"), "success")
+    assert f"megam git set {shop.name} --url {url}" in scene.follow(shop.repository, shop.name, expect=1).text
+    scene.megam("git", "set", shop.name, "--url", url)
+    shop.repository.wait_status(shop.push("three"), "success")
+    assert scene.source(shop.name)["source"]["forge"]["repository"] == "acme/store"
+    assert scene.megam("git", "hook", shop.name, "--json").json == hook
+
+
+def test_gitlabs_refusal_of_a_developers_status_names_the_role_that_works(scene: GitSite) -> None:
+    shop = follow(scene, "role", "gitlab")
+    shop.forge.api.projects["acme/shop"].role = "Developer"
+    commit = shop.push("two")
+    assert "Maintainer" in wait_until(lambda: scene.source(shop.name).get("forgeFault"), "the refusal")["text"]
+    shop.forge.api.projects["acme/shop"].role = "Maintainer"
+    shop.repository.wait_status(commit, "success")
 
 
 def test_in_a_monorepo_only_a_change_of_the_assembly_deploys(scene: GitSite) -> None:

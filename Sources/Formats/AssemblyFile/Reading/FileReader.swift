@@ -193,7 +193,8 @@ final class FileReader {
             let own = isGenerated && given[name] == "" ? nil : given[name]
             guard let text = own ?? declaration.defaultValue else {
                 throw complaint(
-                    at: value.mark, value.path, "has no default; give it at the launch: --input \(name)=VALUE")
+                    at: value.mark, value.path, "has no default; give it at the launch: --input \(name)=VALUE"
+                ).forLackOfValue
             }
             inputs[name] = text
             declaredSecrets[name] = declaration.isSecret

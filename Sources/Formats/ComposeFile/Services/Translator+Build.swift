@@ -22,6 +22,9 @@ extension Translator {
             set("build", "inline", to: .init(try text(inline)), of: service, from: inline)
         }
         for argument in try keys["args"].map(assignments) ?? [] {
+            if argument.value.map({ $0.pieces.count == 1 && $0.inputs.contains(argument.name) }) ?? true {
+                use.passedArguments[service.component, default: []].insert(argument.name)
+            }
             guard let value = argument.value else { continue }
             set("build", "args", argument.name, to: .init(value), of: service, from: argument.origin)
         }

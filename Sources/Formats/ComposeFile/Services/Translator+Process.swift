@@ -13,6 +13,9 @@ extension Translator {
         guard let image else { throw service.place.error("needs an `image`, or a `build`") }
         let name = try text(image)
         guard name.isKnown else { throw UnknownValue() }
+        guard !PlatformValues.hasMark(name.string) else {
+            throw image.error("cannot depend on a value of megam; write the tag, or build the image by `build`")
+        }
         set("image", to: .init(name), of: service, from: image)
         guard let policy = service.keys["pull_policy"] else { return }
         let word = try string(policy)
@@ -76,6 +79,8 @@ extension Translator {
             values[name] = nil
             outside.lines[service.component]?[name] = nil
         }
+        use.written[service.component] = Set(written.keys)
+        use.linePaths[service.component] = outside.lines[service.component]?.compactMapValues(\.path)
         for (name, entry) in values where entry.value.inputs.isEmpty {
             let isSecretByName = holdsSecret(name, entry.value)
             guard isSecretByName || (kept[name] != nil && keptSecretNames.contains(name)) else { continue }
@@ -119,8 +124,7 @@ extension Translator {
             throw item.error("needs a `path`")
         }
         let cleaned = FileRequest.cleaned(path) ?? path
-        use.withFile.insert(service.component)
-        if cleaned == ".env" { use.withDotenv.insert(service.component) }
+        use.envFiles[service.component, default: []].append(cleaned)
         let entries = try envFile(path, at: item.place)
         if entries != nil || around.kept.lines[cleaned] != nil {
             if outside.toKeep.lines[cleaned] == nil { outside.toKeep.lines[cleaned] = [:] }
@@ -128,11 +132,9 @@ extension Translator {
             return (cleaned, entries ?? [])
         }
         guard try truth(keys["required"]) == false || toleratesMissing(cleaned, of: service) else {
-            throw item.error(
-                "there is no file \(path); create it, or write `{path: …, required: false}`, "
-                    + "or store its values on the cluster by megam env import")
+            throw item.error("there is no file \(path); \(around.advice.toImport(cleaned))").forLackOfValue
         }
-        if cleaned != ".env" { use.lackingFile.insert(service.component) }
+        if cleaned != ".env", settingsStandIn(for: cleaned) { use.lackingFile.insert(service.component) }
         return (cleaned, [])
     }
 

@@ -14,7 +14,7 @@ package struct ForgeRequest: Record {
     }
 }
 
-/// A forge's answer of any status. No redirect is followed.
+/// A forge's answer of any status. The agent follows no redirect.
 package struct ForgeAnswer: Record {
     package var status: Int
     /// By their names in lower case.

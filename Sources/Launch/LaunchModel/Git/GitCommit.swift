@@ -6,6 +6,8 @@ public struct GitCommit: Record {
     public var ref: String
     /// The start of its message, printable and at most 100 characters long; nil until it is fetched.
     public var subject: String?
+    /// The branch of a pull request, whose ``ref`` has only its number; nil for any other commit.
+    public var branch: String?
 
     public init(id: String, ref: String, subject: String? = nil) {
         self.id = id

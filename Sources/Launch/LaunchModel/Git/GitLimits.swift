@@ -22,7 +22,7 @@ public enum GitLimits {
     public static let tokenBytes = 4 << 10
     /// The commit statuses and the pull requests that a ``GitStatus`` keeps track of.
     public static let reports = 50
-    public static let pulls = 30
+    public static let pulls = 100
     /// How long a commit status is tried, and how long a removed source tries to tidy the forge.
     public static let reportMilliseconds: Int64 = 86_400_000
     public static let removalMilliseconds: Int64 = 60_000

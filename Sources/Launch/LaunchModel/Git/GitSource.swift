@@ -28,12 +28,12 @@ public struct GitSource: Record {
 
     public var organisation: String
     public var assembly: String
-    /// A ``GitURL``. It never changes, so that a login cannot be led to another host.
+    /// A ``GitURL``. Only its path can change, so that a login cannot be led to another host.
     public var url: String
     /// At most one of these is set. Both are nil until a deploy key has let the cluster find the default branch.
     public var branch: String?
     public var tags: String?
-    /// The project's folder; nil for the root of the repository.
+    /// The project's folder; nil for the root of the repository. It is `.` if a Dockerfile in a subfolder builds from there.
     public var folder: String?
     /// The project's file, from that folder; nil to find it as in any folder.
     public var file: String?

@@ -11,6 +11,8 @@ public struct GitStatus: Record {
             /// A later push has taken its place.
             case replaced
             case cancelled
+            /// It was deployed, and a rollback or other files have taken its place.
+            case notLive = "not-live"
             /// The source was removed first.
             case removed
 
@@ -52,6 +54,16 @@ public struct GitStatus: Record {
         public var deployment: Int
         /// Whether the deployment has ended well; nil while it is open. Its record does not last.
         public var hasSucceeded: Bool?
+        /// The commit of that deployment, if ``commit`` is a later one that changes nothing.
+        public var deployedCommit: String?
+        /// The last verdict on a deployment that has ended well. It follows what runs.
+        public var standing: Report.Verdict?
+        /// Why the deployment has failed before it wrote a revision.
+        public var failure: String?
+        /// A value may mend that failure, so new settings make the commit be read again; nil for false.
+        public var waitsForValues: Bool?
+        /// The store's revision of the newest settings that the deployment has had.
+        public var settingsRevision: Int64?
 
         public init(_ commit: GitCommit, content: String?, assembly: String, deployment: Int) {
             self.commit = commit
@@ -73,6 +85,11 @@ public struct GitStatus: Record {
         /// The forge's id of the comment, and the digest of its text.
         public var commentID: Int64?
         public var commentDigest: String?
+        /// It waits for a free place; nil for false.
+        public var isWaiting: Bool?
+        /// Its last commit, and the digest of what that gives the assembly, while that is the same as in production.
+        public var unrelatedCommit: String?
+        public var unrelatedContent: String?
 
         public init(number: Int) { self.number = number }
     }
@@ -92,6 +109,9 @@ public struct GitStatus: Record {
     public var pulls: [Pull] = []
     /// The number of open pull requests from forks, which get no preview; nil for none.
     public var forks: Int?
+    /// The same for those of bots, and for those beyond ``GitLimits/pulls``.
+    public var bots: Int?
+    public var unfollowed: Int?
 
     public init() {}
 }

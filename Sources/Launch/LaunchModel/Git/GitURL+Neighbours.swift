@@ -33,6 +33,14 @@ extension GitURL {
         return (open, false)
     }
 
+    /// Returns the address of this SSH repository on the forge's web server.
+    ///
+    /// - Parameter base: the forge's address, if a person has named it.
+    package func overHTTPS(at base: String?) -> GitURL? {
+        let usual = "https://" + (host == "ssh.github.com" ? "github.com" : host)
+        return GitURL("\(base ?? usual)/\(path.drop { $0 == "/" })")
+    }
+
     private func replacing(path: String, isShort: Bool) -> GitURL? {
         GitURL(isShort ? "\(user ?? "git")@\(host):\(path)" : "\(origin)/\(path)")
     }

@@ -4,14 +4,21 @@ package struct VariableUse: Sendable {
     package var users: [String: Set<String>] = [:]
     /// For each input, the components that build the variable of the same name from it.
     package var builders: [String: Set<String>] = [:]
-    /// The components with any `env_file`.
-    package var withFile: Set<String> = []
-    /// The components whose `env_file` is `.env`.
-    package var withDotenv: Set<String> = []
-    /// The components whose `env_file` is missing, and was never seen.
+    /// The paths of each component's `env_file`, in their order.
+    package var envFiles: [String: [String]] = [:]
+    /// For each component, the path of the file that gives each line.
+    package var linePaths: [String: [String: String]] = [:]
+    /// The names in each component's `environment`. They win over its files.
+    package var written: [String: Set<String>] = [:]
+    /// The names in each component's `build.args` that have no value, or only that of the variable of their name.
+    package var passedArguments: [String: Set<String>] = [:]
+    /// The components that get the assembly's settings in place of an `env_file` which is missing, and was never seen.
     package var lackingFile: Set<String> = []
 
     package init() {}
+
+    /// The components whose `env_file` is `.env`.
+    package var withDotenv: Set<String> { Set(envFiles.filter { $0.value.contains(".env") }.keys) }
 }
 
 extension ComponentSpecification {
@@ -46,7 +53,7 @@ extension AssemblySpecification {
             let input = setting.inputName
             if setting.storedSecret == nil {
                 // The reading has the last word on a declared input. It generates a value for an empty one, for example.
-                if setting.component != nil || inputs[input] == nil { merged.inputs[input] = values[input] ?? "" }
+                if !setting.isOfAssembly || inputs[input] == nil { merged.inputs[input] = values[input] ?? "" }
                 merged.givenInputs = Set((merged.givenInputs ?? []) + [input]).sorted()
             }
             let names = Set(receivers(of: setting, among: variables, use: use))
@@ -74,20 +81,31 @@ extension AssemblySpecification {
     /// Returns the components of a file's specification that get a setting as a variable.
     package func receivers(of setting: VariableSetting, among all: [VariableSetting], use: VariableUse) -> [String] {
         if let own = setting.component { return component(own) == nil ? [] : [own] }
-        let withOwn = Set(all.filter { $0.name == setting.name }.compactMap(\.component))
-        let excluded = withOwn.union(use.builders[setting.name] ?? [])
+        let namesakes = all.filter { $0.name == setting.name }
+        let withOwn = Set(namesakes.compactMap(\.component))
+        let files = Set(namesakes.compactMap(\.file))
+        /// Returns the file whose setting a component gets. As in Compose, `environment` and a later file's line win.
+        func fileOfSetting(for component: String) -> String? {
+            guard !files.isEmpty, use.written[component]?.contains(setting.name) != true else { return nil }
+            let ofLine: String? = use.linePaths[component]?[setting.name]
+            let last: String? = use.envFiles[component]?.last { files.contains($0) || $0 == ofLine }
+            return last.flatMap { files.contains($0) ? $0 : nil }
+        }
+        let candidates = components.filter { !withOwn.contains($0.name) && fileOfSetting(for: $0.name) == setting.file }
+        if setting.file != nil { return candidates.map(\.name) }
+        let excluded: Set<String> = use.builders[setting.name] ?? []
         var open = use.withDotenv.union(setting.replacesFileOf ?? [])
         if let only = setting.addedTo { open.insert(only) }
-        let found = components.filter { open.contains($0.name) || $0.hasVariable(setting.name) }
+        let found = candidates.filter { open.contains($0.name) || $0.hasVariable(setting.name) }
         return found.map(\.name).filter { !excluded.contains($0) }
     }
 
     /// Notes the components that must keep a variable although the reason for which they got it ends.
     private func notingReceivers(of setting: VariableSetting, use: VariableUse) -> VariableSetting {
-        guard setting.component == nil else { return setting }
+        guard setting.isOfAssembly else { return setting }
         var noted = setting
         if components.count == 1, inputs[setting.name] == nil { noted.addedTo = components[0].name }
-        let lacking = use.withFile.intersection(setting.replacesFileOf ?? []).union(use.lackingFile)
+        let lacking = Set(use.envFiles.keys).intersection(setting.replacesFileOf ?? []).union(use.lackingFile)
         noted.replacesFileOf = lacking.isEmpty ? nil : lacking.sorted()
         return noted
     }

@@ -27,6 +27,10 @@ public struct VariableSetting: Record {
     public var name: String
     /// The only component that gets it; nil for the whole assembly.
     public var component: String?
+    /// The `env_file` whose line it stands for, so that only the services with that file get it; nil for none.
+    public var file: String?
+    /// It reaches the builds within its scope; nil if release 0.5 has stored it.
+    public var reachesBuilds: Bool?
     /// Whether the value is a secret; nil if the file or the name decides.
     public var isSecret: Bool?
     /// The stored secret that holds the value. There is no input then.
@@ -41,11 +45,27 @@ public struct VariableSetting: Record {
         self.component = component
     }
 
+    public init(name: String, component: String?, file: String?) {
+        self.init(name: name, component: component)
+        self.file = file
+    }
+
+    /// Whether its scope is the whole assembly. Only then does it fill `${NAME}`.
+    public var isOfAssembly: Bool { component == nil && file == nil }
+
     /// A compose file names the input for a secret line of a service's `env_file` in the same way.
-    public var inputName: String { component.map { "\($0)-\(name)" } ?? name }
+    public var inputName: String {
+        let plain: String = name.contains(".") ? name.replacing(".", with: "--") : name
+        guard let file else { return component.map { "\($0)-\(plain)" } ?? plain }
+        let words = file.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }
+        return (["file"] + words.map(String.init) + [plain]).joined(separator: "-")
+    }
 
     /// Names it in a sentence.
-    public var label: String { component.map { "\(name) of \($0)" } ?? name }
+    public var label: String { (component ?? file).map { "\(name) of \($0)" } ?? name }
+
+    /// The flag of `megam env` that names its scope; nil for the whole assembly.
+    public var scopeFlag: String? { component.map { "--component \($0)" } ?? file.map { "--env-file \($0)" } }
 }
 
 /// A person's choice of backups for the volumes of one component.

@@ -28,6 +28,7 @@ extension AssemblySpecification {
             plain.components[index].container?.imageBuild?.archive = nil
             plain.components[index].container?.imageBuild?.architecture = nil
             plain.components[index].restartedByRevision = nil
+            plain.components[index].platformValues = nil
         }
         return plain
     }

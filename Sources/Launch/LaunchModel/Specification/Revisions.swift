@@ -106,6 +106,7 @@ extension ComponentSpecification {
         other.routes = routes
         other.backup = backup
         other.declinesBackup = declinesBackup
+        other.platformValues = platformValues
         other.dependsOn = dependsOn
         other.awaitsStartOf = awaitsStartOf
         other.aliases = aliases

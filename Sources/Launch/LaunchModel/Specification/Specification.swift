@@ -91,6 +91,8 @@ public struct ComponentSpecification: Record {
     public var backup: BackupSpecification?
     /// `backup: none`: the cluster adds no backup of its own accord; nil for false.
     public var declinesBackup: Bool?
+    /// The ``PlatformValues`` that its new runs get, by their variables; nil for none. A change replaces no run.
+    public var platformValues: [String: String]?
     /// Set if the component backs itself up.
     public var archive: ArchiveRule?
     /// The files that travel with the component. `MEGAM_FILES` has their path.

@@ -10,6 +10,8 @@ package struct PreviewShape: Sendable {
     package var hasInternet = false
     /// The routes that commands have added in production, by component.
     package var addedRoutes: [String: [RouteSpecification]] = [:]
+    /// Production's bindings to other assemblies. A preview may have no others.
+    package var bindings: Set<ForeignComponent> = []
     /// Returns the URL of a route.
     package var address: @Sendable (RouteSpecification) -> String
 
@@ -30,10 +32,12 @@ extension AssemblySpecification {
     package func previewCopy(_ shape: PreviewShape) throws(TrialProblem) -> AssemblySpecification {
         if let obstacle = trialObstacle { throw obstacle }
         for component in components {
-            guard let binding = component.foreignBindings.first else { continue }
+            guard let binding = component.foreignBindings.first(where: { !shape.bindings.contains($0) }) else {
+                continue
+            }
             throw TrialProblem(
                 .notCopyable,
-                "a preview cannot bind \(binding.assembly); give previews a file with their own database: "
+                "a preview cannot bind \(binding.assembly), which production does not bind; give previews a file with their own database: "
                     + "megam preview on --file FILE", component: component.name)
         }
         var copy = AssemblySpecification(name: name, inputs: inputs, components: [])
@@ -45,6 +49,11 @@ extension AssemblySpecification {
         var places: [String: String] = [:]
         for secret in components.flatMap({ $0.secrets ?? [] }) where secret.location.hasPrefix(own) {
             places[secret.location] = secret.location
+        }
+        if let id = TrialID(ofAssembly: name) {
+            for binding in components.flatMap(\.foreignBindings) {
+                places[own + binding.description] = own + binding.secretName(in: id)
+            }
         }
         for written in componentsOfCopy {
             var component = written

@@ -45,6 +45,8 @@ public struct Trial: Record {
         public var measures: [String: BackupMeasure]?
         /// The components that start on an empty volume, because their backup is a dump; nil for none.
         public var unloadedDumps: [String]?
+        /// The copy of a preview's provider gets none of production's data; nil for false.
+        public var beginsEmpty: Bool?
         /// It is set in the transaction that launches the copy.
         public var isLaunched = false
 

@@ -336,6 +336,8 @@ extension Cause {
         case controllerFailing = "controller-failing"
         case drillFailed = "drill-failed"
         case gitFailed = "git-failed"
+        /// The last push to the assembly `name` was not deployed. `detail` has its commit and the reason.
+        case pushFailed = "push-failed"
         case diskFilling = "disk-filling"
         case storeNearQuota = "store-near-quota"
         case noSpareVoter = "no-spare-voter"

@@ -128,6 +128,7 @@ extension Cause {
                     .readProgramLog, node: names?.first, name: ControllerKind(rawValue: name ?? "")?.program?.rawValue)
             ]
         case .drillFailed: [NextStep(.drillAgain, assembly: name)]
+        case .pushFailed: [NextStep(.checkGit, assembly: name), NextStep(.pushFix, assembly: name)]
         case .gitFailed: [NextStep(.checkGit, assembly: name)]
         case .diskFilling: [NextStep(.freeDisk, node: node), NextStep(.limitRevisions)]
         case .storeNearQuota: [NextStep(.reclaimStore)]

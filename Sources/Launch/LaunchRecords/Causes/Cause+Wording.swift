@@ -42,7 +42,7 @@ extension Cause {
         case .healthSummary:
             "changes of health since \(when) that got no event: \(number); now " + (facts.first ?? "it is \(named)")
         case .stopping: "it is being stopped: \(ending)"
-        case .stopped: "nothing of it is running; it keeps its nodes"
+        case .stopped: "nothing of it is running; its instances keep their places and data"
         case .neverPlaced: "it has not been placed"
         case .destroying: "it is being destroyed" + (number == 0 ? "" : ": \(ending)")
         case .destroyedOnReturn:
@@ -207,7 +207,7 @@ extension Cause {
         case .stopsFirstByRule: "its update.order is stop-first"
         case .servedByStandIn: "a stand-in of the new version serves meanwhile"
         case .standsIn: "\(subject) stands in while \(other) is replaced"
-        case .standInEnded: "it has stood in during an update"
+        case .standInEnded: "it was an extra instance for an update, which has ended"
         case .waitsForStandIn: "\(who) serves on until its stand-in \(other) has proven healthy"
         case .waitsForVolume: "\(who) waits until \(other) has left their shared volume"
         case .volumesApart:
@@ -394,6 +394,7 @@ extension Cause {
         case .ownBackupBehind: "the backups of \(who) reach only up to \(when)"
         case .reportsFault: "\(who) reports a fault\(details)"
         case .controllerFailing: controllerFailure
+        case .pushFailed: "\(named) keeps its earlier release, because the last push has failed\(details)"
         case .gitFailed: "the git source of \(named) does not work\(details)"
         case .drillFailed: "the drill of \(name ?? "the cluster's backup") has failed\(details)"
         case .diskFilling: "\(place) is running out of \(named) at \(detail ?? "")"

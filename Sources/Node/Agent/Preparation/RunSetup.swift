@@ -48,6 +48,7 @@ struct RunSetup: Sendable {
             "MEGAM_FENCING_TOKEN": "\(key.token)", "MEGAM_PREFIX": Keys.application(key.instance.assembly),
         ]
         run.variables = component.environment.merging(ours) { _, ours in ours }
+        run.variables.merge(component.platformValues ?? [:]) { present, _ in present }
         if let trial = key.instance.trial { run.variables[TrialContract.variable] = trial.description }
         return run
     }

@@ -63,9 +63,7 @@ struct CommitFetch: Sendable {
                 if part.depth == 0 {
                     commit.subject = try await download(part, fallback: commit.ref)
                 } else {
-                    // A fetch would wait much longer for a dead host.
-                    let words = RefListing.command(for: .branch(""), at: part.remote.url)
-                    try await folder.run(words, on: part.remote, seconds: GitLimits.lookSeconds)
+                    part.remote = try await reach(part.remote)
                     _ = try await download(part, fallback: "")
                 }
                 draft = try await adding(part, to: draft)
@@ -83,6 +81,30 @@ struct CommitFetch: Sendable {
         let whole = draft
         let files: PackedBundle = try await blocking { try whole.pack() }
         return Outcome(commit: commit, files: files, warnings: whole.warnings)
+    }
+
+    /// Finds the way to a submodule, by a look: a fetch would wait much longer for a dead host.
+    ///
+    /// At GitHub a deploy key opens only one repository, so the source's token is tried after it.
+    private func reach(_ remote: GitRemote) async throws -> GitRemote {
+        func look(at way: GitRemote) async throws -> GitRemote {
+            try await folder.run(
+                RefListing.command(for: .branch(""), at: way.url), on: way, seconds: GitLimits.lookSeconds)
+            return way
+        }
+        do { return try await look(at: remote) } catch let failure as GitFailure
+            where failure.fault.kind == .denied && remote.url.scheme == .ssh
+        {
+            guard let login = remote.login, login.token != nil, let url = remote.url.overHTTPS(at: login.forgeURL)
+            else {
+                throw GitFault(
+                    .denied,
+                    "the deploy key does not open it; give a token that can read it by megam git set --token-file PATH")
+            }
+            var other = GitRemote(url, login: login)
+            other.directory = remote.directory
+            return try await look(at: other)
+        }
     }
 
     private static func blame(_ fault: GitFault, on part: Part) -> GitFault {

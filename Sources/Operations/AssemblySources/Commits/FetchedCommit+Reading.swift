@@ -16,7 +16,9 @@ extension FetchedCommit {
             do {
                 return try CommitTree(files: files, focus: cleaned == "." ? "" : cleaned).read { tree in
                     let source = try SourceFile.project(in: folder ?? "", file: file, ofCommit: tree)
-                    return try source.excerptToDeploy(name: name, inputs: [:])
+                    var reading = try source.excerptToDeploy(name: name, inputs: [:])
+                    reading.ownName = (try? source.outline())?.name
+                    return reading
                 }
             } catch { throw SourceError(error, file: SourceFile.commitName) }
         }
@@ -35,7 +37,7 @@ extension SourceFile {
             throw SourceError(file: commitName, field: "folder", "the commit has no folder \(folder); correct --folder")
         }
         let prefix: String = real.isEmpty ? "" : real + "/"
-        let source = try project(below: prefix, file: file, in: tree)
+        let source = try project(below: prefix, file: file, in: tree, buildsFromRoot: folder == ".")
         // A template lists folders, and a listing reports no missing file.
         if case .template(_, let root, _) = source.form, let omissions = tree.omissions {
             omissions.want(omissions.paths.keys.filter { $0.utf8.starts(with: root.utf8) })
@@ -44,7 +46,9 @@ extension SourceFile {
     }
 
     /// - Parameter prefix: empty, or a folder with its slash.
-    private static func project(below prefix: String, file: String?, in tree: FileTree) throws -> SourceFile {
+    private static func project(below prefix: String, file: String?, in tree: FileTree, buildsFromRoot: Bool) throws
+        -> SourceFile
+    {
         let files = tree.templateFiles(in: prefix)
         if file == nil, hasTemplateMetadata(exists: files.exists) {
             let root: String = prefix.isEmpty ? commitName : String(prefix.dropLast())
@@ -69,7 +73,7 @@ extension SourceFile {
                 file: commitName, field: "file", "the commit has no file \(prefix)\(entry); correct --file")
         }
         if split(path).name == ImpliedCompose.dockerfile {
-            return try SourceFile(dockerfile: content, at: path, in: tree)
+            return try SourceFile(dockerfile: content, at: path, in: tree, buildsFromRoot: buildsFromRoot)
         }
         var source = try SourceFile(content, at: path, in: tree)
         if usual != nil { source.overlays = overrides(exists: files.exists) }

@@ -43,7 +43,9 @@ extension EarlierRevision {
     }
 
     /// Changes the variables of a revision whose file is not kept, in its components.
-    func changingSettingsWithoutFile(_ order: SettingOrder) throws -> LoadedAssembly {
+    func changingSettingsWithoutFile(_ given: SettingOrder) throws -> LoadedAssembly {
+        var order = given
+        order.settleImports(among: [])
         let before = SettingValues(of: specification)
         if order.changes.unsetBackups?.isEmpty == false { _ = try requireFile() }
         let step = try SettingStep(order, inputs: [:], reset: [], after: specification, kept: KeptValues())

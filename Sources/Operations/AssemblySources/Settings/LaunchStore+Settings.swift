@@ -1,6 +1,7 @@
 import AgentCalls
 import ComposeFile
 import EtcdClient
+import Foundation
 import LaunchModel
 import Operations
 
@@ -15,8 +16,9 @@ extension LaunchStore {
             await earlier.fetchPackedFiles(BundleDownload(client).fetch)
             return try await ReadingThreads.run { [earlier] in SettingList(earlier) }
         }
-        let waiting = try await waitingSettings(of: name, organisation: organisation).waiting
-        guard !waiting.isEmpty else {
+        let order = try await waitingSettings(of: name, organisation: organisation)
+        let waiting = order.waiting
+        guard !waiting.isEmpty || order.waitingRecord?.previewSettings != nil else {
             throw OperationError(
                 .notFound, "there is no assembly \(name), and no variables wait for its launch",
                 cause: .init(.notFound, .assembly, name))
@@ -39,6 +41,7 @@ extension LaunchStore {
                 cause: .init(.unreadable, .setting, name))
         }
         order.waiting = record.variables
+        order.waitingRecord?.previewSettings = record.previewSettings.map { Array($0) }
         return order
     }
 
@@ -53,10 +56,34 @@ extension LaunchStore {
         while true {
             let change = try await changeWaiting(
                 changes, of: name, organisation: organisation, namesOthers: namesOthers)
-            let record = WaitingSettings(variables: change.variables, time: .now, by: caller)
-            let write: Transaction.Operation = record.variables.isEmpty ? .delete(.key(key)) : .put(key, record.json)
-            if try await client.change(Transaction.if(change.compares).then(write)).succeeded { return change.notes }
+            if try await write(change.record, at: key, if: change.compares) { return change.notes }
         }
+    }
+
+    /// Replaces the record of the previews' settings that waits for a launch. It throws as ``storeWaiting`` does.
+    package func storeWaitingPreviewSettings(
+        of name: String, organisation: String, _ change: ([UInt8]?) throws -> [UInt8]?
+    ) async throws {
+        let key = Keys.waitingSettings(of: name, in: organisation)
+        while true {
+            var found = try await changeWaiting(
+                SettingChanges(), of: name, organisation: organisation, namesOthers: true, needsRoom: true)
+            found.record.previewSettings = try change(found.record.previewSettings.map { Array($0) }).map { Data($0) }
+            if try await write(found.record, at: key, if: found.compares) { return }
+        }
+    }
+
+    /// Returns the record of the previews' settings that waits for a launch.
+    package func waitingPreviewSettings(of name: String, organisation: String) async throws -> [UInt8]? {
+        try await waitingSettings(of: name, organisation: organisation).waitingRecord?.previewSettings
+    }
+
+    private func write(_ record: WaitingSettings, at key: String, if compares: [Transaction.Compare]) async throws
+        -> Bool
+    {
+        let isEmpty: Bool = record.variables.isEmpty && record.previewSettings == nil
+        let write: Transaction.Operation = isEmpty ? .delete(.key(key)) : .put(key, record.json)
+        return try await client.change(Transaction.if(compares).then(write)).succeeded
     }
 
     /// Returns the notes of ``storeWaiting(_:of:organisation:namesOthers:)``, and writes nothing.
@@ -67,9 +94,11 @@ extension LaunchStore {
         try await changeWaiting(changes, of: name, organisation: organisation, namesOthers: namesOthers).notes
     }
 
-    private func changeWaiting(_ changes: SettingChanges, of name: String, organisation: String, namesOthers: Bool)
+    private func changeWaiting(
+        _ changes: SettingChanges, of name: String, organisation: String, namesOthers: Bool, needsRoom: Bool = false
+    )
         async throws -> (
-            variables: [SettingChanges.Value], notes: [SettingNote], compares: [Transaction.Compare]
+            record: WaitingSettings, notes: [SettingNote], compares: [Transaction.Compare]
         )
     {
         try Self.requireSound(name: name, organisation: organisation)
@@ -94,7 +123,7 @@ extension LaunchStore {
         let step = try SettingStep(order, inputs: [:], reset: [], after: nil, kept: KeptValues())
         if let unknown = step.unknown.first { throw step.notSet(unknown) }
         let most = WaitingSettings.maximumPerOrganisation
-        if order.waiting.isEmpty, !step.settings.isEmpty, others.kvs.count >= most {
+        if order.waitingRecord?.modRevision == 0, needsRoom || !step.settings.isEmpty, others.kvs.count >= most {
             let names = others.kvs.map { String($0.keyText.dropFirst(prefix.count)) }.joined(separator: ", ")
             let list = namesOthers ? ": \(names)" : ""
             throw OperationError(
@@ -113,7 +142,9 @@ extension LaunchStore {
                 .key(Keys.waitingSettings(of: name, in: organisation)), .equal, order.waitingRecord?.modRevision ?? 0),
             .createRevision(.prefix(prefix), .less, others.header.revision + 1),
         ]
-        return (step.settings.waiting, notes, compares)
+        var record = WaitingSettings(variables: step.settings.waiting, time: .now, by: caller)
+        record.previewSettings = order.waitingRecord?.previewSettings.map { Data($0) }
+        return (record, notes, compares)
     }
 
     /// Throws unless the names can be parts of a key.

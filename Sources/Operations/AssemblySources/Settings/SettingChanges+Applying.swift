@@ -10,7 +10,7 @@ extension SettingChanges {
         order.changes = try resolved()
         let step = try SettingStep(order, inputs: [:], reset: [], after: nil, kept: KeptValues())
         if let unknown = step.unknown.first {
-            let label = VariableSetting(name: unknown.name, component: unknown.component).label
+            let label = unknown.setting.label
             throw OperationError(
                 .notFound, "\(label) is not set for previews; megam preview env list shows the variables",
                 cause: .init(.notFound, .setting, unknown.name))

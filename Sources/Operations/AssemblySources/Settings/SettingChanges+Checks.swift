@@ -1,3 +1,4 @@
+import AssemblyFile
 import ComposeFile
 import Foundation
 import LaunchModel
@@ -6,7 +7,7 @@ import SecretHiding
 
 extension SettingChanges {
     private static let nameRule =
-        "a variable's name has 1 to 128 letters, digits, underscores and hyphens, and begins with no digit or hyphen"
+        "a variable's name has 1 to 128 letters, digits, underscores, dots and hyphens, and begins with a letter or _"
 
     static let nameOfRehearsals = "rehearsals"
     static let nameOfDrills = "drills"
@@ -26,7 +27,18 @@ extension SettingChanges {
     public func resolved(file: String = ".env") throws -> SettingChanges {
         var changes = self
         changes.envFile = nil
-        let all = try importedValues(file: file) + (self.set ?? [])
+        var all = try importedValues(file: file) + (self.set ?? [])
+        for index in all.indices {
+            let value = all[index]
+            all[index].file = try Self.scope(value.file, beside: value.component, in: "set")
+            let isOpen: Bool = value.file == nil && value.component == nil
+            all[index].importedFrom = isOpen ? try? Self.scope(value.importedFrom, beside: nil, in: "set") : nil
+        }
+        changes.unset = try unset?.map { name in
+            var checked = name
+            checked.file = try Self.scope(name.file, beside: name.component, in: "unset")
+            return checked
+        }
         changes.set = all.isEmpty ? nil : all
         let counts: [Int?] = [all.count, unset?.count, backups?.count, unsetBackups?.count]
         let bytes = all.reduce(0) { $0 + ($1.value?.utf8.count ?? 0) }
@@ -35,7 +47,7 @@ extension SettingChanges {
         else { throw Self.excess }
         for value in all { try Self.check(value) }
         for name in unset ?? [] {
-            // A kept line of an `env_file` may have a name that no setting can have.
+            // A kept line of an `env_file` may begin with a dot.
             guard Self.isName(name.name.replacing(".", with: "_")) else { throw Self.refusal("unset", Self.nameRule) }
             try Self.check(component: name.component, in: "unset")
         }
@@ -79,17 +91,16 @@ extension SettingChanges {
             throw SourceError(error, file: file)
         }
         return values.sorted { $0.key < $1.key }.map {
-            Value(name: $0.key, component: envFile.component, value: $0.value, isSecret: envFile.isSecret)
+            var value = Value(name: $0.key, component: envFile.component, value: $0.value, isSecret: envFile.isSecret)
+            (value.file, value.importedFrom) = (envFile.file, envFile.importedFrom)
+            return value
         }
     }
 
     private static func check(_ value: Value) throws {
         let name = value.name
-        guard isName(name) else {
-            // Any other wrong name may be a misplaced value.
-            let isDotted = isName(name.replacing(".", with: "_"))
-            throw refusal("set", isDotted ? "\(name): \(nameRule); write this one in the assembly's file" : nameRule)
-        }
+        // A wrong name may be a misplaced value, so it is not quoted.
+        guard isName(name) else { throw refusal("set", nameRule) }
         guard !name.hasPrefix("MEGAM_"), name != "GULP_RUN" else {
             throw refusal("set", "\(name) is set by the agent; choose a name that does not begin with MEGAM_")
         }
@@ -123,14 +134,27 @@ extension SettingChanges {
         }
     }
 
+    /// Returns the path of an `env_file` in its shortest form; nil for `.env`, which is that of the whole assembly.
+    private static func scope(_ file: String?, beside component: String?, in field: String) throws -> String? {
+        guard let file else { return nil }
+        guard component == nil else { throw refusal(field, "give either a `component` or a `file`") }
+        guard (1...255).contains(file.utf8.count), file.utf8.allSatisfy({ $0 >= 0x20 }) else {
+            throw refusal(field, "file: give the path that the compose file has under `env_file`")
+        }
+        let path: String = FileRequest.cleaned(file) ?? file
+        return path == ".env" ? nil : path
+    }
+
     private static func check(component: String?, in field: String) throws {
         guard let component, let complaint = Names.complaint(about: component) else { return }
         throw refusal(field, "component: \(complaint)")
     }
 
     private static func isName(_ name: String) -> Bool {
-        guard name.utf8.count <= 128, let first = name.first, !first.isNumber, first != "-" else { return false }
-        return name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_" || $0 == "-") }
+        guard name.utf8.count <= 128, let first = name.first, !first.isNumber, first != "-", first != "." else {
+            return false
+        }
+        return name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "_.-".contains($0)) }
     }
 
     private static func refusal(_ field: String, _ text: String) -> SourceError {

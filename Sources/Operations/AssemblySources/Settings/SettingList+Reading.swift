@@ -15,6 +15,11 @@ extension SettingList {
         }
     }
 
+    /// Returns the rows of variables that belong to no revision, such as those of previews.
+    package static func rows(of values: [SettingChanges.Value]) -> [Variable] {
+        SettingList(name: "", waiting: SettingValues(waiting: values)).variables
+    }
+
     /// Lists the variables of a revision. The origins come from its kept file, and the values from the revision itself.
     init(_ earlier: EarlierRevision) {
         let revision = earlier.specification
@@ -138,7 +143,7 @@ extension SettingList.Origin {
 extension SettingList.Variable {
     fileprivate init(_ setting: VariableSetting) {
         self.init(name: setting.name, origin: .setting)
-        component = setting.component
+        (component, file) = (setting.component, setting.file)
         storedSecret = setting.storedSecret
     }
 

@@ -27,6 +27,8 @@ public struct SettingList: Codable, Sendable {
         public var name: String
         /// The component for which it was set; nil for any other value.
         public var component: String?
+        /// The `env_file` for which it was set. Before a launch, it is also the file from which it was imported.
+        public var file: String?
         /// nil for a secret.
         public var value: String?
         public var isSecret = false
@@ -54,6 +56,8 @@ public struct SettingList: Codable, Sendable {
     public var backups: [BackupSetting] = []
     public var rehearses: Bool?
     public var drill: DrillSetting?
+    /// The variables of previews that wait for the launch; nil for none.
+    public var ofPreviews: [Variable]?
 
     public init(name: String, revision: Int?) {
         self.name = name

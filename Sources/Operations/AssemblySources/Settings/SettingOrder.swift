@@ -16,8 +16,30 @@ public struct SettingOrder: Sendable {
     var waiting: [SettingChanges.Value] = []
     var waitingRecord: RevisionSource.Waiting?
     var deployment: Deploying?
+    var advice = ValueAdvice.folder
 
     public init() {}
+
+    var isOfRepository: Bool { if case .folder = advice { false } else { true } }
+
+    var hasImports: Bool { (waiting + (changes.set ?? [])).contains { $0.importedFrom != nil } }
+
+    /// Gives each imported value its scope: the `env_file` that it was read from, or else the whole assembly.
+    mutating func settleImports(among envFiles: Set<String>) {
+        func settled(_ value: SettingChanges.Value) -> SettingChanges.Value {
+            guard let path = value.importedFrom else { return value }
+            var own = value
+            own.importedFrom = nil
+            // The command may have been given in a folder above or below the project's.
+            let alike = envFiles.filter { $0.hasSuffix("/\(path)") || path.hasSuffix("/\($0)") }
+            let longest: Int? = alike.map(\.count).max()
+            let best = envFiles.contains(path) ? [path] : alike.filter { $0.count == longest || $0.count > path.count }
+            if best.count == 1, best.first != ".env" { own.file = best.first }
+            return own
+        }
+        waiting = waiting.map(settled)
+        changes.set = changes.set?.map(settled)
+    }
 }
 
 /// The settings and kept values of the next revision, and the way in which they differ from the last one's.
@@ -55,13 +77,14 @@ struct SettingStep {
         var byInput = Dictionary(settings.variables.map { ($0.inputName, $0) }) { first, _ in first }
         for name in names { resetInput(name, setting: byInput.removeValue(forKey: name)) }
         for name in order.changes.unset ?? [] where !unset.contains(name) { remove(name, after: earlier) }
-        for value in order.changes.set ?? [] {
+        for var value in order.changes.set ?? [] {
+            value.reachesBuilds = true
             settings.set(value)
-            changed.insert(VariableSetting(name: value.name, component: value.component).inputName)
+            changed.insert(value.setting.inputName)
         }
         for setting in settings.variables where setting.storedSecret == nil {
             guard let value = inputs.removeValue(forKey: setting.inputName) else { continue }
-            settings.set(SettingChanges.Value(name: setting.name, component: setting.component, value: value))
+            settings.setValue(value, of: setting)
         }
         for component in order.changes.unsetBackups ?? [] { settings.setBackup(nil, of: component) }
         for backup in order.changes.backups ?? [] { settings.setBackup(backup, of: backup.component) }
@@ -75,16 +98,20 @@ struct SettingStep {
             reset.append(name)
             return
         }
-        _ = settings.remove(setting.name, of: setting.component)
+        _ = settings.remove(setting)
         removed.insert(name)
     }
 
     private mutating func remove(_ name: SettingChanges.Name, after earlier: AssemblySpecification?) {
-        if let setting = settings.remove(name.name, of: name.component) {
-            removed.insert(setting.inputName)
-        } else if name.component == nil, earlier?.givenInputs?.contains(name.name) == true {
+        let isOfAssembly: Bool = name.setting.isOfAssembly
+        let found =
+            [settings.remove(name.setting)].compactMap(\.self)
+            + (isOfAssembly ? settings.removeImports(of: name.name) : [])
+        if !found.isEmpty {
+            removed.formUnion(found.map(\.inputName))
+        } else if isOfAssembly, earlier?.givenInputs?.contains(name.name) == true {
             removed.insert(name.name)
-        } else if name.component == nil, kept.has(name.name) {
+        } else if isOfAssembly, kept.has(name.name) {
             kept.remove(name.name)
             removed.insert(name.name)
         } else {
@@ -99,9 +126,10 @@ struct SettingStep {
         let others = settings.variables.filter { $0.name == name.name }
         var hint = "megam env list shows the variables"
         if let other = others.first {
-            hint = other.component.map { "it is set for \($0), so give --component \($0)" } ?? "leave --component out"
+            hint =
+                other.scopeFlag.map { "give \($0)" } ?? "leave \(name.file == nil ? "--component" : "--env-file") out"
         }
-        let label = VariableSetting(name: name.name, component: name.component).label
+        let label = name.setting.label
         return OperationError(.notFound, "\(label) is not set; \(hint)", cause: .init(.notFound, .setting, name.name))
     }
 }

@@ -26,8 +26,8 @@ struct SettingReport {
 
     /// Returns the components that get a setting as a variable or in another field, sorted.
     func components(of setting: VariableSetting) -> [String] {
-        let users = setting.component == nil ? users(ofInput: setting.name) : []
-        return Set(receivers(of: setting) + users).sorted()
+        let users = setting.isOfAssembly ? users(ofInput: setting.name) : []
+        return Set(receivers(of: setting) + users).union(loaded.builtWith[setting.inputName] ?? []).sorted()
     }
 
     /// Returns the components that use an input, without those in which a setting replaces that use.
@@ -46,7 +46,7 @@ struct SettingReport {
         var place: OutsideValue?
         var components: Set<String> = []
         var differs = false
-        if setting.component == nil, let usual = outline.inputs[name] ?? nil, usual != value {
+        if setting.isOfAssembly, let usual = outline.inputs[name] ?? nil, usual != value {
             place = loaded.outside.variables[name]
             // A compose file reads a variable that nobody has set as empty.
             differs = place != nil || !usual.isEmpty
@@ -97,15 +97,30 @@ struct SettingReport {
     private func notes(about setting: VariableSetting, isNew: Bool) -> [SettingNote] {
         let name = setting.name
         let components = self.components(of: setting)
-        guard !components.isEmpty || (setting.component == nil && file.inputs[name] != nil) else {
-            let fix =
-                setting.component.map { "the file has no component \($0)" }
-                ?? "write ${\(name)} in the file, or set it for one component"
+        let narrower: [String] = settings.filter { setting.isOfAssembly && $0.name == name }.compactMap(\.scopeFlag)
+        guard !components.isEmpty || (setting.isOfAssembly && file.inputs[name] != nil) else {
+            var fix = "write ${\(name)} in the file, or set it for one component"
+            if let flag = narrower.first { fix = "to change the one that is in use, give \(flag)" }
+            if let component = setting.component { fix = "the file has no component \(component)" }
+            if let path = setting.file {
+                let isNamed: Bool = loaded.use.envFiles.values.contains { $0.contains(path) }
+                fix =
+                    isNamed
+                    ? "`environment`, a later file or --component wins over \(path)"
+                    : "no service has the env_file \(path)"
+            }
             return [SettingNote(.unused, name: name, text: "\(name) is set, but no component gets it; \(fix)")]
         }
         var notes: [SettingNote] = []
         if isNew {
-            let text = components.isEmpty ? "\(name) is an input of the file" : "\(name) goes to \(list(components))"
+            var text =
+                components.isEmpty
+                ? "\(name) is an input of the file"
+                : "\(setting.file == nil ? name : setting.label) goes to \(list(components))"
+            if let builds = loaded.builtWith[setting.inputName] {
+                text += "; the build of \(list(builds.sorted())) gets it"
+            }
+            if !narrower.isEmpty { text += "; its other values stay (\(list(narrower)))" }
             notes.append(SettingNote(.set, name: name, components: components, text: text))
         }
         if let hidden = overridden(by: setting) {
@@ -182,7 +197,7 @@ struct SettingReport {
     }
 
     private func note(aboutUnset name: SettingChanges.Name) -> SettingNote {
-        let label = VariableSetting(name: name.name, component: name.component).label
+        let label = name.setting.label
         guard let remaining = remainingValue(of: name) else {
             return SettingNote(.removed, name: name.name, text: "\(label) is removed")
         }

@@ -11,6 +11,13 @@ struct SettingValues: Sendable {
     private(set) var backups: [BackupSetting] = []
     private(set) var rehearses: Bool?
     private(set) var drill: DrillSetting?
+    /// The inputs of the settings whose `file` only says where they were imported from.
+    private var imported: Set<String> = []
+    /// The inputs in the order in which they were set. It decides between imports that turn out to share a scope.
+    private var positions: [String: Int] = [:]
+    private var settingCount = 0
+    /// Release 0.5 has stored some for a launch, which then had them stand in for every missing `env_file`.
+    private(set) var fillEveryFile = false
 
     init() {}
 
@@ -24,7 +31,10 @@ struct SettingValues: Sendable {
         }
     }
 
-    init(waiting: [SettingChanges.Value]) { for value in waiting { set(value) } }
+    init(waiting: [SettingChanges.Value]) {
+        for value in waiting { set(value) }
+        fillEveryFile = waiting.contains { $0.reachesBuilds != true && $0.component == nil }
+    }
 
     var isEmpty: Bool { variables.isEmpty && backups.isEmpty && rehearses == nil && drill == nil }
 
@@ -35,20 +45,28 @@ struct SettingValues: Sendable {
         return settings
     }
 
-    /// The values of the settings that name no component.
+    /// The values of the settings of the whole assembly.
     var valuesOfAssembly: [String: String] {
         var found: [String: String] = [:]
-        for setting in variables where setting.component == nil { found[setting.name] = values[setting.name] }
+        for setting in variables where setting.isOfAssembly { found[setting.name] = values[setting.inputName] }
         return found
     }
 
-    /// The variables as they wait for a launch.
+    /// The variables as they wait for a launch: by name, and then in the order in which they were set.
     var waiting: [SettingChanges.Value] {
-        variables.map { setting in
+        let ordered = variables.sorted {
+            ($0.name, positions[$0.inputName] ?? 0) < ($1.name, positions[$1.inputName] ?? 0)
+        }
+        return ordered.map { setting in
             var value = SettingChanges.Value(
                 name: setting.name, component: setting.component, value: values[setting.inputName],
                 isSecret: setting.isSecret)
-            value.storedSecret = setting.storedSecret
+            (value.storedSecret, value.reachesBuilds) = (setting.storedSecret, setting.reachesBuilds)
+            if imported.contains(setting.inputName) {
+                value.importedFrom = setting.file
+            } else {
+                value.file = setting.file
+            }
             return value
         }
     }
@@ -56,29 +74,34 @@ struct SettingValues: Sendable {
     /// The texts to hide.
     var secrets: Set<String> { SettingChanges(set: waiting).secrets }
 
-    func setting(_ name: String, of component: String?) -> VariableSetting? {
-        variables.first { $0.name == name && $0.component == component }
-    }
-
     mutating func set(_ new: SettingChanges.Value) {
-        var setting = remove(new.name, of: new.component) ?? VariableSetting(name: new.name, component: new.component)
+        var setting = remove(new.setting) ?? new.setting
         if setting.storedSecret != nil { setting.isSecret = true }
         setting.isSecret = new.storedSecret == nil ? new.isSecret ?? setting.isSecret : nil
-        setting.storedSecret = new.storedSecret
+        (setting.storedSecret, setting.reachesBuilds) = (new.storedSecret, new.reachesBuilds)
         values[setting.inputName] = new.value
-        let order = (setting.name, setting.component ?? "")
-        let index = variables.firstIndex { ($0.name, $0.component ?? "") > order }
+        if new.importedFrom != nil { imported.insert(setting.inputName) }
+        settingCount += 1
+        positions[setting.inputName] = settingCount
+        let index = variables.firstIndex { $0.order > setting.order }
         variables.insert(setting, at: index ?? variables.count)
     }
 
-    /// Returns nil if there was no such setting.
-    mutating func remove(_ name: String, of component: String?) -> VariableSetting? {
-        guard let index = variables.firstIndex(where: { $0.name == name && $0.component == component }) else {
-            return nil
-        }
+    /// Replaces only the value of a setting.
+    mutating func setValue(_ value: String, of setting: VariableSetting) { values[setting.inputName] = value }
+
+    /// Removes the setting with this name and scope. Returns nil if there was none.
+    mutating func remove(_ named: VariableSetting) -> VariableSetting? {
+        guard let index = variables.firstIndex(where: { $0.order == named.order }) else { return nil }
         let removed = variables.remove(at: index)
         values[removed.inputName] = nil
+        imported.remove(removed.inputName)
         return removed
+    }
+
+    /// Removes the imports of a name whose scope is not settled, and returns them.
+    mutating func removeImports(of name: String) -> [VariableSetting] {
+        variables.filter { $0.name == name && imported.contains($0.inputName) }.compactMap { remove($0) }
     }
 
     /// - Parameter setting: nil to remove the component's.
@@ -111,4 +134,9 @@ struct SettingValues: Sendable {
             throw OperationError(.tooLarge, excess, cause: .init(.tooLarge, .setting))
         }
     }
+}
+
+extension VariableSetting {
+    /// Identifies and sorts it.
+    fileprivate var order: (String, String, String) { (name, component ?? "", file ?? "") }
 }

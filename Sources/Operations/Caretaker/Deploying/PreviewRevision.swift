@@ -29,11 +29,15 @@ struct PreviewRevision: Sendable {
         return PreviewRevision(journal: journal, trial: trial, key: key, settings: settings)
     }
 
-    /// Returns the order with the previews' variables in place of any other values.
+    var origin: RevisionOrder.Origin { .preview(of: trial.assembly, variables: settings.variables) }
+
+    /// The values of the previews' variables that no text may show.
+    var secrets: Set<String> { SettingChanges(set: settings.variables).secrets }
+
+    /// Returns the order without any values of its own.
     func adapt(_ given: DeploymentOrder) -> DeploymentOrder {
-        let changes: SettingChanges? = settings.variables.isEmpty ? nil : SettingChanges(set: settings.variables)
-        // No rights are needed, because the copy can neither bind an assembly nor read an archive.
-        var order = DeploymentOrder(RevisionOrder(excerpt: given.revision.excerpt, settings: changes))
+        // No rights are needed, because the copy binds only copies of production's providers, and reads no archive.
+        var order = DeploymentOrder(RevisionOrder(excerpt: given.revision.excerpt))
         order.rehearses = false
         order.warnings = given.warnings
         return order
@@ -59,7 +63,9 @@ struct PreviewRevision: Sendable {
         let placement = try PreviewPlacement(
             trial, file: file, copy: copy, hasData: settings.rules.hasData, in: view, at: .now)
         var variables: [String: String] = [:]
-        for variable in settings.variables where variable.component == nil { variables[variable.name] = variable.value }
+        for variable in settings.variables where variable.component == nil && variable.file == nil {
+            variables[variable.name] = variable.value
+        }
         release.preview = Previewing(shape, variables: variables)
         let preview = self
         let rider: LaunchStore.RiderSource = { request, id in
@@ -114,7 +120,7 @@ struct PreviewRevision: Sendable {
             trial.organisation == journal.id.organisation
         else { throw ended }
         // A copy that a person has destroyed is not launched again, and an assembly without the mark is not updated.
-        guard let copy = trial.copies.first, copy.isLaunched != isLaunch else { throw ended }
+        guard let copy = trial.copies.last, copy.isLaunched != isLaunch else { throw ended }
         return (trial, stored)
     }
 

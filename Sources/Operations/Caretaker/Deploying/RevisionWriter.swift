@@ -87,9 +87,12 @@ struct RevisionWriter {
         let earlier: Assembly? = preview == nil ? current : nil
         transcript.hide(values: order.secrets(of: [current?.specification]))
         try order.rights?.requireVerb(launching: current == nil, name)
-        let loaded = try await ReadingThreads.acting(for: organisation) {
-            try await order.revision.load(name: name, organisation: organisation, after: earlier, in: store)
+        transcript.hide(values: preview?.secrets ?? [])
+        let origin: RevisionOrder.Origin = preview?.origin ?? (deployment.source.kind == .git ? .push : .upload)
+        var loaded = try await ReadingThreads.acting(for: organisation) {
+            try await order.revision.load(name: name, organisation: organisation, after: earlier, in: store, as: origin)
         }
+        loaded.commit = deployment.source.commit
         transcript.hide(values: order.secrets(of: [loaded.specification]))
         try order.rights?.requireProviders(of: loaded.specification, in: organisation, after: current?.specification)
         // After a rehearsal only the file is needed. The log has the changes, and a plan would look images up again.
@@ -130,7 +133,6 @@ struct RevisionWriter {
         let target: ReleaseCandidate.Target =
             current.map { .update(inputsFrom: $0.specification) } ?? .launch(organisation: deployment.organisation)
         var release = ReleaseCandidate(loaded.specification, source: loaded.source, as: target)
-        release.commit = deployment.source.commit
         release.rehearsal = order.rehearses.map { .chosen($0) } ?? .bySettings
         var rider: LaunchStore.RiderSource = journal.rider
         var warnings: [String] = (order.warnings ?? []) + loaded.warnings
@@ -203,8 +205,7 @@ struct RevisionWriter {
                 cause: RefusalCause(.notFound, .trial, rehearsal.trial.description))
         }
         transcript.hide(values: read.order.secrets(of: [next]))
-        var release = ReleaseCandidate(next, source: read.loaded.source, as: .update(inputsFrom: nil))
-        release.commit = deployment.source.commit
+        let release = ReleaseCandidate(next, source: read.loaded.source, as: .update(inputsFrom: nil))
         let revised = try await store.commit(rehearsed: release, after: basis, with: journal.rider)
         try await record(revised, warnings: revised.warnings, after: deployment.warnings ?? [], &transcript)
     }

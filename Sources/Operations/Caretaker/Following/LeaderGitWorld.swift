@@ -28,9 +28,10 @@ struct LeaderGitWorld: GitWorld {
 
     func readFacts() async throws -> GitFacts? {
         let name = id.assembly
+        let waitingKey = Keys.waitingSettings(of: name, in: id.organisation)
         let names: [String] = [
             id.key, id.loginKey, id.statusKey, id.nudgeKey, Keys.specification(name), Keys.wanted(name),
-            Keys.organisation(name), Keys.previewSettings(name),
+            Keys.organisation(name), Keys.previewSettings(name), waitingKey,
         ]
         var ranges: [KeyRange] = names.map { KeyRange.key($0) }
         ranges.append(.prefix(Keys.deployments(of: name, in: id.organisation)))
@@ -45,6 +46,7 @@ struct LeaderGitWorld: GitWorld {
         var facts = GitFacts(source)
         facts.statusRevision = keys[id.statusKey]?.modRevision ?? 0
         facts.nudgeRevision = keys[id.nudgeKey]?.modRevision ?? 0
+        facts.waitingRevision = keys[waitingKey]?.modRevision ?? 0
         facts.assembly = launch(among: keys)
         do {
             if let login = keys[id.loginKey] { facts.login = try GitLogin(json: login.value) }
@@ -104,6 +106,7 @@ struct LeaderGitWorld: GitWorld {
             let first = DeploymentID(organisation: id.organisation, assembly: id.assembly, number: 1)
             var deployment = Deployment(first, source: source, time: .now, by: store.caller)
             deployment.token = token
+            deployment.verified = true
             deployment.launch = facts.assembly?.launch
             reason.text = hidden(reason.text, facts)
             let lines: [String] = log.map { hidden($0, facts) }
@@ -126,6 +129,17 @@ struct LeaderGitWorld: GitWorld {
         } catch let error as OperationError where error.kind == .notFound {
             return
         }
+    }
+
+    func standingOfHead(after facts: GitFacts) async throws -> GitStatus.Report.Verdict {
+        let detail: GitSourceDetail
+        do { detail = try await LaunchStore(client: leading.client).gitSource(id) } catch let error as OperationError
+            where error.kind == .notFound
+        {
+            throw GitFactsOutdated()
+        }
+        guard let hasHead = detail.hasHead else { return facts.status.head?.standing ?? .succeeded }
+        return !hasHead ? .notLive : detail.outcome == .stored ? .stored : .succeeded
     }
 
     // MARK: The agents
@@ -156,7 +170,13 @@ struct LeaderGitWorld: GitWorld {
         let excerpt = try await found.excerpt.fetchingRepositories(
             for: id.organisation, origin: url, login: facts.login, in: client)
         var order = DeploymentOrder(RevisionOrder(excerpt: excerpt))
-        if !found.warnings.isEmpty { order.warnings = found.warnings }
+        var warnings = found.warnings
+        if facts.assembly == nil, let own = found.ownName, own != id.assembly {
+            warnings.append(
+                "the file's own name is \(own), and this assembly is \(id.assembly); outside a clone, give megam that name"
+            )
+        }
+        if !warnings.isEmpty { order.warnings = warnings }
         var reading = GitReading(fetched.commit, .order(order))
         reading.digest = excerpt.digest
         let bundles = found.bundles
@@ -188,7 +208,9 @@ struct LeaderGitWorld: GitWorld {
         var found = GitFacts.Launch(launch: specification.createRevision)
         if let key = keys[Keys.wanted(id.assembly)], let wanted = try? Wanted(json: key.value) {
             found.isDestroyed = wanted.state == .destroyed
+            found.isStopped = wanted.state == .stopped
         }
+        found.revisedAt = specification.modRevision
         if let note = (try? AssemblySpecification(json: specification.value))?.revision, note.cause == .rollback {
             found.rolledBackAt = specification.modRevision
         }
@@ -223,7 +245,7 @@ struct LeaderGitWorld: GitWorld {
     }
 
     private func launchStore(_ facts: GitFacts) -> LaunchStore {
-        var store = LaunchStore(client: leading.client, caller: "git")
+        var store = LaunchStore(client: leading.client, caller: "git", isVerified: true)
         store.conditions = conditions(facts)
         return store
     }

@@ -26,7 +26,9 @@ extension Deployment {
     /// - Parameter restored: see ``lossOfSettings(restored:)``.
     package mutating func end(as state: State, _ reason: Reason?, at now: Timestamp, restored: Int? = nil) {
         // It comes first, because a record that is too large loses its last warnings.
-        if let loss = lossOfSettings(restored: restored) { warnings = [loss] + (warnings ?? []) }
+        if let loss = lossOfSettings(restored: restored) {
+            warnings = [loss + adviceToSpare(reason?.cause)] + (warnings ?? [])
+        }
         switch state {
         case .succeeded: endStep(as: .done, at: now)
         case .failed: endStep(as: .failed, at: now)
@@ -49,6 +51,19 @@ extension Deployment {
         if names.count == 1 { return "the change to the setting \(names[0]) was not kept; make it again" }
         let more = names.count < Source.mostSettings ? "" : " and any others"
         return "the changes to the settings \(names.joined(separator: ", "))\(more) were not kept; make them again"
+    }
+
+    /// Says how to keep a variable from a component that has failed with it, such as a migration that has run again.
+    private func adviceToSpare(_ failure: Cause?) -> String {
+        guard let failed = failure?.chain.compactMap(\.instance).first?.component,
+            let note = notes?.first(where: { $0.kind == .set && $0.components.contains(failed) }), let name = note.name
+        else { return "" }
+        let commands: [String] = note.components.filter { $0 != failed }.prefix(5).map {
+            "megam env set \(name)=VALUE --component \($0) --name \(assembly)"
+        }
+        if commands.isEmpty { return "" }
+        return "; it has started \(failed) anew, which has failed, so give it only to the others: "
+            + commands.joined(separator: "; ")
     }
 
     /// Returns the reason of a cancelled deployment.

@@ -133,6 +133,7 @@ extension LaunchStore {
         return [
             "no API of GitHub, GitLab or Gitea shows \(draft.url.repository) to this token, so commit statuses and "
                 + "previews of pull requests are off; --forge and --forge-url name the API"
+                + (draft.url.scheme == .ssh ? ", and if that is on another host than SSH, follow the HTTPS URL" : "")
         ]
     }
 

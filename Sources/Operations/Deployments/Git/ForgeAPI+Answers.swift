@@ -12,6 +12,19 @@ extension ForgeAPI {
         var id: Int64
     }
 
+    private struct Author: Decodable {
+        var login: String?
+        var username: String?
+        var type: String?
+
+        /// Only GitHub says so. GitLab gives the users of its access tokens names such as `project_7_bot_1a2b`.
+        var isBot: Bool {
+            let name: String = (login ?? username ?? "").lowercased()
+            let isOfToken: Bool = (name.hasPrefix("project_") || name.hasPrefix("group_")) && name.contains("_bot")
+            return type == "Bot" || name.hasSuffix("[bot]") || isOfToken
+        }
+    }
+
     /// A pull request in the form of GitHub and Gitea.
     private struct HubPull: Decodable {
         struct Branch: Decodable {
@@ -25,11 +38,13 @@ extension ForgeAPI {
         var state: String?
         var head: Branch?
         var base: Branch?
+        var user: Author?
     }
 
     private struct LabPull: Decodable {
         enum CodingKeys: String, CodingKey {
-            case iid, state, sha
+            case iid, state, sha, author
+            case branch = "source_branch"
             case source = "source_project_id"
             case target = "target_project_id"
         }
@@ -39,6 +54,8 @@ extension ForgeAPI {
         var sha: String?
         var source: Int64?
         var target: Int64?
+        var branch: String?
+        var author: Author?
     }
 
     /// Throws unless the forge has done what it was asked.
@@ -57,7 +74,9 @@ extension ForgeAPI {
             let advice = "the token needs access to \(forge.repository), with \(rights)"
             throw GitFault(.denied, "\(start); \(advice)", cause: cause)
         case 300..<400:
-            throw GitFault(.other, "\(start); if the repository has moved, follow its new URL", cause: cause)
+            throw GitFault(
+                .other, "\(start); if the repository has moved, give its new address by megam git set --url URL",
+                cause: cause)
         default: throw GitFault(.other, start, cause: cause)
         }
     }
@@ -68,8 +87,10 @@ extension ForgeAPI {
     }
 
     /// A web server may answer any path with a page, so the status alone proves nothing.
-    func requireRepository(in answer: ForgeAnswer) throws {
-        _ = try decode(Identified.self, from: answer, to: .readRepository)
+    func requireRepository(in answer: ForgeAnswer) throws { _ = try repositoryID(in: answer) }
+
+    func repositoryID(in answer: ForgeAnswer) throws -> Int64 {
+        try decode(Identified.self, from: answer, to: .readRepository).id
     }
 
     func pulls(in answer: ForgeAnswer) throws -> [PullRequest] {
@@ -92,9 +113,11 @@ extension ForgeAPI {
         try decode(Identified.self, from: answer, to: .writeComment).id
     }
 
-    private static func isThrottled(_ answer: ForgeAnswer) -> Bool {
+    /// GitHub's secondary limit may have no header, and then only its message tells it from a missing right.
+    static func isThrottled(_ answer: ForgeAnswer) -> Bool {
         guard answer.status == 403 else { return answer.status == 429 }
         return answer.headers["x-ratelimit-remaining"] == "0" || answer.headers["retry-after"] != nil
+            || answer.body.prefix(1_000).lowercased().contains("rate limit")
     }
 
     private func decode<Value: Decodable>(_ type: Value.Type, from answer: ForgeAnswer, to work: ForgeWork) throws
@@ -116,19 +139,29 @@ extension ForgeAPI {
         // Gitea lets every reader open a request by a push to refs/for/ (AGit). That names this repository and no branch.
         let lacksBranch: Bool = found.head?.label == "" || found.head?.ref == ref
         return PullRequest(
-            number: found.number, head: Self.commit(found.head?.sha, at: ref), isFork: !isSameRepository || lacksBranch,
-            isClosed: found.state == "closed")
+            number: found.number, head: Self.commit(found.head?.sha, at: ref, of: found.head?.ref),
+            isFork: !isSameRepository || lacksBranch,
+            isClosed: found.state == "closed", isOfBot: Self.isBot(found.user, branch: found.head?.ref))
     }
 
     private func pull(fromLab found: LabPull) -> PullRequest {
         let isSameRepository: Bool = found.target != nil && found.source == found.target
         let isClosed: Bool = found.state == "closed" || found.state == "merged"
-        let head = Self.commit(found.sha, at: "refs/merge-requests/\(found.iid)/head")
-        return PullRequest(number: found.iid, head: head, isFork: !isSameRepository, isClosed: isClosed)
+        let head = Self.commit(found.sha, at: "refs/merge-requests/\(found.iid)/head", of: found.branch)
+        return PullRequest(
+            number: found.iid, head: head, isFork: !isSameRepository, isClosed: isClosed,
+            isOfBot: Self.isBot(found.author, branch: found.branch))
     }
 
-    private static func commit(_ id: String?, at ref: String) -> GitCommit? {
+    /// A bot that a team runs itself has an ordinary account, and is known by its branches.
+    private static func isBot(_ author: Author?, branch: String?) -> Bool {
+        author?.isBot == true || ["dependabot/", "renovate/"].contains { branch?.hasPrefix($0) == true }
+    }
+
+    private static func commit(_ id: String?, at ref: String, of branch: String?) -> GitCommit? {
         guard let id, GitCommit.isID(id) else { return nil }
-        return GitCommit(id: id, ref: ref)
+        var commit = GitCommit(id: id, ref: ref)
+        commit.branch = branch?.printable(limit: 255)
+        return commit
     }
 }

@@ -21,6 +21,8 @@ package struct PullRequest: Hashable, Sendable {
     /// It is not proven that its commits come from somebody who may push to the repository.
     package var isFork: Bool
     package var isClosed: Bool
+    /// A program such as Dependabot or Renovate has opened it.
+    package var isOfBot = false
 }
 
 /// Makes the requests to the API of GitHub, GitLab or Gitea. It sends nothing.
@@ -80,6 +82,24 @@ package struct ForgeAPI: Sendable {
     func editComment(_ id: Int64, on number: Int, to text: String) -> ForgeRequest {
         if isGitLab { return request("PUT", "\(commentsPath(number))/\(id)", ["body": text]) }
         return request("PATCH", "/issues/comments/\(id)", ["body": text])
+    }
+
+    /// Returns the request that a redirect asks for; nil for any other answer, and if the token would leave the API.
+    func following(_ answer: ForgeAnswer, of request: ForgeRequest) -> ForgeRequest? {
+        guard [301, 302, 307, 308].contains(answer.status), let location = answer.headers["location"],
+            let whole = URL(string: location, relativeTo: URL(string: request.url))?.absoluteString,
+            whole.hasPrefix(forge.api + "/"), !whole.contains("/..")
+        else { return nil }
+        var next = request
+        next.url = whole
+        return next
+    }
+
+    /// Returns a request to GitLab with the project's number in place of its path.
+    func naming(project id: Int64, in request: ForgeRequest) -> ForgeRequest {
+        var next = request
+        next.url = "\(forge.api)/projects/\(id)" + request.url.dropFirst(readRepository().url.count)
+        return next
     }
 
     private func commentsPath(_ number: Int) -> String {

@@ -16,7 +16,11 @@ enum ForgeWork: String, Sendable {
         switch self {
         case .readRepository: needed = ("Metadata: read", "read_api", "read:repository")
         case .listPulls, .readPull: needed = ("Pull requests: read", "read_api", "read:repository")
-        case .setStatus: needed = ("Commit statuses: write", "api and the role Developer", "write:repository")
+        case .setStatus:
+            needed = (
+                "Commit statuses: write", "api and the role Maintainer, or the right to merge to the followed branch",
+                "write:repository"
+            )
         case .readComments, .writeComment, .editComment: needed = ("Pull requests: write", "api", "write:issue")
         }
         switch forge {

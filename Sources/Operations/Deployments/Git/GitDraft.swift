@@ -18,15 +18,19 @@ struct GitDraft: Sendable {
     init(
         _ id: GitSourceID, stored: GitSource?, login: GitLogin, change: GitChange, order: String, now: Timestamp
     ) throws {
-        let address = try Self.address(of: id, stored: stored, given: change.url)
+        let address = try Self.address(of: id, stored: stored, change: change)
         url = address
         source = stored ?? GitSource(id, url: address.description, order: order, time: now, by: nil)
         self.login = login
+        move(to: address)
         try applyChoice(of: change)
         try applyLogin(of: change)
         try applyForge(of: change)
         if let folder = change.folder { source.folder = try Self.path(folder, field: "folder") }
         if let file = change.file { source.file = try Self.path(file, field: "file") }
+        if change.folder == "." || change.folder == "./", source.file?.hasSuffix("/Dockerfile") == true {
+            source.folder = "."
+        }
         let readsOtherFiles: Bool = source.folder != stored?.folder || source.file != stored?.file
         if change.deploys == true || readsOtherFiles { source.order = order }
         source.time = now
@@ -45,15 +49,15 @@ struct GitDraft: Sendable {
             GitSource.Forge(.gitlab, api: base + "/api/v4", repository: repository),
             GitSource.Forge(.github, api: base + "/api/v3", repository: repository),
         ]
-        if url.host == "github.com" {
+        if url.host == "github.com" || url.host == "ssh.github.com" {
             all = [GitSource.Forge(.github, api: "https://api.github.com", repository: repository)]
         }
         guard let named = login.forgeKind else { return all }
         return all.filter { $0.kind == named }
     }
 
-    private static func address(of id: GitSourceID, stored: GitSource?, given: String?) throws -> GitURL {
-        guard let text = given ?? stored?.url else { throw id.sourceNotFound }
+    private static func address(of id: GitSourceID, stored: GitSource?, change: GitChange) throws -> GitURL {
+        guard let text = change.url ?? stored?.url else { throw id.sourceNotFound }
         guard let url = GitURL(text) else {
             throw OperationError.field("url", "this is no address of a repository; \(GitURL.advice)")
         }
@@ -63,13 +67,27 @@ struct GitDraft: Sendable {
                 .refused, "the git source of \(id.assembly) is being removed; try again in a minute",
                 cause: RefusalCause(.beingDestroyed, .repository, id.assembly))
         }
-        guard GitURL(stored.url) == url else {
+        let isOnSameHost: Bool = GitURL(stored.url)?.origin == url.origin
+        // An order to deploy may mean another repository that only has the same name.
+        guard GitURL(stored.url) == url || (isOnSameHost && change.deploys != true) else {
+            let advice =
+                isOnSameHost
+                ? "if it has moved, megam git set \(id.assembly) --url \(url), and for another project give --name NAME"
+                : "for another host, megam git remove \(id.assembly) first"
             throw OperationError(
-                .refused,
-                "\(id.assembly) follows \(stored.url); for another URL, megam git remove \(id.assembly) first",
+                .refused, "\(id.assembly) follows \(stored.url); \(advice)",
                 cause: RefusalCause(.conflict, .repository, id.assembly))
         }
         return url
+    }
+
+    /// Follows a repository that has another path on its host now.
+    private mutating func move(to new: GitURL) {
+        guard GitURL(source.url) != new else { return }
+        source.url = new.description
+        guard let name = possibleForges.first?.repository else { return }
+        source.forge?.repository = name
+        needsProbe = true
     }
 
     private mutating func applyChoice(of change: GitChange) throws {
@@ -136,7 +154,9 @@ struct GitDraft: Sendable {
         // A GitURL needs a path, and a forge's address may have none.
         guard let parsed = GitURL(given + "/x"), parsed.scheme != .ssh, parsed.host == url.host else {
             throw OperationError.field(
-                "forgeURL", "give an address on the repository's host, such as https://\(url.host)")
+                "forgeURL",
+                "give an address on the repository's host, such as https://\(url.host); if the forge has another name for SSH, follow the repository's HTTPS URL"
+            )
         }
         guard parsed.mayCarryToken else {
             throw OperationError.field("forgeURL", "plain HTTP would show the token to the network; use https://")

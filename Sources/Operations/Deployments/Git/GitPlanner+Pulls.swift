@@ -53,19 +53,50 @@ extension GitPlanner {
         let forks = listing.open.filter { $0.isFork }.count
         status.forks = forks == 0 ? nil : forks
         for number in listing.closed { closePull(number) }
-        for number in listing.open.filter({ !$0.isFork }).map({ $0.number }).sorted() {
+        let wanted: [Int] = listing.open.filter { mayPreview($0) }.map { $0.number }.sorted()
+        let bots = listing.open.count - forks - wanted.count
+        status.bots = bots == 0 ? nil : bots
+        var unfollowed = 0
+        defer { status.unfollowed = unfollowed == 0 ? nil : unfollowed }
+        for number in wanted {
             if let index = status.pulls.firstIndex(where: { $0.number == number }) {
                 guard status.pulls[index].isClosed == true else { continue }
                 status.pulls[index].isClosed = nil
                 status.pulls[index].attempt = nil
             } else if status.pulls.count < GitLimits.pulls {
                 status.pulls.append(GitStatus.Pull(number: number))
+            } else {
+                unfollowed += 1
             }
         }
     }
 
+    /// Marks the requests that have no preview for lack of a place.
+    mutating func noteWaiting(in listing: PullListing) {
+        for (index, pull) in status.pulls.enumerated() {
+            let waits: Bool =
+                pull.isClosed != true && preview(of: pull)?.isLive != true && unreadHead(of: pull, in: listing) != nil
+            status.pulls[index].isWaiting = waits ? true : nil
+        }
+    }
+
+    /// Whether a request has no preview, so that a commit which changes nothing of the assembly needs none.
+    func lacksPreview(_ number: Int) -> Bool {
+        status.pulls.first { $0.number == number }.map { preview(of: $0)?.isLive != true } ?? false
+    }
+
+    /// Notes a commit that gives the assembly the same files as production's head. Returns false for any other.
+    mutating func skip(_ reading: GitReading, pull number: Int, besides production: String?) -> Bool {
+        guard let index = status.pulls.firstIndex(where: { $0.number == number }), let digest = reading.digest,
+            // Production may have moved on since the branch began.
+            digest == production || digest == status.pulls[index].unrelatedContent
+        else { return false }
+        (status.pulls[index].unrelatedCommit, status.pulls[index].unrelatedContent) = (reading.commit.id, digest)
+        return true
+    }
+
     mutating func closeAllPulls() {
-        status.forks = nil
+        (status.forks, status.bots, status.unfollowed) = (nil, nil, nil)
         for number in followedPulls { closePull(number) }
         guard forge == nil else { return }
         // Without a forge there is no comment to edit.
@@ -121,6 +152,11 @@ extension GitPlanner {
         if comment.isLast { status.pulls.remove(at: index) }
     }
 
+    /// A bot's branch has the new code of strangers, which no person has read.
+    private func mayPreview(_ request: PullRequest) -> Bool {
+        !request.isFork && (!request.isOfBot || facts.settings?.rules.bots == true)
+    }
+
     /// A preview that `megam preview` has made under the same key is not the request's.
     private func preview(of pull: GitStatus.Pull) -> PreviewSummary? {
         facts.previews.first { $0.pullRequest == pull.number || $0.copy == pull.attempt?.assembly }
@@ -132,7 +168,7 @@ extension GitPlanner {
             status.pulls.append(GitStatus.Pull(number: number))
         }
         guard let index = status.pulls.firstIndex(where: { $0.number == number }) else { return }
-        status.pulls[index].isClosed = true
+        (status.pulls[index].isClosed, status.pulls[index].isWaiting) = (true, nil)
         // The removal makes an open deployment fail, and that is no fault of its commit.
         let copy: String? = status.pulls[index].attempt?.assembly
         for place in status.reports.indices {
@@ -143,8 +179,8 @@ extension GitPlanner {
 
     /// An expired or removed preview returns only with the next push. After giving way, it returns at once.
     private func unreadHead(of pull: GitStatus.Pull, in listing: PullListing) -> GitCommit? {
-        guard let request = listing.open.first(where: { $0.number == pull.number }), !request.isFork,
-            let head = request.head
+        guard let request = listing.open.first(where: { $0.number == pull.number }), mayPreview(request),
+            let head = request.head, head.id != pull.unrelatedCommit
         else { return nil }
         if pull.attempt?.commit.id != head.id || pull.generation != facts.settings?.generation { return head }
         guard let found = preview(of: pull) else { return nil }
@@ -164,6 +200,10 @@ extension GitPlanner {
             lines = describe(found, attempt)
         } else if let listing, isGone, unreadHead(of: pull, in: listing) != nil {
             lines = ["The preview waits for a free place."]
+        } else if pull.unrelatedCommit != nil {
+            // Each assembly of a repository would comment on each request.
+            guard pull.commentID != nil else { return nil }
+            lines = ["This changes no file of \(source.assembly), so it gets no preview."]
         } else if listing != nil, isGone, pull.attempt != nil {
             lines = ["The preview was removed. The next push brings it back."]
         } else {

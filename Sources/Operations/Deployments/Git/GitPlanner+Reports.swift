@@ -20,13 +20,16 @@ extension GitPlanner {
         case .succeeded, .stored:
             shown.state = .success
             shown.text = verdict == .stored ? "stored\(revision); \(name) is stopped" : "deployed\(revision)"
-            if report.isInherited == true { shown.text = "nothing of \(name) has changed" }
+            if report.isInherited == true, verdict == .succeeded { shown.text = "nothing of \(name) has changed" }
         case .failed:
             shown.state = .failure
             shown.text = "failed; see the log"
         case .replaced:
             shown.state = .cancelled
             shown.text = "replaced by a later push"
+        case .notLive:
+            shown.state = .cancelled
+            shown.text = "not live; a rollback or other files have replaced it"
         case .cancelled:
             shown.state = .cancelled
             shown.text = "cancelled"
@@ -50,11 +53,11 @@ extension GitPlanner {
     mutating func drop(_ report: GitStatus.Report) { status.reports.removeAll { $0 == report } }
 
     mutating func addReport(of attempt: GitStatus.Attempt, isInherited: Bool) {
-        guard forge != nil else { return }
+        guard forge != nil, attempt.assembly == source.assembly || reportsPreviews else { return }
         var report = GitStatus.Report(
             commit: attempt.commit.id, assembly: attempt.assembly, deployment: attempt.deployment, since: now)
         if isInherited { report.isInherited = true }
-        if attempt.hasSucceeded == true { report.verdict = .succeeded }
+        if attempt.hasSucceeded == true { report.verdict = attempt.standing ?? .succeeded }
         // A commit has one status for each context, so the new report closes an earlier one too.
         var kept = status.reports.filter { $0.commit != report.commit || isOfPreview($0) != isOfPreview(report) }
         if kept.count >= GitLimits.reports { kept.remove(at: kept.firstIndex(where: { $0.isPending != true }) ?? 0) }
@@ -79,6 +82,9 @@ extension GitPlanner {
         }
         status.reports = kept
     }
+
+    /// At GitLab a status becomes a job of the commit's pipeline, and so could block or allow a merge.
+    private var reportsPreviews: Bool { facts.settings?.rules.statuses ?? (source.forge?.kind != .gitlab) }
 
     private func isOfPreview(_ report: GitStatus.Report) -> Bool { report.assembly != source.assembly }
 

@@ -35,7 +35,8 @@ struct GitPlanner: Sendable {
     /// Whether an outcome is awaited.
     var isBusy: Bool {
         if !openDeployments.isEmpty || status.reports.contains(where: { $0.verdict == nil }) { return true }
-        return attempts.contains { $0.hasSucceeded == nil }
+        let awaitsSettings: Bool = status.head?.waitsForValues == true && settingChanges.contains { !$0.value.hasEnded }
+        return awaitsSettings || attempts.contains { $0.hasSucceeded == nil }
             || facts.previews.contains { $0.pullRequest != nil && $0.state == .deploying }
     }
 
@@ -58,7 +59,18 @@ struct GitPlanner: Sendable {
     }
 
     func needsReading(_ head: GitCommit) -> Bool {
-        head.id != status.head?.commit.id || status.deployedOrder != source.order
+        guard let last = status.head, head.id == last.commit.id, status.deployedOrder == source.order else {
+            return true
+        }
+        return last.waitsForValues == true && settingsRevision > last.settingsRevision ?? .max
+    }
+
+    /// Takes over how the head stands now, and tells the forge of a change.
+    mutating func note(standing: GitStatus.Report.Verdict) {
+        guard var head = status.head, head.hasSucceeded == true, standing != head.standing ?? .succeeded else { return }
+        head.standing = standing
+        status.head = head
+        addReport(of: head, isInherited: head.deployedCommit != nil)
     }
 
     /// Returns the token of the next deployment. It stays the same until the status has that deployment.
@@ -75,6 +87,7 @@ struct GitPlanner: Sendable {
         let isCurrent: Bool = number.map { hasCurrentPreview($0) } ?? (status.deployedOrder == source.order)
         let isGoingOn: Bool = last.hasSucceeded == nil && deployment(of: last)?.cancellation == nil
         guard isCurrent, isGoingOn || last.hasSucceeded == true else { return false }
+        last.deployedCommit = last.deployedCommit ?? last.commit.id
         last.commit = reading.commit
         setAttempt(last, of: number)
         addReport(of: last, isInherited: true)
@@ -83,8 +96,9 @@ struct GitPlanner: Sendable {
 
     /// Records the deployment that was stored for a commit.
     mutating func record(_ deployment: Deployment, of commit: GitCommit, digest: String?, pull number: Int?) {
-        let made = GitStatus.Attempt(
+        var made = GitStatus.Attempt(
             commit, content: digest, assembly: deployment.assembly, deployment: deployment.number)
+        if number == nil { made.settingsRevision = settingsRevision }
         setAttempt(made, of: number)
         addReport(of: made, isInherited: false)
         guard number == nil else { return }
@@ -131,6 +145,16 @@ struct GitPlanner: Sendable {
         facts.deployments.filter { $0.value.assembly == source.assembly && $0.value.source.kind == .git }
     }
 
+    private var settingChanges: [Stored<Deployment>] {
+        facts.deployments.filter { $0.value.assembly == source.assembly && $0.value.source.kind == .settings }
+    }
+
+    /// The store's revision of the newest change of settings that is in force.
+    private var settingsRevision: Int64 {
+        let done = settingChanges.filter { $0.value.state == .succeeded || $0.value.state == .stored }
+        return max(facts.waitingRevision, done.map { $0.createRevision }.max() ?? 0)
+    }
+
     private var openDeployments: [Stored<Deployment>] { pushedDeployments.filter { !$0.value.hasEnded } }
 
     private func attempt(of number: Int?) -> GitStatus.Attempt? {
@@ -145,6 +169,7 @@ struct GitPlanner: Sendable {
         }
         guard let index = status.pulls.firstIndex(where: { $0.number == number }) else { return }
         status.pulls[index].attempt = attempt
+        (status.pulls[index].unrelatedCommit, status.pulls[index].unrelatedContent) = (nil, nil)
         status.pulls[index].generation = facts.settings?.generation
     }
 
@@ -183,6 +208,13 @@ struct GitPlanner: Sendable {
         let found = deployment(of: attempt)
         if found?.hasEnded == false { return attempt }
         attempt.hasSucceeded = found?.state == .succeeded || found?.state == .stored
+        if found?.state == .stored { attempt.standing = .stored }
+        guard attempt.assembly == source.assembly, let found, found.state == .failed, found.revision == nil,
+            let reason = found.reason
+        else { return attempt }
+        attempt.failure = reason.text.printable(limit: 300)
+        // A build may fail for lack of an argument, and only its log says so.
+        if reason.kind == .buildFailed || reason.refusal?.subject == .setting { attempt.waitsForValues = true }
         return attempt
     }
 }

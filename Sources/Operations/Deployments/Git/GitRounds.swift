@@ -6,7 +6,7 @@ import LaunchModel
 ///   read the facts ─▶ look, if due ─▶ deploy the head ─▶ commit statuses ─▶ pull requests ─▶ one preview ─▶ comments
 /// ```
 ///
-/// Production comes before any call of the forge, and a round fetches at most one commit. ``GitPlanner`` decides. This type
+/// Production comes before any call of the forge, and a round deploys at most one commit. ``GitPlanner`` decides. This type
 /// remembers only answers that the next look brings again, so a new leader goes on anywhere.
 package struct GitRounds {
     /// The parts of a round that fail apart, because a token may have the rights to some of them.
@@ -31,6 +31,11 @@ package struct GitRounds {
     var faults: [Job: GitFault] = [:]
     /// The forge has answered since the last look.
     var hasForgeAnswered = false
+    var forgeMemory = ForgeMemory()
+    /// The store's revision of the assembly's revision for which the head's standing is known.
+    private var standingAt: Int64?
+    /// The digest of production's head, read with the previews' own file.
+    private var baseline: (commit: String, file: String, digest: String?)?
     private var lastLook: Look?
     private var sighting = GitSighting()
     private var listing: PullListing?
@@ -68,6 +73,7 @@ package struct GitRounds {
             try await world.writeSource(source, after: plan.facts)
             return 0
         }
+        try await followStanding(&plan)
         var hasDeployed = false
         if let head = sighting.head, plan.needsReading(head) {
             let setback = try await deploy(head, pull: nil, &plan)
@@ -81,6 +87,29 @@ package struct GitRounds {
         if try await followForge(&plan) { return 0 }
         let pause = millisecondsUntilLook(plan)
         return plan.isBusy ? min(pause, Self.busyMilliseconds) : pause
+    }
+
+    /// Keeps the head's status true after a rollback, a deployment of other files, or a start.
+    private mutating func followStanding(_ plan: inout GitPlanner) async throws {
+        guard let head = plan.status.head, head.hasSucceeded == true, let assembly = plan.facts.assembly,
+            standingAt != assembly.revisedAt || (head.standing == .stored && !assembly.isStopped)
+        else { return }
+        try await save(&plan)
+        plan.note(standing: try await world.standingOfHead(after: plan.facts))
+        try await save(&plan)
+        standingAt = assembly.revisedAt
+    }
+
+    /// Returns the digest that a pull request has if it changes nothing of the assembly.
+    private mutating func digestOfProduction(_ plan: GitPlanner) async throws -> String? {
+        guard let head = plan.status.head, let file = plan.facts.settings?.rules.file else {
+            return plan.status.head?.content
+        }
+        if let baseline, baseline.commit == head.commit.id, baseline.file == file { return baseline.digest }
+        let digest: String? = (try? await world.read(head.commit, file: file, after: plan.facts))?.digest
+        try Task.checkCancellation()
+        baseline = (head.commit.id, file, digest)
+        return digest
     }
 
     /// Returns true if it has read a pull request, so that the facts are outdated.
@@ -106,6 +135,7 @@ package struct GitRounds {
             }
         }
         let known: PullListing? = faults[.previews] == nil ? listing : nil
+        if let known { plan.noteWaiting(in: known) }
         try await sendComments(plan.dueComments(in: known), &plan)
         try await concludeForgeFault(&plan)
         try await save(&plan)
@@ -144,6 +174,8 @@ package struct GitRounds {
 
     private mutating func look(_ facts: GitFacts) async throws {
         sighting = try await world.look(after: facts)
+        // A new token has its own limit, and a new URL its own answers.
+        if lastLook?.revisions.first != facts.source.modRevision { forgeMemory = ForgeMemory() }
         lastLook = Look(revisions: Self.revisions(in: facts), uptime: world.uptime)
         faults = [:]
         hasForgeAnswered = false
@@ -158,9 +190,15 @@ package struct GitRounds {
         var known = commit
         let setback: GitSetback
         do {
-            let reading = try await world.read(commit, file: ofPreviews ?? plan.source.file, after: plan.facts)
+            var reading = try await world.read(commit, file: ofPreviews ?? plan.source.file, after: plan.facts)
+            reading.commit.branch = commit.branch
             known = reading.commit
-            if !plan.inherit(reading, pull: pull) { try await submit(reading, pull: pull, &plan) }
+            var isUnrelated = false
+            if let pull, plan.lacksPreview(pull) {
+                let production = try await digestOfProduction(plan)
+                isUnrelated = plan.skip(reading, pull: pull, besides: production)
+            }
+            if !isUnrelated, !plan.inherit(reading, pull: pull) { try await submit(reading, pull: pull, &plan) }
             failedFetches[pull ?? 0] = nil
             return nil
         } catch {

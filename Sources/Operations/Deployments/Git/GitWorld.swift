@@ -6,6 +6,9 @@ package struct GitFacts: Sendable {
     package struct Launch: Sendable {
         package var launch: Int64
         package var isDestroyed = false
+        package var isStopped = false
+        /// The store's revision that wrote the present revision.
+        package var revisedAt: Int64 = 0
         /// The store's revision that wrote the present revision, if that is a person's rollback.
         package var rolledBackAt: Int64?
 
@@ -18,6 +21,8 @@ package struct GitFacts: Sendable {
     /// The mod revisions of these keys; 0 for a missing one.
     package var statusRevision: Int64 = 0
     package var nudgeRevision: Int64 = 0
+    /// The same of the settings that wait for the launch.
+    package var waitingRevision: Int64 = 0
     package var assembly: Launch?
     /// The assembly's deployments, and those of previews that the status waits for.
     package var deployments: [Stored<Deployment>] = []
@@ -63,6 +68,9 @@ package protocol GitWorld {
     func writeSource(_ source: GitSource, after facts: GitFacts) async throws
     /// Deletes all four keys.
     func deleteSource(after facts: GitFacts) async throws
+
+    /// Says whether the head, whose deployment has ended well, runs, is stored, or is not live any more.
+    func standingOfHead(after facts: GitFacts) async throws -> GitStatus.Report.Verdict
 
     func look(after facts: GitFacts) async throws -> GitSighting
     /// Fetches a commit and reads the project's file. Throws `GitFault` if the fetch fails.

@@ -91,7 +91,8 @@ extension LaunchStore {
                 detail.reason = deployment.reason?.text
                 deployed = deployment.revision
             } else if let hasSucceeded = head.hasSucceeded {
-                detail.outcome = hasSucceeded ? Deployment.State.succeeded : Deployment.State.failed
+                detail.outcome = !hasSucceeded ? .failed : head.standing == .stored ? .stored : .succeeded
+                detail.reason = head.failure
             }
         }
         let found = Assembly(id.assembly, in: try await inventory(Assembly.ranges(id.assembly)))
@@ -110,6 +111,8 @@ extension LaunchStore {
         // A commit that changes nothing keeps the revision of an earlier one.
         var alike: [String] = []
         if let head = detail.head { alike.append(head.id) }
+        if let earlier = records.status?.head?.deployedCommit { alike.append(earlier) }
+        if detail.outcome == .stored, assembly.record?.state == .running { detail.outcome = .succeeded }
         if let deployed, let commit = commits[deployed] { alike.append(commit.id) }
         detail.hasHead = deployed == present || alike.contains(commits[present]?.id ?? "")
         return detail

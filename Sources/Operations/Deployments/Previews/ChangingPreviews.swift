@@ -12,6 +12,7 @@ extension LaunchStore {
             let found = try await readPreviews(of: name)
             let old: PreviewSettings = found.settings ?? newPreviewSettings()
             var new = try old.applying(change)
+            try await requireEngine(toScope: change.variables?.resolved())
             let source = GitSourceID(organisation: found.organisation, assembly: name)
             if change.pullRequests == true {
                 try await requirePreviews(beside: found.assembly)
@@ -42,6 +43,45 @@ extension LaunchStore {
             overview.warnings = new.warnings(about: name, after: old, ending: ended.count, leaving: found.openPreviews)
             return overview
         }
+    }
+
+    /// Changes the variables of an assembly's previews. Before the launch, it stores them for that.
+    func changePreviewVariables(
+        _ changes: SettingChanges, of name: String, in organisation: String, rights: DeploymentOrder.Rights?
+    ) async throws -> SettingsChanged {
+        guard rights == nil else {
+            throw OperationError(
+                .refused, "a limited key cannot change the variables of previews; log in",
+                cause: RefusalCause(.forbidden, .key))
+        }
+        var change = PreviewChange()
+        change.variables = changes
+        change.variables?.ofPreviews = nil
+        let names: [String] = try changes.resolved().names
+        try Self.requireSound(name: name, organisation: organisation)
+        try await requireEngine(with: .scopedSettings, for: "variables of previews before the launch")
+        guard try await client.get(.key(Keys.specification(name))).first == nil else {
+            throw OperationError.field(
+                "ofPreviews", "\(name) is launched; change its previews by PATCH /v2/assemblies/\(name)/previews")
+        }
+        try await storeWaitingPreviewSettings(of: name, organisation: organisation) { stored in
+            let new = try (stored.map { try PreviewSettings(json: $0) } ?? newPreviewSettings()).applying(change)
+            return new.variables.isEmpty ? nil : new.json
+        }
+        let notes = names.map {
+            SettingNote(
+                .waiting, name: $0, text: "\($0) is changed for the previews of \(name), which is not launched yet")
+        }
+        return SettingsChanged(deployment: nil, notes: notes)
+    }
+
+    /// Lists an assembly's settings. Before the launch it adds the variables of its previews.
+    public func settingListWithPreviews(of name: String, organisation: String) async throws -> SettingList {
+        var list = try await settingList(of: name, organisation: organisation)
+        if list.revision == nil, let stored = try await waitingPreviewSettings(of: name, organisation: organisation) {
+            list.ofPreviews = SettingList.rows(of: try PreviewSettings(json: stored).variables)
+        }
+        return list
     }
 
     /// Returns the login in front of an assembly's previews. It creates the settings if there are none.
@@ -133,6 +173,8 @@ extension PreviewSettings {
         if let isOn = change.isPublic { new.rules.isPublic = isOn }
         if let isOn = change.hasData { new.rules.hasData = isOn }
         if let isOn = change.hasInternet { new.rules.hasInternet = isOn }
+        if let isOn = change.bots { new.rules.bots = isOn ? true : nil }
+        if let isOn = change.statuses { new.rules.statuses = isOn }
         if change.renewsPassword == true { new.password = GeneratedInputs.draw() }
         if let limit = change.limit {
             guard (1...PreviewLimits.perAssembly).contains(limit) else {

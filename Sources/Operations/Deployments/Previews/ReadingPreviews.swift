@@ -54,8 +54,19 @@ extension LaunchStore {
             summaries.append(try await summary(ofPreview: trial))
         }
         let variables: [SettingChanges.Value] = found.settings?.variables ?? []
-        let names = variables.map { SettingChanges.Name(name: $0.name, component: $0.component) }
-        return PreviewOverview(rules: found.rules, variables: names, previews: summaries)
+        let rows = SettingList.rows(of: variables)
+        let names = rows.map { row in
+            var name = SettingChanges.Name(name: row.name, component: row.component)
+            name.file = row.file
+            return name
+        }
+        var overview = PreviewOverview(rules: found.rules, variables: names, previews: summaries)
+        overview.values = rows
+        guard found.rules.pullRequests else { return overview }
+        let status = try await gitRecords(GitSourceID(organisation: found.organisation, assembly: name))?.status
+        let waiting: [Int] = (status?.pulls ?? []).filter { $0.isWaiting == true }.map(\.number).sorted()
+        overview.waiting = waiting.isEmpty ? nil : waiting
+        return overview
     }
 
     /// Returns the settings of an assembly's previews; nil if there are none, or no such assembly.

@@ -18,6 +18,10 @@ public struct PreviewSettings: Record {
         public var lifetimeSeconds = PreviewLimits.usualLifetimeSeconds
         /// The project's file for previews, from its folder; nil for production's.
         public var file: String?
+        /// The pull requests of bots get previews too; nil for false.
+        public var bots: Bool?
+        /// Whether a preview sets a commit status; nil for all forges but GitLab, where it would join the pipeline.
+        public var statuses: Bool?
 
         public init() {}
     }

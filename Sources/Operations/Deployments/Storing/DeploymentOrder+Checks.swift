@@ -13,6 +13,9 @@ extension DeploymentOrder {
             throw OperationError.field(
                 "keep", "it keeps the copy of a rehearsal, which `rehearse` turns off; leave one out")
         }
+        guard revision.settings?.ofPreviews != true else {
+            throw OperationError.field("ofPreviews", "a deployment changes only production's settings; leave it out")
+        }
         var order = self
         order.revision.settings = try revision.settings?.resolved()
         let (bytes, limit) = (order.json.count, DeploymentLimits.orderBytes)

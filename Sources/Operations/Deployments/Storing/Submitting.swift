@@ -49,9 +49,30 @@ extension LaunchStore {
         _ changes: SettingChanges, of name: String, in organisation: String, rights: DeploymentOrder.Rights?,
         token: String?
     ) async throws -> SettingsChanged {
+        if changes.ofPreviews == true {
+            return try await changePreviewVariables(changes, of: name, in: organisation, rights: rights)
+        }
+        var changed = try await submitProductionSettings(
+            changes, of: name, in: organisation, rights: rights, token: token)
+        let source = GitSourceID(organisation: organisation, assembly: name)
+        if let first = try changes.resolved().set?.first, let head = try await gitRecords(source)?.status?.head,
+            head.waitsForValues == true
+        {
+            try await nudgeGitSource(source)
+            let text = "the failed commit \(head.commit.shortID) is tried again; megam git show \(name) has the result"
+            changed.notes.append(SettingNote(.other, name: first.name, text: text))
+        }
+        return changed
+    }
+
+    private func submitProductionSettings(
+        _ changes: SettingChanges, of name: String, in organisation: String, rights: DeploymentOrder.Rights?,
+        token: String?
+    ) async throws -> SettingsChanged {
         let given = DeploymentOrder(RevisionOrder(settings: changes), rights: rights)
         let order = try given.checked(for: name, in: organisation)
         let resolved = order.revision.settings ?? changes
+        try await requireEngine(toScope: resolved)
         if try await launch(named: name, in: organisation) == nil {
             do {
                 let notes = try await storeWaiting(
@@ -64,6 +85,12 @@ extension LaunchStore {
         let source = Deployment.Source(.settings)
         let result = try await submit(order, of: name, in: organisation, source: source, token: token, prepare: {})
         return SettingsChanged(deployment: result.deployment, notes: result.notes)
+    }
+
+    /// An engine of release 0.5 would give the value of one `env_file` to the services of all.
+    func requireEngine(toScope changes: SettingChanges?) async throws {
+        guard changes?.set?.contains(where: { $0.file != nil }) == true else { return }
+        try await requireEngine(with: .scopedSettings, for: "a variable of one env_file")
     }
 
     /// An agent of release 0.4 refuses the engine's calls for files, images and probes.
@@ -95,6 +122,7 @@ extension LaunchStore {
         let own = stored.filter { $0.assembly == name }
         if let known = own.first(where: { $0.token == token }) { return (known, known.notes ?? []) }
         try await requireDeployingPrograms()
+        try await requireEngine(toScope: order.revision.settings)
         try DeploymentLimits.requireRoom(for: name, among: stored)
         if let excerpt = order.revision.excerpt {
             order.revision.excerpt = try await excerpt.fetchingRepositories(
@@ -102,7 +130,8 @@ extension LaunchStore {
         }
         let current = try await launch(named: name, in: organisation)
         let earlier = own.first { !$0.hasEnded }
-        let seen = try await preview(order, of: name, in: organisation, replacing: current, behind: earlier)
+        let seen = try await preview(
+            order, of: name, in: organisation, replacing: current, behind: earlier, commit: source.commit)
         if let objection = seen.objection { throw objection }
         try await prepare()
 
@@ -129,7 +158,7 @@ extension LaunchStore {
     /// - Parameter earlier: an open deployment that comes first. It may bring a value that is missing now.
     private func preview(
         _ order: DeploymentOrder, of name: String, in organisation: String, replacing current: Assembly?,
-        behind earlier: Deployment?
+        behind earlier: Deployment?, commit: GitCommit? = nil
     ) async throws -> Preview {
         if current == nil, order.revision.excerpt == nil {
             throw OperationError(
@@ -141,7 +170,8 @@ extension LaunchStore {
         if current != nil || earlier == nil { try order.rights?.requireVerb(launching: current == nil, name) }
         let loaded: LoadedAssembly
         do {
-            loaded = try await order.revision.load(name: name, organisation: organisation, after: current, in: self)
+            loaded = try await order.revision.load(
+                name: name, organisation: organisation, after: current, in: self, as: commit == nil ? .upload : .push)
         } catch {
             guard let earlier, let message = Self.passingFault(in: error) else { throw error }
             let fault = order.redaction(of: [current?.specification]).hide(message)
@@ -153,7 +183,9 @@ extension LaunchStore {
         do {
             try order.rights?.requireProviders(
                 of: loaded.specification, in: organisation, after: current?.specification)
-            var result = try await foresee(loaded.specification, source: loaded.source, organisation: organisation)
+            var source = loaded.source
+            source.commit = commit
+            var result = try await foresee(loaded.specification, source: source, organisation: organisation)
             if let obstacle = result.obstacle { throw obstacle }
             result.plan.warnings = loaded.warnings + result.plan.warnings
             if result.plan.changed, let running = current?.specification,

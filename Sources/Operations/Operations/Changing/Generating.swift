@@ -106,6 +106,10 @@ extension LaunchStore {
         var new = generated
         let records = Self.records(among: try await client.get(.prefix(Keys.secretRecords(new.assembly))).kvs)
         for (id, record) in records where record.organisation == new.organisation { new.present[id.name] = record }
+        if let trial = TrialID(ofAssembly: new.assembly) {
+            for name in Set(specification.components.flatMap(\.foreignBindings).map { $0.secretName(in: trial) })
+            where new.present[name] == nil { _ = new.draw(name) }
+        }
         let references: [SecretReference] = specification.components.flatMap { $0.secrets ?? [] }
         for reference in references {
             guard let id = SecretID(valueKey: reference.location), id.assembly == new.assembly,

@@ -12,7 +12,7 @@ public struct ListedSecret: Codable, Sendable {
     public var key: String
     public var updatedAt: Timestamp
     public var by: String?
-    /// After a change: says that the assembly has a secret input of this name, whose value a restart keeps.
+    /// After a change: says why a restart will not bring the value to any component.
     public var warning: String?
 
     init(_ id: SecretID, _ record: SecretRecord) {
@@ -56,10 +56,15 @@ extension LaunchStore {
         let record = try await storeSecret(id, value, organisation: organisation, replaces: { _ in true })
         var listed = ListedSecret(id, record)
         // It does not depend on the value, so that a key which may only set secrets cannot test a guess.
-        if stored.flatMap({ try? AssemblySpecification(json: $0.value) })?.declaredSecrets?[id.name] == true {
+        guard let specification = stored.flatMap({ try? AssemblySpecification(json: $0.value) }) else { return listed }
+        if specification.declaredSecrets?[id.name] == true {
             listed.warning =
                 "the input \(id.name) keeps its value, also at a restart; if it is generated, "
                 + "megam update \(id.assembly) --reset-input \(id.name) takes the new one"
+        } else if !specification.uses(id) {
+            listed.warning =
+                "no component gets it yet; name it under `secrets` in the file, as `VARIABLE: {secret: \(id.name)}`, "
+                + "or set a variable in its place by megam env set VARIABLE --secret --name \(id.assembly)"
         }
         return listed
     }
@@ -207,5 +212,16 @@ private struct SecretState {
         var former = former
         former.add(old)
         return unchanged.then(.put(formerKey, former.json))
+    }
+}
+
+extension AssemblySpecification {
+    /// Whether a component, a binding or a backup reads a stored secret.
+    fileprivate func uses(_ id: SecretID) -> Bool {
+        backupSecrets.contains(id.name)
+            || components.contains { component in
+                component.secrets?.contains { $0.location == id.valueKey } == true
+                    || component.foreignBindings.contains { $0.description == id.name }
+            }
     }
 }

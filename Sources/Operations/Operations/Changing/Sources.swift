@@ -20,12 +20,17 @@ public struct RevisionSource: Sendable {
         let key: String
         /// 0 if there was none.
         package let modRevision: Int64
+        /// The record of the previews' settings, which the launch writes; nil for none.
+        package var previewSettings: [UInt8]?
 
         package init(key: String, modRevision: Int64) {
             self.key = key
             self.modRevision = modRevision
         }
     }
+
+    /// The commit that the file comes from.
+    package var commit: GitCommit?
 
     /// The largest file that is kept, with its imports.
     public static let maximumBytes = 1 << 20
@@ -57,10 +62,12 @@ public struct RevisionSource: Sendable {
 
 extension RevisionSource {
     /// Adds to a launch's transaction that it deletes the waiting settings, and fails if they have changed.
-    func takingWaitingSettings(_ launch: Transaction) -> Transaction {
+    func takingWaitingSettings(_ launch: Transaction, of name: String) -> Transaction {
         guard let waiting = waitingSettings else { return launch }
         let guarded = launch.and([.modRevision(.key(waiting.key), .equal, waiting.modRevision)])
-        return waiting.modRevision == 0 ? guarded : guarded.then(.delete(.key(waiting.key)))
+        guard waiting.modRevision != 0 else { return guarded }
+        return guarded.then(.delete(.key(waiting.key)))
+            .then(waiting.previewSettings.map { [.put(Keys.previewSettings(name), $0)] } ?? [])
     }
 }
 

@@ -128,6 +128,7 @@ extension ComponentSpecification {
         whole.container?.networkOwner = nil
         whole.container?.hasNoNetwork = nil
         whole.declinesBackup = nil
+        whole.platformValues = nil
         whole.archive?.isAutomatic = nil
         if backup?.isAutomatic == true { whole.backup = nil }
         var fields = flatten(whole)

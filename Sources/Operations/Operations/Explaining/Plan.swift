@@ -76,6 +76,8 @@ extension LaunchStore {
         var file = file
         let newSecrets = try await resolveGeneratedInputs(
             of: &file, from: source, replacing: current, organisation: owner, draws: false)
+        _ = try await fillPlatformValues(
+            in: &file, commit: source.commit, previewKey: nil, after: current?.specification)
         var goal = file
         try await requireSealedSecrets(in: file, from: source, replacing: current?.specification)
         if let assembly = current {

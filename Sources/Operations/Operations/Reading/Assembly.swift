@@ -78,6 +78,9 @@ extension AssemblySpecification {
         var other = other
         other.revision = revision
         other.givenInputs = givenInputs
+        for (index, own) in zip(other.components.indices, components) {
+            other.components[index].platformValues = own.platformValues
+        }
         return other == self
     }
 }

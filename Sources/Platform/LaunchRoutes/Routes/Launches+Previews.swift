@@ -48,7 +48,12 @@ extension Launches {
 
     private func listPreviews(_ call: Call) async throws -> PreviewOverview {
         let grant = try await grant(.viewer, on: call[Parameters.name], to: call.caller)
-        return try await explaining { try await grant.store.previews(of: grant.name) }
+        var overview: PreviewOverview = try await explaining { try await grant.store.previews(of: grant.name) }
+        // A pull request's file may declare any of them secret.
+        if !call.caller.may(.operator, in: grant.organisation) || call.caller.limits != nil {
+            for index in (overview.values ?? []).indices { overview.values?[index].value = nil }
+        }
+        return overview
     }
 
     private func changePreviews(_ call: Call, _ change: PreviewChange) async throws -> PreviewOverview {
@@ -64,7 +69,7 @@ extension Launches {
         var parts: [String] = []
         let switches: [(name: String, value: Bool?)] = [
             ("pull requests", change.pullRequests), ("public", change.isPublic), ("data", change.hasData),
-            ("internet", change.hasInternet),
+            ("internet", change.hasInternet), ("bots", change.bots), ("statuses", change.statuses),
         ]
         for entry in switches {
             if let isOn = entry.value { parts.append("\(entry.name) \(isOn ? "on" : "off")") }

@@ -1,4 +1,5 @@
 import AssemblySources
+import Deployments
 import LaunchModel
 import Operations
 import REST
@@ -43,12 +44,15 @@ extension Launches {
         guard let organisation = chosen, caller.may(.viewer, in: organisation), Names.complaint(about: name) == nil
         else { throw LaunchStore.notFound(name, among: caller.visibleNames(in: snapshot)).problem }
         var list: SettingList = try await explaining {
-            try await LaunchStore(client: client).settingList(of: name, organisation: organisation)
+            try await LaunchStore(client: client).settingListWithPreviews(of: name, organisation: organisation)
         }
         let keyMayDeploy = caller.limits?.verbs?.contains(where: { $0 == .launch || $0 == .update }) ?? true
         // The file that is still to come may declare any of them secret.
         if !caller.may(.operator, in: organisation) || !keyMayDeploy {
             for index in list.variables.indices { list.variables[index].value = nil }
+        }
+        if !caller.may(.operator, in: organisation) || caller.limits != nil {
+            for index in (list.ofPreviews ?? []).indices { list.ofPreviews?[index].value = nil }
         }
         return list
     }

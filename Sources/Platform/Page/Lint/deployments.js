@@ -3,7 +3,7 @@
 /**
  * @typedef {{kind: string, name?: string, components: string[], text: string}} SettingNote
  * @typedef {{name: string, component?: string, value?: string, isSecret: boolean, storedSecret?: string, origin: string, path?: string,
- *   overrides?: string, components: string[]}} Variable
+ *   overrides?: string, file?: string, components: string[]}} Variable
  * @typedef {{kind: string, state: string, startedAt: string, endedAt?: string}} DeploymentStep
  * @typedef {{kind: string, fileName?: string, settings?: string[], commit?: GitCommit, preview?: string}} DeploymentSource
  * @typedef {{organisation: string, assembly: string, number: number, source: DeploymentSource,

@@ -9,8 +9,10 @@
  *   isDeployed: boolean, outcome?: string, reason?: string, revision?: number, revisionCommit?: GitCommit, hasHead?: boolean,
  *   fault?: GitFault, forgeFault?: GitFault, forks?: number, warnings: string[]}} GitDetail
  * @typedef {{pullRequests: boolean, isPublic: boolean, hasData: boolean, hasInternet: boolean, limit: number, lifetimeSeconds: number,
- *   file?: string}} PreviewRules
+ *   file?: string, bots?: boolean}} PreviewRules
  * @typedef {{key: string, copy: string, state: string, expiresAt: string, pullRequest?: number, deployment?: number, commit?: GitCommit,
  *   addresses: string[], reason?: string, ending?: string}} Preview
- * @typedef {{rules: PreviewRules, variables: {name: string, component?: string}[], previews: Preview[]}} PreviewOverview
+ * @typedef {{name: string, component?: string, file?: string, value?: string}} PreviewVariable
+ * @typedef {{rules: PreviewRules, variables: PreviewVariable[], values?: PreviewVariable[], previews: Preview[],
+ *   waiting?: number[]}} PreviewOverview
  */

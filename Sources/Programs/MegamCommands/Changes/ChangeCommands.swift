@@ -16,7 +16,7 @@ struct StopCommand: StoreCommand {
     func validate() throws { try ProjectFolder.validate(given: name) }
 
     func run(in session: Session) async throws {
-        let name = try session.assembly(named: self.name, announcing: true)
+        let name = try await session.assembly(named: self.name, announcing: true)
         let change = try await session.cluster.stop(name)
         try await session.finish(
             change, change.formerState == .stopped ? nil : .stopped, waiting, said: "stopping \(name)\n")
@@ -48,7 +48,7 @@ struct StartCommand: StoreCommand {
     func validate() throws { try ProjectFolder.validate(given: name) }
 
     func run(in session: Session) async throws {
-        let name = try session.assembly(named: self.name, announcing: true)
+        let name = try await session.assembly(named: self.name, announcing: true)
         let change = try await session.cluster.start(name, again: again)
         try await session.finish(
             change, .running(generation: change.wanted.generation), waiting, said: announcement(of: change))

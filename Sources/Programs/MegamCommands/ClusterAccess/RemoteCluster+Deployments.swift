@@ -10,9 +10,11 @@ import Operations
 extension RemoteCluster {
     func planDeployment(_ order: DeploymentOrder, of name: String, organisation: String?) async throws -> DeploymentPlan
     {
-        let body = DeployRequest(order, name: name, organisation: organisation, token: nil)
-        return try await requiringDeployments { () async throws -> DeploymentPlan in
-            try await gateway.send(.post, ["deployments", "plan"], body: body, mayRepeat: true)
+        try await sending(order.revision.excerpt) { excerpt in
+            let body = DeployRequest(order, excerpt: excerpt, name: name, organisation: organisation, token: nil)
+            return try await requiringDeployments { () async throws -> DeploymentPlan in
+                try await gateway.send(.post, ["deployments", "plan"], body: body, mayRepeat: true)
+            }
         }
     }
 
@@ -20,9 +22,12 @@ extension RemoteCluster {
         _ order: DeploymentOrder, reading: Excerpt.Reading, organisation: String?, warn: @Sendable (String) -> Void
     ) async throws -> Deployment {
         try await send(reading.bundles, warn)
-        let body = DeployRequest(order, name: reading.name, organisation: organisation, token: UUID().uuidString)
-        return try await requiringDeployments { () async throws -> Deployment in
-            try await gateway.send(.post, ["deployments"], body: body, mayRepeat: true)
+        return try await sending(order.revision.excerpt) { excerpt in
+            let body = DeployRequest(
+                order, excerpt: excerpt, name: reading.name, organisation: organisation, token: UUID().uuidString)
+            return try await requiringDeployments { () async throws -> Deployment in
+                try await gateway.send(.post, ["deployments"], body: body, mayRepeat: true)
+            }
         }
     }
 
@@ -74,10 +79,10 @@ extension RemoteCluster {
 }
 
 extension DeployRequest {
-    fileprivate init(_ whole: DeploymentOrder, name: String, organisation: String?, token: String?) {
+    fileprivate init(_ whole: DeploymentOrder, excerpt: Excerpt?, name: String, organisation: String?, token: String?) {
         let order = whole.revision
         var upload = Upload(inputs: order.inputs, name: name, organisation: organisation)
-        upload.excerpt = order.excerpt
+        upload.excerpt = excerpt
         upload.ownMachines = order.ownMachines
         self.init(NextFile(upload, resetInputs: order.resetInputs), settings: order.settings, token: token)
         rehearse = whole.rehearses

@@ -15,10 +15,12 @@ extension RemoteCluster {
         read.warnings.forEach(warn)
         try await send(read.bundles, warn)
         var body = Upload(inputs: file.inputs, name: read.name, organisation: organisation)
-        body.excerpt = read.excerpt
         body.ownMachines = file.hasOwnMachines ? true : nil
-        var launched: Launched = try await waitingForBuilds(file.progress) {
-            try await gateway.send(.post, ["assemblies"], body: body)
+        var launched: Launched = try await sending(read.excerpt) { excerpt in
+            body.excerpt = excerpt
+            return try await waitingForBuilds(file.progress) { [body] in
+                try await gateway.send(.post, ["assemblies"], body: body)
+            }
         }
         launched.warnings.removeAll(where: read.warnings.contains)
         return launched
@@ -28,14 +30,21 @@ extension RemoteCluster {
         var body = try await readNext(file, organisation: organisation).body
         body.upload.organisation = organisation
         body.upload.ownMachines = file.hasOwnMachines ? true : nil
-        return try await gateway.send(.post, ["plan"], body: body, mayRepeat: true)
+        return try await sending(body.upload.excerpt) { excerpt in
+            body.upload.excerpt = excerpt
+            return try await gateway.send(.post, ["plan"], body: body, mayRepeat: true)
+        }
     }
 
     func update(_ file: GivenFile, warn: Warn) async throws -> Revised {
         let (read, body) = try await readNext(file)
         try await send(read.bundles, warn)
-        return try await waitingForBuilds(file.progress) {
-            try await gateway.send(.put, ["assemblies", read.name], body: body)
+        return try await sending(read.excerpt) { excerpt in
+            var sent = body
+            sent.upload.excerpt = excerpt
+            return try await waitingForBuilds(file.progress) { [sent] in
+                try await gateway.send(.put, ["assemblies", read.name], body: sent)
+            }
         }
     }
 

@@ -19,7 +19,7 @@ public protocol SettingAccess: Sendable {
 
 extension LaunchStore {
     public func settings(of name: String, organisation: String?) async throws -> SettingList {
-        try await settingList(of: name, organisation: organisationToDeploy(name, given: organisation))
+        try await settingListWithPreviews(of: name, organisation: organisationToDeploy(name, given: organisation))
     }
 
     public func changeSettings(_ changes: SettingChanges, of name: String, organisation: String?) async throws
@@ -47,10 +47,28 @@ extension RemoteCluster {
     func changeSettings(_ changes: SettingChanges, of name: String, organisation: String?) async throws
         -> SettingsChanged
     {
-        let body = SettingsRequest(changes, organisation: organisation, token: UUID().uuidString)
-        return try await requiringDeployments { () async throws -> SettingsChanged in
-            try await gateway.send(.post, ["settings", name], body: body, mayRepeat: true)
+        try await sending(changes, orWithout: "importedFrom", changes.withoutImportPaths) { sent in
+            let body = SettingsRequest(sent, organisation: organisation, token: UUID().uuidString)
+            return try await requiringDeployments { () async throws -> SettingsChanged in
+                try await gateway.send(.post, ["settings", name], body: body, mayRepeat: true)
+            }
         }
+    }
+
+    /// Makes a call again without a field that megam adds by itself, if the gateway is too old to know it.
+    func sending<Body, Value>(
+        _ body: Body, orWithout field: String, _ plain: Body, _ call: (Body) async throws -> Value
+    )
+        async throws -> Value
+    {
+        do { return try await call(body) } catch let error as GatewayError where error.refuses(onlyField: field) {
+            return try await call(plain)
+        }
+    }
+
+    /// Does the same for the values that an excerpt's Dockerfiles ask for.
+    func sending<Value>(_ excerpt: Excerpt?, _ call: (Excerpt?) async throws -> Value) async throws -> Value {
+        try await sending(excerpt, orWithout: "dockerfiles", excerpt?.withoutDockerfiles, call)
     }
 
     /// Reads a file for `launch`, `plan` or `update`. If that fails, and the assembly has settings, the gateway judges it.

@@ -143,7 +143,13 @@ struct DeployOptions: ParsableArguments {
         let values = try inputs.values(for: source, on: session.console)
         let ownName: String? = (try? source.outline())?.name
         let folderName: String? = ownName == nil ? source.nameOfFolder : nil
-        let reading = try source.excerptToDeploy(name: name ?? noted ?? folderName, inputs: values)
+        var follower: String?
+        if name == nil, noted == nil, let own = ownName ?? folderName, let folder = SourceFile.projectFolder(of: place)
+        {
+            follower = await session.follower(ofClone: folder, named: own)
+            if let follower { session.inform("using the name \(follower), which follows this repository") }
+        }
+        let reading = try source.excerptToDeploy(name: name ?? noted ?? follower ?? folderName, inputs: values)
         guard Names.complaint(about: reading.name) == nil else {
             throw CommandFailure(.usage, "\(source.displayName) has no valid name; give --name NAME")
         }

@@ -53,7 +53,7 @@ extension DeploymentProgress {
         if offset > line { texts.append("(the log has left out \(Words.count(offset - line, "line")))") }
         for entry in lines {
             let prefix: String = entry.component.map { "\($0) | " } ?? ""
-            texts.append(printable(prefix + entry.text))
+            texts.append(printable(prefix + withoutColours(entry.text)))
         }
         return texts
     }

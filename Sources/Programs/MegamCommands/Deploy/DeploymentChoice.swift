@@ -30,7 +30,7 @@ struct DeploymentChoice: ParsableArguments {
     }
 
     func find(in session: Session) async throws -> Deployment {
-        let assembly = try session.assembly(named: meant.name)
+        let assembly = try await session.assembly(named: meant.name)
         let kept = try await session.cluster.deployments(of: assembly, organisation: organisation)
         guard let newest = kept.first else { throw CommandFailure(.failed, "\(assembly) has no deployments") }
         guard let wanted = meant.number else { return newest }

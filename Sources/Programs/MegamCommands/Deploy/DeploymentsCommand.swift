@@ -29,7 +29,7 @@ struct DeploymentsCommand: ParsableCommand {
 
         func run(in session: Session) async throws {
             var assembly = name
-            if name == nil, !all, ProjectFolder.exists { assembly = try session.assembly(named: nil) }
+            if name == nil, !all, ProjectFolder.exists { assembly = try await session.assembly(named: nil) }
             let rows = try await session.cluster.deployments(of: assembly, organisation: organisation)
             try session.print(rows) {
                 guard !rows.isEmpty else { return "\(assembly ?? "the cluster") has no deployments\n" }

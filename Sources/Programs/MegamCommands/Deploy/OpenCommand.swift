@@ -17,7 +17,7 @@ struct OpenCommand: StoreCommand {
     func validate() throws { try ProjectFolder.validate(given: name) }
 
     func run(in session: Session) async throws {
-        let assembly = try session.assembly(named: name)
+        let assembly = try await session.assembly(named: name)
         let addresses: [String] = try await session.showProject(named: assembly).addresses ?? []
         guard let url = addresses.first(where: DesktopBrowser.takes) else {
             throw CommandFailure(

@@ -61,7 +61,7 @@ struct GitCommand: ParsableCommand {
         @OptionGroup var global: GlobalOptions
 
         func run(in session: Session) async throws {
-            let name = try session.assembly(named: target.name)
+            let name = try await session.assembly(named: target.name)
             let detail = try await session.cluster.gitSource(of: name, organisation: target.organisation)
             try session.print(detail) { detail.fieldText }
         }
@@ -74,6 +74,9 @@ struct GitCommand: ParsableCommand {
         @OptionGroup var target: Target
         @OptionGroup var repository: RepositoryOptions
 
+        @Option(help: "The repository's new address on the same host, after it was renamed or moved.")
+        var url: String?
+
         @Flag(help: "Trust the key that the SSH host shows now.")
         var resetHostKey = false
 
@@ -81,12 +84,15 @@ struct GitCommand: ParsableCommand {
 
         func run(in session: Session) async throws {
             var change = try repository.change(in: session)
-            guard repository.firstGiven != nil || change.token != nil || resetHostKey else {
+            guard repository.firstGiven != nil || change.token != nil || resetHostKey || url != nil else {
                 throw CommandFailure(.usage, "give something to change, such as --branch or --token-file")
             }
             change.resetsHostKey = resetHostKey ? true : nil
             change.organisation = target.organisation
-            let name = try session.assembly(named: target.name, announcing: true)
+            change.url = url
+            let name = try await session.assembly(named: target.name, announcing: true)
+            // With a URL, the change would otherwise make a source of a mistyped name.
+            if url != nil { _ = try await session.cluster.gitSource(of: name, organisation: target.organisation) }
             let detail = try await session.changeGitSource(of: name, change)
             session.warn(detail.warnings)
             if let key = detail.missingKey { session.showDeployKey(key) }
@@ -108,7 +114,7 @@ struct GitCommand: ParsableCommand {
         @OptionGroup var global: GlobalOptions
 
         func run(in session: Session) async throws {
-            let name = try session.assembly(named: target.name, announcing: true)
+            let name = try await session.assembly(named: target.name, announcing: true)
             var change = GitChange()
             change.organisation = target.organisation
             try await SourceWait(session: session, detaches: detach, limit: waitTimeout).deploy(name, with: change)
@@ -122,7 +128,7 @@ struct GitCommand: ParsableCommand {
         @OptionGroup var global: GlobalOptions
 
         func run(in session: Session) async throws {
-            let name = try session.assembly(named: target.name)
+            let name = try await session.assembly(named: target.name)
             try await session.cluster.lookAtGitSource(of: name, organisation: target.organisation)
             let document: [String: String] = ["assembly": name]
             session.report(
@@ -141,12 +147,15 @@ struct GitCommand: ParsableCommand {
         @OptionGroup var global: GlobalOptions
 
         func run(in session: Session) async throws {
-            let name = try session.assembly(named: target.name, announcing: renew)
+            let name = try await session.assembly(named: target.name, announcing: renew)
             let hook = try await session.cluster.gitHook(of: name, organisation: target.organisation, renewing: renew)
-            try session.print(hook) { "URL: \(printable(hook.url))\nSecret: \(printable(hook.secret))\n" }
+            let signing: String = hook.signingToken.map { "Signing token (GitLab): \(printable($0))\n" } ?? ""
+            try session.print(hook) { "URL: \(printable(hook.url))\nSecret: \(printable(hook.secret))\n" + signing }
             if hook.url.hasPrefix("/") { session.warn(["put the gateway's address before this path"]) }
             if session.format == .table {
-                session.inform("enter both at the forge, and choose the events for pushes, tags and pull requests")
+                session.inform(
+                    "enter the URL and the secret or the signing token at the forge, and choose the events for pushes, tags and pull requests"
+                )
             }
         }
     }
@@ -163,7 +172,7 @@ struct GitCommand: ParsableCommand {
         @OptionGroup var global: GlobalOptions
 
         func run(in session: Session) async throws {
-            let name = try session.assembly(named: target.name, announcing: true)
+            let name = try await session.assembly(named: target.name, announcing: true)
             let removed = try await session.cluster.removeGitSource(of: name, organisation: target.organisation)
             if let warning = await session.cluster.engineWarning() { session.warn([warning]) }
             let isGone = try await poll(every: .milliseconds(200), atMost: waitTimeout) { () async throws -> Bool in

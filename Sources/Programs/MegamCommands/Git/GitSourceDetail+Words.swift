@@ -77,10 +77,12 @@ extension GitSourceDetail {
         if let forgeFault { found.append(("statuses and previews wait: \(forgeFault.text)", showing)) }
         if outcome == .failed, let head, let logCommand {
             let ending: String = reason.map { ": \($0)" } ?? ""
+            let other: String =
+                waitsForValues == true ? "set the value that it lacks, if any, which deploys it again; or " : ""
             found.append(
                 (
                     "the deployment of \(head.summary) has failed\(ending)",
-                    "push a fix, in place of megam update; \(logCommand) has the log"
+                    "\(other)push a fix, in place of megam update; \(logCommand) has the log"
                 ))
         } else if hasFindings {
             found.append(
@@ -113,6 +115,10 @@ extension GitSourceDetail {
         fields.append(("fault", fault?.text))
         fields.append(("forge's fault", forgeFault?.text))
         fields.append(("forks", forks.map { "\(Words.count($0, "pull request")), without a preview" }))
+        let allowing = "megam preview set \(source.assembly) --bots"
+        fields.append(("bots", bots.map { "\(Words.count($0, "pull request")), without a preview (\(allowing))" }))
+        let limit = "only \(GitLimits.pulls) are followed, so close some"
+        fields.append(("not followed", unfollowed.map { "at least \(Words.count($0, "pull request")); \(limit)" }))
         for line in (publicKey ?? "").split(separator: "\n") { fields.append(("deploy key", String(line))) }
         for line in (knownHosts ?? "").split(separator: "\n") { fields.append(("host key", String(line))) }
         return Words.fields(fields)

@@ -18,7 +18,9 @@ struct RepositoryOptions: ParsableArguments {
     @Option(help: "The project's folder within the repository.")
     var folder: String?
 
-    @Option(help: "The project's file, from that folder.")
+    @Option(
+        help: "The project's file, from that folder. With --folder ., a Dockerfile in a subfolder builds from the root."
+    )
     var file: String?
 
     @Option(
@@ -84,7 +86,9 @@ struct RepositoryOptions: ParsableArguments {
     }
 
     /// Makes a name of the last part of the folder, or else of the repository. It is empty if that has no letter or digit.
-    func assemblyName(for url: GitURL) -> String {
+    func assemblyName(for url: GitURL) -> String { Self.assemblyName(for: url, folder: folder) }
+
+    static func assemblyName(for url: GitURL, folder: String?) -> String {
         let parts: [Substring] = "\(url.repository)/\(folder ?? "")".split(separator: "/")
         let last: String = parts.last { $0 != "." }?.lowercased() ?? ""
         let words: [Substring] = last.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }

@@ -42,7 +42,7 @@ struct EventsCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         if all { return try await stream(of: nil, in: session) }
-        let name = try session.assembly(named: self.name)
+        let name = try await session.assembly(named: self.name)
         guard from == nil else { return try await stream(of: name, in: session) }
         let past = try await session.cluster.progress(of: name)
         guard watch else {

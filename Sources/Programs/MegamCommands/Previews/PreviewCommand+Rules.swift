@@ -43,6 +43,16 @@ extension PreviewCommand {
             help: "Let visitors in without the password.")
         var isPublic: Bool?
 
+        @Flag(
+            inversion: .prefixedNo, exclusivity: .exclusive,
+            help: "Preview the pull requests of bots too, which run unread code.")
+        var bots: Bool?
+
+        @Flag(
+            inversion: .prefixedNo, exclusivity: .exclusive,
+            help: "Set a commit status for each preview (default: except at GitLab).")
+        var statuses: Bool?
+
         @Option(help: "The most previews at a time (default: 3).")
         var limit: Int?
 
@@ -53,7 +63,7 @@ extension PreviewCommand {
         var file: String?
 
         var isEmpty: Bool {
-            let switches: [Bool?] = [data, internet, isPublic]
+            let switches: [Bool?] = [data, internet, isPublic, bots, statuses]
             if switches.contains(where: { $0 != nil }) { return false }
             return limit == nil && lifetime == nil && file == nil
         }
@@ -63,6 +73,7 @@ extension PreviewCommand {
             change.hasData = data
             change.hasInternet = internet
             change.isPublic = isPublic
+            (change.bots, change.statuses) = (bots, statuses)
             change.limit = limit
             change.lifetimeSeconds = lifetime.map { Int($0.components.seconds) }
             change.file = file
@@ -124,7 +135,7 @@ extension PreviewCommand {
         @OptionGroup var global: GlobalOptions
 
         func run(in session: Session) async throws {
-            let name = try session.assembly(named: target.name, announcing: renew)
+            let name = try await session.assembly(named: target.name, announcing: renew)
             if renew {
                 var change = PreviewChange()
                 change.renewsPassword = true
@@ -139,7 +150,7 @@ extension PreviewCommand {
 
 extension Session {
     fileprivate func changePreviewRules(_ change: PreviewChange, of given: String?) async throws {
-        let name = try assembly(named: given, announcing: true)
+        let name = try await assembly(named: given, announcing: true)
         let overview = try await cluster.changePreviews(of: name, change)
         tell { try print(overview) { overview.rules.fieldText } }
         warn(overview.warnings)
@@ -153,6 +164,8 @@ extension PreviewSettings.Rules {
         fields.append(("visitors", isPublic ? "anybody" : "with the password (megam preview password)"))
         fields.append(("data", hasData ? "production's newest backup" : "empty volumes"))
         fields.append(("internet", hasInternet ? "on" : "off"))
+        fields.append(("bots", bots == true ? "on" : nil))
+        fields.append(("statuses", statuses.map { $0 ? "on" : "off" }))
         fields.append(("limit", "\(limit)"))
         let (days, rest) = lifetimeSeconds.quotientAndRemainder(dividingBy: 86_400)
         fields.append(("lifetime", rest == 0 ? "\(days)d" : "\(lifetimeSeconds)s"))

@@ -61,7 +61,7 @@ struct PreviewCommand: ParsableCommand {
         }
 
         func run(in session: Session) async throws {
-            let assembly = try name ?? ProjectFolder.assemblyName(in: folder, environment: session.environment)
+            let assembly = if let name { name } else { try await session.assembly(ofFolder: folder) }
             let archive = try packFolder(in: session)
             let stored: Deployment
             do {
@@ -113,7 +113,7 @@ struct PreviewCommand: ParsableCommand {
         @OptionGroup var global: GlobalOptions
 
         func run(in session: Session) async throws {
-            let name = try session.assembly(named: target.name)
+            let name = try await session.assembly(named: target.name)
             let overview = try await session.cluster.previews(of: name)
             var table = Table("KEY", "STATE", "COMMIT", "ADDRESS", "EXPIRES", "COPY")
             for row in overview.previews {
@@ -126,8 +126,10 @@ struct PreviewCommand: ParsableCommand {
                 let address: String = row.addresses.first ?? "-"
                 table.add(row.key, row.state.rawValue, commit, address, expiry, row.copy, notes: notes)
             }
+            for number in overview.waiting ?? [] { table.add("\(number)", "waiting", "-", "-", "-", "-") }
             // An address that is cut would be useless, so the table may be wider than the terminal.
-            let text: String = overview.previews.isEmpty ? "\(name) has no previews\n" : table.text()
+            let text: String =
+                overview.previews.isEmpty && overview.waiting == nil ? "\(name) has no previews\n" : table.text()
             try session.print(overview) { text + "\n" + overview.rules.fieldText }
         }
     }
@@ -145,7 +147,7 @@ struct PreviewCommand: ParsableCommand {
         func validate() throws { try PreviewCommand.check(key: key) }
 
         func run(in session: Session) async throws {
-            let name = try session.assembly(named: target.name, announcing: true)
+            let name = try await session.assembly(named: target.name, announcing: true)
             var found: PreviewSummary?
             do { found = try await session.cluster.removePreview(key, of: name) } catch {
                 guard Self.isAbsentPreview(error) else { throw error }

@@ -15,7 +15,7 @@ struct HistoryCommand: StoreCommand {
     func validate() throws { try ProjectFolder.validate(given: name) }
 
     func run(in session: Session) async throws {
-        let name = try session.assembly(named: name)
+        let name = try await session.assembly(named: name)
         let entries = try await session.cluster.revisions(of: name)
         try session.print(entries) {
             let authors = AuthorColumn(hasVerified: entries.contains { $0.note?.verified == true })
@@ -64,7 +64,7 @@ struct RollbackCommand: StoreCommand {
     func validate() throws { try ProjectFolder.validate(given: name) }
 
     func run(in session: Session) async throws {
-        let name = try session.assembly(named: self.name, announcing: true)
+        let name = try await session.assembly(named: self.name, announcing: true)
         try await session.finish(session.cluster.rollBack(name, to: to), waiting)
     }
 }

@@ -36,7 +36,7 @@ struct ScaleCommand: StoreCommand {
                 throw CommandFailure(.usage, "the count of \(parts[0]) is given twice")
             }
         }
-        let name = try session.assembly(named: self.name, announcing: true)
+        let name = try await session.assembly(named: self.name, announcing: true)
         try await session.finish(session.cluster.scale(name, to: wanted), waiting)
     }
 }

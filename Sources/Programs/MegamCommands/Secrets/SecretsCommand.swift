@@ -57,7 +57,7 @@ struct SecretsCommand: ParsableCommand {
             let id = try SecretID(checking: name, of: assembly)
             let value = try session.secretValue(prompt: "Value", file: file)
             let stored = try await session.cluster.setSecret(id, to: value, organisation: organisation)
-            let effect = stored.warning == nil ? "; each instance gets it at its next start" : ""
+            let effect = stored.warning == nil ? "; an instance whose file names it gets it at its next start" : ""
             session.report(stored, "set \(name) of \(assembly)\(effect)")
             session.warn(stored.warning.map { [$0] } ?? [])
         }

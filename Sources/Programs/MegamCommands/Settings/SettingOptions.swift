@@ -41,14 +41,13 @@ struct SettingChangeOptions: VariableChangeOptions {
 
     @OptionGroup var target: SettingTarget
 
-    @Option(help: "Only for this component.")
-    var component: String?
+    @OptionGroup var scope: ScopeOptions
 
     @Flag(help: "Do not wait for the deployment.")
     var detach = false
 
     func apply(_ changes: SettingChanges, in session: Session) async throws {
-        let name = try session.assembly(named: target.name)
+        let name = try await session.assembly(named: target.name)
         try await session.apply(changes, to: name, organisation: target.organisation, detaches: detach)
     }
 }

@@ -15,14 +15,15 @@ struct VariableArguments: ParsableArguments {
     }
 
     /// Returns the checked changes. It asks for the value of a name that stands alone.
-    func changes(for component: String?, in session: Session) throws -> SettingChanges {
+    func changes(for scope: ScopeOptions, in session: Session) throws -> SettingChanges {
         var values: [SettingChanges.Value] = []
         for word in variables {
             let parts = word.utf8.split(separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
             let texts = parts.map { String(decoding: $0, as: UTF8.self) }
             var value = SettingChanges.Value(
-                name: texts.first ?? "", component: component, value: texts.dropFirst().first ?? "",
+                name: texts.first ?? "", component: scope.component, value: texts.dropFirst().first ?? "",
                 isSecret: secrecy.isSecret)
+            value.file = scope.envFile
             if texts.count == 1 {
                 _ = try SettingChanges(set: [value]).resolved()
                 value.value = try Self.ask(in: session)

@@ -105,6 +105,13 @@ func printable(_ text: String) -> String {
     String(String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
 }
 
+/// Removes a terminal's control sequences, such as those of colours, from a line of a build.
+func withoutColours(_ line: String) -> String {
+    let pieces = line.split(separator: "\u{1B}[", omittingEmptySubsequences: false)
+    let rest = pieces.dropFirst().map { $0.drop { $0.isNumber || $0 == ";" || $0 == "?" }.dropFirst() }
+    return (pieces.prefix(1) + rest).joined()
+}
+
 /// Texts for people.
 enum Words {
     /// `5s`, `3m`, `2h`, `4d`. A future time, by another host's clock, counts as now.

@@ -17,7 +17,7 @@ struct ShowCommand: StoreCommand {
     func validate() throws { try ProjectFolder.validate(given: name) }
 
     func run(in session: Session) async throws {
-        let name = try session.assembly(named: self.name)
+        let name = try await session.assembly(named: self.name)
         if file {
             let kept = try await session.cluster.keptFile(of: name)
             return try session.print(kept) { kept.text }

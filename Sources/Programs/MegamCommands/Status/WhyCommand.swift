@@ -20,7 +20,7 @@ struct WhyCommand: StoreCommand {
     func validate() throws { try ProjectFolder.validate(given: name) }
 
     func run(in session: Session) async throws {
-        let name = try session.assembly(named: name)
+        let name = try await session.assembly(named: name)
         let explanation: Explanation
         do { explanation = try await session.cluster.why(name, probesLoopback: session.isStoreLocal) } catch {
             // A source whose first deployment has failed has no assembly.

@@ -80,7 +80,7 @@ struct BackupsDrillCommand: StoreCommand {
 
     func run(in session: Session) async throws {
         if cluster { return try await drillCluster(in: session) }
-        let name = try session.assembly(named: self.name)
+        let name = try await session.assembly(named: self.name)
         if cancel { return try await cancelDrills(of: name, in: session) }
         if save || on || off { return try await changeSetting(of: name, in: session) }
         let ordered = try await session.cluster.orderDrill(of: name, command: given, keepsFailed: keep)

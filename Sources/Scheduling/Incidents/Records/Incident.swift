@@ -20,6 +20,7 @@ package struct Incident: Record {
         case drillFailed = "drill-failed"
         /// A repository that was followed cannot be read any more, or its forge refuses the token.
         case gitFailed = "git-failed"
+        case pushFailed = "push-failed"
         case certificate
         case nodeLost = "node-lost"
         case doorFailed = "door-failed"

@@ -24,7 +24,7 @@ package struct PreviewPlacement: Sendable {
             throw TrialProblem(.upgradeNeeded, "the agent of \(node) does not know previews; upgrade its gulpd")
         }
         guard let production = view.checkedAssembly(preview.assembly), let stored = production.specification,
-            stored.createRevision == preview.launch, let original = stored.value, var record = preview.copies.first
+            stored.createRevision == preview.launch, let original = stored.value, var record = preview.copies.last
         else { throw TrialProblem(.changed, "\(preview.assembly) was destroyed meanwhile") }
         let rules: OrganisationRules = view.rules[preview.organisation]?.value ?? OrganisationRules()
         try Self.requireRules(rules, of: preview.organisation, file: file, copy: copy)
@@ -45,9 +45,22 @@ package struct PreviewPlacement: Sendable {
             let resources: Resources = file.component(instance.component)?.requirements.resources ?? Resources()
             record.usage += Usage(ofInstance: resources)
         }
+        var providers = Array(preview.copies.dropLast())
+        var components: [ComponentSpecification] = copy.components.filter { $0.count > 0 }
+        var repositoryNodes = data.repositoryNodes
+        for name in Set(copy.copiedBindings.map(\.assembly)).subtracting(providers.map(\.original)).sorted() {
+            let scope = try TrialScope(ofPreview: preview, provider: name, hasData: hasData, in: view)
+            providers += scope.parts.map(\.record)
+            components += scope.components
+            repositoryNodes.formUnion(scope.repositoryNodes)
+            notes += scope.notes
+            trial.hasSecrets = nil
+        }
+        guard providers.count < TrialLimits.copies else {
+            throw TrialProblem(.notCopyable, "a preview binds at most \(TrialLimits.copies - 1) assemblies")
+        }
         let demand = TrialRoom.Demand(
-            copies: [record], components: copy.components.filter { $0.count > 0 }, repositoryNodes: data.repositoryNodes
-        )
+            copies: providers + [record], components: components, repositoryNodes: repositoryNodes)
         let trials: [Trial] = view.readableTrials.filter { $0.id != preview.id } + [preview]
         let node: String
         switch TrialRoom(view, trials: trials).admit(preview: preview, demand) {
@@ -68,7 +81,7 @@ package struct PreviewPlacement: Sendable {
             trial.phase = .serving
             trial.since = now
         }
-        trial.copies = [record]
+        trial.copies = providers + [record]
     }
 
     /// Refuses a copy that would evade the quota, or wait for a permission that no copy gets.

@@ -19,12 +19,17 @@ extension TrialPlanning {
         guard let node = trial.node, let index = trial.copies.firstIndex(where: { !$0.isLaunched }) else { return nil }
         let copy = trial.copies[index]
         let scope: TrialScope
-        do throws(TrialProblem) { scope = try TrialScope(trial, in: view) } catch { return end(with: error) }
+        let isPreview = trial.purpose == .preview
+        do throws(TrialProblem) {
+            scope =
+                isPreview
+                ? try TrialScope(ofPreview: trial, provider: copy.original, hasData: copy.beginsEmpty != true, in: view)
+                : try TrialScope(trial, in: view)
+        } catch { return end(with: error) }
         // The secrets and the capacity were taken for the assemblies of the admission.
-        guard scope.parts.map(\.record.original) == trial.copies.map(\.original) else {
-            return end(with: TrialProblem.changed(trial.assembly))
-        }
-        let part = scope.parts[index]
+        guard isPreview || scope.parts.map(\.record.original) == trial.copies.map(\.original),
+            let part = scope.parts.first(where: { $0.record.original == copy.original })
+        else { return end(with: TrialProblem.changed(trial.assembly)) }
         var summary = findings
         summary.notes = scope.notes
         if let time = part.data.backupTime { summary.backupTime = min(summary.backupTime ?? time, time) }

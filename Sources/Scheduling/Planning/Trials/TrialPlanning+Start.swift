@@ -58,10 +58,7 @@ extension TrialPlanning {
     mutating func awaitStart() -> Step? {
         let copies = runningCopies
         guard copies.count == trial.copies.count else { return nil }
-        for copy in copies {
-            if let problem = restoreProblem(of: copy) { return end(with: problem) }
-        }
-        if let restored = copies.first(where: { $0.isRestoring && $0.isRunning }) { return dropArchives(of: restored) }
+        if let step = finishRestores(of: copies) { return step }
         let isCounted = copies.flatMap(\.restoredVolumes).allSatisfy { $0.restored != nil }
         let steady = isCounted ? Self.steadyMilliseconds : Self.countMilliseconds
         switch course(of: copies, steadyFor: steady) {
@@ -72,6 +69,14 @@ extension TrialPlanning {
             if trial.purpose == .rehearsal, isCounted { return beginUpdate(after: verdict) }
             return command != nil && isCounted && verdict.lostFiles == nil ? enter(.checking) : end(by: verdict)
         }
+    }
+
+    /// Ends the trial if a restore has failed, and takes the archive from a copy that has its data.
+    func finishRestores(of copies: [RunningCopy]) -> Step? {
+        for copy in copies {
+            if let problem = restoreProblem(of: copy) { return end(with: problem) }
+        }
+        return copies.first { $0.isRestoring && $0.isRunning }.map(dropArchives)
     }
 
     mutating func course(of copies: [RunningCopy], steadyFor milliseconds: Int64) -> Course {

@@ -59,7 +59,7 @@ struct TrialPlanning {
     mutating func next(in room: TrialRoom, mayAdmit: inout Bool) -> Action? {
         if let result = trial.result { return stepAfterEnd(result, in: room).map { Action.commit($0) } }
         if let problem = reasonToStop(in: room) { return .commit(end(with: problem)) }
-        if trial.purpose == .preview { return watchPreview().map { Action.commit($0) } }
+        if trial.purpose == .preview { return watchPreview().map { Action.commit($0) } ?? startProviders() }
         // Only a later release knows how any other trial goes on, so this one lets it expire.
         let isKnown = trial.purpose != .other && trial.phase != .other
         if isKnown, trial.node == nil { return admit(in: room, mayAdmit: &mayAdmit).map { Action.commit($0) } }
@@ -96,6 +96,16 @@ struct TrialPlanning {
             return end(with: TrialProblem(.timedOut, "it has expired; the next deployment brings it back"))
         }
         return trial.node == nil ? nil : noteAbsence()
+    }
+
+    /// Launches the copies that a preview binds. Its own copy is launched already, and waits for them.
+    private func startProviders() -> Action? {
+        guard trial.copies.count > 1, isNodeAlive else { return nil }
+        if trial.copies.allSatisfy(\.isLaunched) {
+            return finishRestores(of: runningCopies.dropLast()).map { .commit($0) }
+        }
+        if let changed = firstChangedOriginal { return .commit(end(with: TrialProblem.changed(changed))) }
+        return trial.hasSecrets == true ? launchNextCopy().map { .commit($0) } : .storeSecrets(trial.id)
     }
 
     /// Returns a step that changes the trial's record, unless another step has done so first.

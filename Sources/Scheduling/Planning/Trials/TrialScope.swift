@@ -58,6 +58,29 @@ struct TrialScope {
         try requireSize(atMost: offsite?.drillBytes ?? TrialLimits.drillBytes)
     }
 
+    /// Plans the copy of one provider of a preview, whose own copy comes from its deployments.
+    init(ofPreview trial: Trial, provider name: String, hasData: Bool, in view: ClusterView) throws(TrialProblem) {
+        self.trial = trial
+        offsite = view.offsite?.value
+        let bindings = view.assemblies[trial.assembly]?.specification?.value?.copiedBindings.filter {
+            $0.assembly == name
+        }
+        // Anybody who can push a branch reaches the copy, so it must serve each client only that client's data.
+        let components = view.assemblies[name]?.specification?.value?.components ?? []
+        guard bindings?.isEmpty == false, components.allSatisfy({ $0.schedule != nil || $0.restoresIntoCopies }) else {
+            throw TrialProblem(
+                .notCopyable,
+                "a preview cannot bind \(name), which does not restore itself into copies as the catalogue's PostgreSQL "
+                    + "does; give previews a file with their own database: megam preview set \(trial.assembly) --file FILE"
+            )
+        }
+        try addProvider(name, boundAs: Set(bindings ?? []).sorted(), hasData: hasData, in: view)
+        parts[0].record.beginsEmpty = hasData ? nil : true
+        notes =
+            hasData && !parts[0].data.gaps.isEmpty
+            ? ["\(name) has no backup that can be restored, so its copy begins empty"] : []
+    }
+
     /// The time of the oldest backup that is restored.
     var backupTime: Timestamp? { parts.compactMap(\.data.backupTime).min() }
 

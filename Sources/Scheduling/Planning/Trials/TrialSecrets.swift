@@ -36,7 +36,9 @@ package struct TrialSecrets: Sendable {
         finishing = Step.Put(key: id.key, value: entry.rewritten(trial))
         unchanged = Step(.trial(id))
         unchanged.compares = [Step.Compare(key: id.key, modRevision: entry.modRevision)]
-        for copy in trial.copies {
+        // A preview's own copy gets no secret of production, and is launched before its providers.
+        for copy in trial.copies where !copy.isLaunched {
+            if trial.purpose == .preview, copy.original == trial.assembly { return nil }
             guard let stored = view.original(of: copy)?.specification, let original = stored.value else { return nil }
             // Only a launch writes the organisation, so the specification's revision stands for that too.
             unchanged.compares += [

@@ -168,6 +168,7 @@ private let notFromTheFile: Set = [
     "BackupSpecification.formerComponents",
     "AssemblySpecification.givenInputs", "AssemblySpecification.hasOwnMachines", "AssemblySpecification.outputs",
     "AssemblySpecification.revision", "AssemblySpecification.workflows", "ComponentSpecification.restartedByRevision",
+    "ComponentSpecification.platformValues",
     "ComponentSpecification.runsLifecycle", "ComponentSpecification.runsPlaybooks",
     "ComponentSpecification.runsWorkflows",
     "ComponentSpecification.scriptInputs", "ContainerSpecification.digest", "ContainerSpecification.imageId",

@@ -34,6 +34,70 @@ private func previewing() async throws -> FollowedSource {
         #expect(source.world.running == "two")
     }
 
+    @Test func aCommitsStatusFollowsARollbackAndItsReturn() async throws {
+        var source = try await launched()
+        let commit = source.world.push("two")
+        try await source.run()
+        source.world.rollBack(to: "one")
+        try await source.run()
+        #expect(source.status(of: commit)?.hasPrefix("error: not live") == true)
+        source.world.rollBack(to: "two")
+        try await source.run()
+        #expect(source.status(of: commit) == "success: deployed")
+    }
+
+    @Test(arguments: ["needs a value", nil]) func onlyACommitThatLacksAValueIsTriedAgainWithOne(content: String?)
+        async throws
+    {
+        var source = FollowedSource()
+        source.world.push(content)
+        try await source.run()
+        #expect(source.world.status.head?.failure != nil)
+        source.world.setValue()
+        try await source.run()
+        #expect(source.world.production.map { $0.state } == (content == nil ? [.failed] : [.failed, .succeeded]))
+    }
+
+    @Test func neitherABotNorAnUnrelatedRequestTakesAPlace() async throws {
+        var source = try await launched()
+        source.world.switchPreviewsOn(limit: 1)
+        for (number, content) in [1: "one", 2: "bump", 3: "change", 4: "other"] {
+            let head = source.world.commit(content)
+            source.world.forge.pulls[number] = SimulatedForge.Pull(head: head, isOfBot: number == 2)
+        }
+        try await source.run()
+        #expect(source.world.livePreviews == ["3"])
+        #expect(source.world.forge.texts(on: 1).isEmpty && source.world.forge.texts(on: 2).isEmpty)
+        #expect(source.world.status.bots == 1)
+        #expect(source.world.status.pulls.filter { $0.isWaiting == true }.map { $0.number } == [4])
+    }
+
+    @Test func anIdleSourceMakesNoCallThatCounts() async throws {
+        var source = try await previewing()
+        let before = source.world.forge.countedCalls
+        try await source.run(seconds: 300)
+        #expect(source.world.forge.countedCalls == before)
+    }
+
+    @Test(arguments: [
+        (ForgeAnswer(status: 429, headers: ["retry-after": "90"]), 90),
+        (ForgeAnswer(status: 403, headers: ["x-ratelimit-remaining": "0", "x-ratelimit-reset": "220"]), 200),
+        (ForgeAnswer(status: 403, body: #"{"message":"You have exceeded a secondary rate limit."}"#), 60),
+    ])
+    func aThrottledSourceWaitsAsItIsTold(refusal: ForgeAnswer, seconds: Int) async throws {
+        var source = try await previewing()
+        let before = source.world.forge.countedCalls
+        source.world.forge.throttle = refusal
+        let commit = source.world.push("two")
+        try await source.run(seconds: seconds - 1)
+        #expect(source.world.forge.countedCalls == before + 1)
+        #expect(source.world.status.forgeFault?.kind == .busy)
+        #expect(source.world.running == "two")
+        source.world.forge.throttle = nil
+        try await source.run()
+        #expect(source.status(of: commit)?.hasPrefix("success") == true)
+    }
+
     @Test func aBrokenCommitIsTriedOnceAlsoByANewLeader() async throws {
         var source = try await launched()
         let broken = source.world.push(nil)
@@ -66,7 +130,7 @@ private func previewing() async throws -> FollowedSource {
         source.world.rollBack(to: "one")
         let same = source.world.push("two")
         try await source.run()
-        #expect(source.status(of: same) == "success: nothing of shop has changed")
+        #expect(source.status(of: same)?.hasPrefix("error: not live") == true)
         #expect(source.world.running == "one")
         source.world.changeSource { $0.order = "second" }
         try await source.run()

@@ -7,6 +7,7 @@ struct SimulatedForge {
         var head: String
         var isFork = false
         var isOpen = true
+        var isOfBot = false
     }
 
     struct Remark: Codable {
@@ -26,9 +27,23 @@ struct SimulatedForge {
     var isReadOnly = false
     /// It answers for these commits as Gitea does for those that it lacks.
     var lostCommits: Set<String> = []
+    /// Every request gets this refusal for a limit.
+    var throttle: ForgeAnswer?
+    /// The calls that count against the hourly limit.
+    private(set) var countedCalls = 0
     private var lastID = 0
 
     mutating func answer(_ request: ForgeRequest) throws -> ForgeAnswer {
+        var found = try throttle ?? serve(request)
+        if request.method == "GET", found.status == 200 {
+            found.headers["etag"] = "W/\"\(found.body.stableHash)\""
+            if request.headers["If-None-Match"] == found.headers["etag"] { return ForgeAnswer(status: 304) }
+        }
+        countedCalls += 1
+        return found
+    }
+
+    private mutating func serve(_ request: ForgeRequest) throws -> ForgeAnswer {
         if let outage { return ForgeAnswer(status: outage) }
         let rest: Substring = request.url.dropFirst("https://forge.test/repos/acme/shop".count)
         let parts: [String] = rest.prefix(while: { $0 != "?" }).split(separator: "/").map { String($0) }
@@ -75,6 +90,7 @@ struct SimulatedForge {
         guard let pull = pulls[number] else { return "null" }
         let state = pull.isOpen ? "open" : "closed"
         let head = #"{"sha":"\#(pull.head)","repo":{"id":\#(pull.isFork ? 2 : 1)}}"#
-        return #"{"number":\#(number),"state":"\#(state)","head":\#(head),"base":{"repo":{"id":1}}}"#
+        return
+            #"{"number":\#(number),"state":"\#(state)","user":{"type":"\#(pull.isOfBot ? "Bot" : "User")"},"head":\#(head),"base":{"repo":{"id":1}}}"#
     }
 }

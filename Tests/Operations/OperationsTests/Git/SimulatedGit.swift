@@ -80,6 +80,12 @@ final class SimulatedGit: GitWorld {
         running = content
         let next = nextRevision()
         facts?.assembly?.rolledBackAt = next
+        facts?.assembly?.revisedAt = next
+    }
+
+    func setValue() {
+        let next = nextRevision()
+        facts?.waitingRevision = next
     }
 
     func switchPreviewsOn(limit: Int) {
@@ -128,6 +134,7 @@ final class SimulatedGit: GitWorld {
             running = contents[deployment.source.commit?.id ?? ""]
             let launch = GitFacts.Launch(launch: nextRevision())
             if facts?.assembly == nil { facts?.assembly = launch }
+            facts?.assembly?.revisedAt = launch.launch
         }
     }
 
@@ -160,6 +167,10 @@ final class SimulatedGit: GitWorld {
         try noteWrite()
     }
 
+    func standingOfHead(after known: GitFacts) -> GitStatus.Report.Verdict {
+        known.status.head?.content == running ? .succeeded : .notLive
+    }
+
     func look(after known: GitFacts) -> GitSighting {
         if let lookFault { return GitSighting(fault: lookFault) }
         return GitSighting(head: GitCommit(id: head, ref: "refs/heads/main"))
@@ -169,6 +180,11 @@ final class SimulatedGit: GitWorld {
         fetched.append(commit.id)
         if let fetchFault { throw fetchFault }
         guard let content = contents[commit.id] else { throw SourceError(file: "megam.yaml", "line 1 is broken") }
+        if content == "needs a value", facts?.waitingRevision == 0 {
+            var lack = SourceError(file: "compose.yaml", "KEY needs a value")
+            lack.errors[0].lacksValue = true
+            throw lack
+        }
         var reading = GitReading(commit, .order(DeploymentOrder(RevisionOrder())))
         reading.digest = content
         return reading

@@ -1,3 +1,6 @@
+import Deployments
+import Digests
+import Foundation
 import Testing
 
 @testable import LaunchRoutes
@@ -21,6 +24,20 @@ import Testing
             #expect(accepts(headers, body: Self.body, secret: Self.secret))
             #expect(!accepts(headers, body: Self.body, secret: "Jeff"))
         }
+    }
+
+    @Test func gitLabsSigningTokenSignsTheIdTheTimeAndTheBody() throws {
+        let token = try #require(GitHook(url: "", secret: Self.secret).signingToken?.trimmingPrefix("whsec_"))
+        let key = Array(try #require(Data(base64Encoded: String(token))))
+        let proof = Data(Digest.hmacSHA256(of: Array("7.1700000000.".utf8) + Self.body, key: key)).base64EncodedString()
+        var headers = [
+            "webhook-id": "7", "webhook-timestamp": "1700000000", "webhook-signature": "v1,AAAA v1,\(proof)",
+        ]
+        #expect(key.count == 32)
+        #expect(accepts(headers, body: Self.body, secret: Self.secret))
+        #expect(!accepts(headers, body: Self.body, secret: "Jeff"))
+        headers["webhook-id"] = "8"
+        #expect(!accepts(headers, body: Self.body, secret: Self.secret))
     }
 
     @Test func aSignatureHoldsOnlyWholeAndForItsBody() {

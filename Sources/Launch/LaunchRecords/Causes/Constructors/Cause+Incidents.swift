@@ -51,6 +51,13 @@ extension Cause {
         return cause
     }
 
+    package static func pushFailed(of assembly: String, detail: String) -> Cause {
+        var cause = Cause(.pushFailed, name: assembly, detail: detail)
+        // Release 0.5 does not know the kind, and shows this text.
+        cause.text = cause.fact
+        return cause
+    }
+
     package static func offsiteFailed(node: String?, detail: String) -> Cause {
         Cause(.offsiteFailed, node: node, detail: detail)
     }

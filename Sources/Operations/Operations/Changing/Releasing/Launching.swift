@@ -55,13 +55,13 @@ extension LaunchStore {
         (request.revision, request.generation, request.organisation) = (1, 1, organisation)
         specification.revision = RevisionNote(number: 1, cause: .launch, time: request.time, by: caller)
         specification.revision?.verified = verified
-        specification.revision?.commit = release.commit
+        specification.revision?.commit = source.commit
         let json = specification.json
         // An empty range meets any compare; a key that exists was created after revision 0.
         let isFree = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0), checked.secretsStay)
         // The rider of a preview writes the ownership, with the copy's mark.
         let owner: String? = release.preview == nil ? organisation : nil
-        let launch = source.takingWaitingSettings(isFree)
+        let launch = source.takingWaitingSettings(isFree, of: name)
             .then(.put(Keys.specification(name), json), .put(Keys.wanted(name), Wanted(.running).json))
             .then(owner.map { [.put(Keys.organisation(name), Ownership(organisation: $0).json)] } ?? [])
         var submitted: TrackedRequest?

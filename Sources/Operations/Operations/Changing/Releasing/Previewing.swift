@@ -19,6 +19,7 @@ extension LaunchStore {
         let read = try await inventory(Inventory.doorRanges)
         let ending: String? = RouteNames(read.hosts.domain, addresses: read.outerAddresses).endings.first
         var result = PreviewShape(key: key, original: production.name, ending: ending) { read.address(of: $0) }
+        result.bindings = Set(production.components.flatMap(\.foreignBindings))
         for component in production.components {
             result.addedRoutes[component.name] = component.routes?.filter { $0.isAdded == true }
         }

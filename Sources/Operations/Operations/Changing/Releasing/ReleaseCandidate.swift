@@ -29,7 +29,6 @@ package struct ReleaseCandidate: Sendable {
     package var specification: AssemblySpecification
     package var source: RevisionSource
     package var target: Target
-    package var commit: GitCommit?
     /// Set if the release is the copy of a preview, which nobody else may write.
     package var preview: Previewing?
     package var rehearsal = Rehearsal.unavailable
@@ -53,6 +52,7 @@ package struct CheckedRelease {
     var organisation: String?
     var newSecrets: NewSecrets
     var ground: Ground
+    var warnings: [String]
 
     package var needsBuild: Bool { !release.specification.componentsToBuild.isEmpty }
 }
@@ -103,13 +103,17 @@ extension LaunchStore {
             of: &release.specification, from: given.source, replacing: current, organisation: organisation)
         let newSecrets = try await reshape(
             &release.specification, as: given.preview, from: given.source, adding: generated)
+        let warnings = try await fillPlatformValues(
+            in: &release.specification, commit: given.source.commit, previewKey: given.preview?.shape.key,
+            after: current?.specification)
         let ground: CheckedRelease.Ground =
             if let current {
                 .update(revision: try await checkUpdate(&release, of: current))
             } else {
                 .launch(try await checkLaunch(&release, in: organisation))
             }
-        return CheckedRelease(release: release, organisation: organisation, newSecrets: newSecrets, ground: ground)
+        return CheckedRelease(
+            release: release, organisation: organisation, newSecrets: newSecrets, ground: ground, warnings: warnings)
     }
 
     /// Stores the new secrets, and asks the nodes for the images. The agents must have the files.
@@ -130,7 +134,7 @@ extension LaunchStore {
         if let failure = round.failure { return (.failed(failure), round) }
         if round.delay != nil { return (.pending, round) }
         try round.pin(&checked.release.specification)
-        return (.done(BuiltRelease(checked: checked, warnings: round.warnings)), round)
+        return (.done(BuiltRelease(checked: checked, warnings: checked.warnings + round.warnings)), round)
     }
 
     /// Pins the other images, and writes the revision with its request.

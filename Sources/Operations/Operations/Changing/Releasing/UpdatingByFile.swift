@@ -54,7 +54,7 @@ extension LaunchStore {
                     cause: .init(.changed, .assembly, assembly.name))
             }
             var draft = RevisionDraft(specification: release.specification)
-            (draft.source, draft.commit) = (release.source, release.commit)
+            (draft.source, draft.commit) = (release.source, release.source.commit)
             return draft
         }
     }
@@ -76,7 +76,7 @@ extension LaunchStore {
             }
             try await requireSealedSecrets(in: file, from: source, replacing: assembly.specification)
             var draft = try await draft(file, replacing: assembly, keepingBuilds: source.keepsBuilds)
-            (draft.source, draft.commit) = (source, release.commit)
+            (draft.source, draft.commit) = (source, release.source.commit)
             return draft
         }
     }

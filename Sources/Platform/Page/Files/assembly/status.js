@@ -5,6 +5,7 @@ import { get, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { watched } from "../base/live.js";
 import { Resource } from "../base/resource.js";
+import { deploymentNews } from "../deployments/list.js";
 import { graph, metricsOf } from "../parts/graph.js";
 import { aside, link, loaded, section, table, webLink } from "../parts/layout.js";
 import { timeline, withoutRepeats } from "../parts/timeline.js";
@@ -19,9 +20,10 @@ export function statusTab(visit) {
   const moments = watched(signal, name, () => get(path`assemblies/${name}/timeline`, { limit: 30 }));
   const feedback = new Resource(signal, () => recentFeedback(name, "5m"), 5);
   const log = new LiveLog(visit, 100);
+  const drawNews = deploymentNews(signal, name);
   return assembly => {
     const outputs = Object.entries(assembly.outputs ?? {});
-    return h("div.two", {},
+    return [drawNews(), h("div.two", {},
       h("div.column", {},
         section("Instances", instanceTable(assembly, feedback.problem ? {} : feedback.value?.latest),
           aside("Open one to see why it is there")),
@@ -31,6 +33,6 @@ export function statusTab(visit) {
       h("div.column", {},
         loaded(feedback, "the graphs", value => metricsOf(value.series).slice(0, 1).map(metric => graph(value, metric, assembly))),
         section("What happened", loaded(moments, "the timeline", list => timeline(withoutRepeats(list.items).slice(0, 8))),
-          link(assemblyLink(name, "timeline"), "Whole timeline"))));
+          link(assemblyLink(name, "timeline"), "Whole timeline"))))];
   };
 }

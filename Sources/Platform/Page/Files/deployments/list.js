@@ -2,7 +2,7 @@
 
 import { getList } from "../base/api.js";
 import { h } from "../base/draw.js";
-import { watched } from "../base/live.js";
+import { rowOf, watched } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { ago, plain, who } from "../base/words.js";
 import { button } from "../parts/forms.js";
@@ -47,7 +47,7 @@ export function deploymentsView({ signal }) {
 export const deploymentsTab = ({ signal, name }) => deploymentTable(signal, name);
 
 /**
- * Shows the deployments that are under way. For one assembly it also shows the newest if that has failed.
+ * Shows the deployments that are under way, and each assembly's newest if that has failed.
  * @param {AbortSignal} signal @param {string} [assembly] @returns {Draw}
  */
 export function deploymentNews(signal, assembly) {
@@ -55,7 +55,11 @@ export function deploymentNews(signal, assembly) {
   /** @type {Loaded<List<Deployment>>} */
   const list = assembly ? watched(signal, assembly, load, 3) : new Resource(signal, load, 10);
   return () => {
-    const shown = list.value?.items.filter((each, index) => !each.endedAt || assembly && index === 0 && each.state === "failed") ?? [];
+    const items = list.value?.items ?? [];
+    // The overview has an incident for a failed rollout, and lists neither previews nor assemblies that are gone.
+    const matters = (/** @type {Deployment} */ each) => assembly || !each.revision && !each.source.preview && rowOf(each.assembly);
+    const isNewest = (/** @type {Deployment} */ each) => items.find(other => other.assembly === each.assembly) === each;
+    const shown = items.filter(each => !each.endedAt || each.state === "failed" && isNewest(each) && matters(each));
     return shown.length > 0 && h("section.needs", { "aria-label": "Deployments" }, shown.map(each =>
       h("div.need", { key: deploymentLink(each), class: each.endedAt ? "bad" : "busy" },
         h("div", {}, link(deploymentLink(each), `Deployment ${each.number} of ${each.assembly}`), " · ", drawState(each),

@@ -2,6 +2,7 @@
 
 import { Problem, noAnswer, request, withQuery } from "../base/api.js";
 import { redraw } from "../base/draw.js";
+import { terminalCodes } from "../parts/lines.js";
 import { onNewGateway } from "./calls.js";
 
 // The gateway answers within 20 seconds.
@@ -58,7 +59,7 @@ export class Following {
   add(progress) {
     const { offset, lines } = progress;
     if (offset > this.lineCount) this.log += `(${offset - this.lineCount} lines are left out)\n`;
-    this.log += lines.map(({ component, text }) => component ? `${component} | ${text}\n` : `${text}\n`).join("");
+    this.log += lines.map(({ component, text }) => component ? `${component} | ${text}\n` : `${text}\n`).join("").replace(terminalCodes, "");
     this.lineCount = offset + lines.length;
     this.value = progress;
     this.problem = undefined;

@@ -62,7 +62,7 @@ export function askHostKey(source) {
 /** @param {GitSource} source */
 export async function showHook(source) {
   const address = gitAddress(source, "/hook");
-  /** @type {{url: string, secret: string}} */
+  /** @type {{url: string, secret: string, signingToken?: string}} */
   let hook = await call("POST", address, {});
   const renew = async () => hook = await change("POST", address, { renew: true });
   ask({
@@ -70,6 +70,7 @@ export async function showHook(source) {
     body: task => [
       h("p", {}, "Add it at the forge, for pushes, tags and pull requests. The cluster then looks at once, and not at its next poll."),
       copyField("URL", hook.url), copyField("Secret", hook.secret, "A new secret ends the old one at once."),
+      hook.signingToken && copyField("Signing token", hook.signingToken, "GitLab takes it in place of the secret."),
       row(button("Make a new secret", () => task.run(renew), { class: "slim" })),
     ],
   });

@@ -1,11 +1,12 @@
 // The form that makes an assembly follow a repository.
 
-import { Problem } from "../base/api.js";
+import { Problem, change, newToken, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { rowOf } from "../base/live.js";
 import { tell } from "../parts/dialog.js";
 import { Task, bind, choice, field } from "../parts/forms.js";
 import { aside, row } from "../parts/layout.js";
+import { envFileField, envFileOf, envPathField, hasEnvFile } from "../variables/env-file.js";
 import { changeSource, gitLink } from "./calls.js";
 
 const forges = [["", "Find out"], ["github", "GitHub"], ["gitlab", "GitLab"], ["gitea", "Gitea or Forgejo"], ["plain", "None"]];
@@ -45,7 +46,7 @@ export class RepositoryForm {
     /** @type {Values} */
     this.draft = {
       url: "", follows: "branch", branch: "", tags: "", folder: "", file: "", token: "", user: "", forge: "", forgeURL: "", name: "",
-      organisation: organisations[0],
+      organisation: organisations[0], envText: "", envPath: "",
     };
     this.task = new Task();
   }
@@ -61,6 +62,11 @@ export class RepositoryForm {
     if (!current && rowOf(assembly)) {
       throw new Problem({ detail: `${assembly} exists already. Give this one another name, or open ${assembly} and its tab Git.` });
     }
+    const lines = !current && await envFileOf(draft);
+    if (lines) {
+      const changes = { envFile: { ...lines, file: draft.envPath.trim() || undefined } };
+      await change("POST", path`settings/${assembly}`, { changes, organisation: draft.organisation, token: newToken() });
+    }
     const given = ["url", draft.follows, "folder", "file", "token", "user", "forge", "forgeURL"].filter(name => draft[name].trim());
     const fields = Object.fromEntries(given.map(name => [name, draft[name].trim()]));
     const detail = await changeSource({ assembly, organisation: draft.organisation }, { ...fields, deploys: true });
@@ -74,6 +80,8 @@ export class RepositoryForm {
       placeFields(draft), tokenField(draft),
       !current && field("Name", "title", { placeholder: usualName(draft), ...bind(draft, "name") }),
       organisations.length > 1 && choice("Organisation", "organisation", organisations, bind(draft, "organisation")),
+      !current && envFileField(draft, () => {}, "The values that the project needs, if any. A commit has no .env."),
+      !current && hasEnvFile(draft) && envPathField(draft, () => {}),
       h("details", {}, h("summary", {}, "The forge"), h("div.stack", {},
         choice("Kind", "forge", forges, bind(draft, "forge")),
         field("Web address", "forgeURL", bind(draft, "forgeURL"), "Only if it does not follow from the repository's URL."),

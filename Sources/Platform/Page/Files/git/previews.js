@@ -1,7 +1,7 @@
 // An assembly's previews, with their settings, variables and password.
 
 import { assemblyLink } from "../base/address.js";
-import { call, change, get, path } from "../base/api.js";
+import { Problem, call, change, get, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
@@ -11,6 +11,7 @@ import { deploymentLink } from "../deployments/calls.js";
 import { ask, confirmLoss, report, tell } from "../parts/dialog.js";
 import { button, checkbox, field, labelled, rowButton } from "../parts/forms.js";
 import { aside, help, link, loaded, row, section, state, table, webLink } from "../parts/layout.js";
+import { envFileField, envFileOf, envPathField } from "../variables/env-file.js";
 import { onGitGateway } from "./calls.js";
 import { copyField } from "./dialogs.js";
 import { commitWords } from "./words.js";
@@ -45,6 +46,7 @@ function askRules(name, rules) {
       checkbox("Allow the internet", "hasInternet", { checked: rules.hasInternet }),
       aside("Everybody who can push a branch runs code in a preview, and can read its data.",
         " A change of the last three removes the previews that run."),
+      checkbox("Preview the pull requests of bots too", "bots", { checked: rules.bots }),
       field("At most", "limit", { type: "number", min: 1, max: 10, required: true, value: String(rules.limit) }),
       field("Days to keep one", "days", { type: "number", min: 0, max: 90, step: "any", required: true, value: days }),
       field("Project file", "file", { placeholder: "that of production", value: rules.file ?? "" }),
@@ -54,10 +56,11 @@ function askRules(name, rules) {
       const wanted = {
         pullRequests: "pullRequests" in values, isPublic: "isPublic" in values, hasData: "hasData" in values,
         hasInternet: "hasInternet" in values, limit: Number(values.limit), file: values.file.trim(),
+        bots: "bots" in values,
         lifetimeSeconds: values.days === days ? rules.lifetimeSeconds : Math.round(Number(values.days) * daySeconds),
       };
       // Only edits are sent, so that an old dialog does not allow again what somebody has withdrawn meanwhile.
-      const edits = Object.entries(wanted).filter(([key, value]) => value !== (Reflect.get(rules, key) ?? ""));
+      const edits = Object.entries(wanted).filter(([key, value]) => value !== (Reflect.get(rules, key) ?? (key === "bots" ? false : "")));
       return changePreviews(name, Object.fromEntries(edits), "The settings of the previews are saved.");
     },
   });
@@ -94,14 +97,31 @@ function askVariable(name) {
   });
 }
 
+/** @param {string} name */
+function askImport(name) {
+  const draft = { envText: "", envPath: "" };
+  ask({
+    title: "Import variables for previews",
+    body: () => [envFileField(draft, () => {}, "Use no value of production."), envPathField(draft, () => {})],
+    verb: "Import",
+    async submit() {
+      const lines = await envFileOf(draft);
+      if (!lines) throw new Problem({ detail: "Paste or choose a .env file first." });
+      return changePreviews(name, { variables: { envFile: { ...lines, file: draft.envPath.trim() || undefined } } }, "The variables are set.");
+    },
+  });
+}
+
 /** @param {Assembly} assembly @param {PreviewOverview["variables"]} variables */
 function variableTable(assembly, variables) {
-  const titleOf = (/** @type {typeof variables[0]} */ { name, component }) => component ? `${name} of ${component}` : name;
+  const titleOf = (/** @type {typeof variables[0]} */ { name, component, file }) => component ?? file ? `${name} of ${component ?? file}` : name;
   return table(variables, titleOf, {
-    Name: each => [h("code", {}, each.name), each.component && aside(`for ${each.component}`)],
+    Name: each => [h("code", {}, each.name), (each.component ?? each.file) && aside(`for ${each.component ?? each.file}`)],
+    Value: each => each.value === undefined ? h("span.quiet", {}, "(hidden)") : h("code.brief", { title: each.value }, each.value),
     ".actions": mayChange(assembly) && (each => rowButton("Remove…", titleOf(each), () =>
       confirmLoss("Remove", titleOf(each), "Previews lose it at their next deployment.",
-        () => changePreviews(assembly.name, { variables: { unset: [each] } }, "The variable is removed.")))),
+        () => changePreviews(assembly.name, { variables: { unset: [{ name: each.name, component: each.component, file: each.file }] } },
+          "The variable is removed.")))),
   }, "No variables. A preview gets none of production's settings or secrets.");
 }
 
@@ -129,12 +149,17 @@ function previewTable(assembly, previews) {
 export function previewSections({ signal, name }) {
   /** @type {Loaded<PreviewOverview>} */
   const overview = new Resource(signal, () => onGitGateway(() => get(path`assemblies/${name}/previews`)), 5);
-  return assembly => loaded(overview, "the previews", ({ rules, variables, previews }) => [
-    section("Previews", [aside(rulesInWords(rules), " ", help("previews", "", "About previews")), previewTable(assembly, previews)],
+  return assembly => loaded(overview, "the previews", ({ rules, variables, values, previews, waiting }) => [
+    section("Previews", [
+      aside(rulesInWords(rules), " ", help("previews", "", "About previews")), previewTable(assembly, previews),
+      waiting && aside(`These pull requests wait for a free place: ${waiting.join(", ")}.`),
+    ],
       mayChange(assembly) && row(
         button("Set up previews…", () => askRules(name, rules), { class: "slim" }),
         !rules.isPublic && button("Show the password", () => report(showPassword(name)), { class: "slim" }))),
-    section("Variables of previews", variableTable(assembly, variables),
-      mayChange(assembly) && button("Set a variable…", () => askVariable(name), { class: "slim" })),
+    section("Variables of previews", variableTable(assembly, values ?? variables),
+      mayChange(assembly) && row(
+        button("Set a variable…", () => askVariable(name), { class: "slim" }),
+        button("Import for previews…", () => askImport(name), { class: "slim" }))),
   ]);
 }

@@ -16,7 +16,7 @@ export const followedWords = ({ branch, tags }) => tags ? `the tags ${tags}` : b
  */
 export function otherRevisionWords({ revision, revisionCommit, hasHead }) {
   if (!revision || hasHead) return undefined;
-  return `Revision ${revision} has ${revisionCommit ? `another commit, ${commitWords(revisionCommit)}` : "files of no commit"}`;
+  return `Live now is ${revisionCommit ? `another commit, ${commitWords(revisionCommit)}` : "an upload"} (revision ${revision})`;
 }
 
 /** @param {GitDetail} detail */
@@ -28,5 +28,5 @@ export function drawSourceState({ source, fault, forgeFault, isDeployed, outcome
   if (outcome === "failed") return state("bad", "the deployment has failed");
   if (outcome !== "succeeded" && outcome !== "stored") return state("warn", `the deployment has ended: ${outcome}`);
   if (!hasHead) return state("warn", revision ? "replaced by another revision" : "not launched");
-  return forgeFault ? state("warn", "the forge's API fails") : state("good", "followed");
+  return forgeFault ? state("warn", "the forge's API fails") : state("good", "deployed");
 }

@@ -4,7 +4,7 @@ import { h } from "../base/draw.js";
 
 // Programs colour their output for terminals.
 // eslint-disable-next-line no-control-regex
-const terminalCodes = /\u001b\[[0-9;?]*[A-Za-z]/g;
+export const terminalCodes = /\u001b\[[0-9;?]*[A-Za-z]/g;
 const longestLine = 4000;
 
 /**

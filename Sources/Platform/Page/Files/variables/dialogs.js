@@ -7,7 +7,7 @@ import { onNewGateway } from "../deployments/calls.js";
 import { ask, tell } from "../parts/dialog.js";
 import { bind, checkbox, choice, field, labelled } from "../parts/forms.js";
 import { drawPlan, drawQueuedPlan } from "../parts/plan.js";
-import { envFileField, envFileOf } from "./env-file.js";
+import { envFileField, envFileOf, envPathField } from "./env-file.js";
 
 /** @param {Record<string, unknown>} props @param {Content} hint */
 const valueField = (props, hint) =>
@@ -85,7 +85,7 @@ const isInput = ({ specification }, name) => Object.keys(specification.inputs).i
 
 /** @param {Assembly} assembly @param {Variable} known */
 export function askValue(assembly, known) {
-  const { name, origin, components } = known;
+  const { name, origin, components, file } = known;
   const isHidden = known.value === undefined || known.value.includes("(secret)");
   const draft = { value: isHidden ? "" : known.value ?? "" };
   // Only a setting without a component fills ${NAME}. Any other variable changes only for the components of this row.
@@ -93,7 +93,7 @@ export function askValue(assembly, known) {
   const targets = origin === "setting" || showsInput || !components.length ? [known.component] : components;
   const hint = isHidden ? "The new value is a secret, and is not shown again." : "It overrides the file, also after a deploy.";
   askChange(assembly, `Change ${name}`, edited => valueField({ required: isHidden, ...bind(draft, "value", edited) }, hint),
-    async () => ({ set: targets.map(component => ({ name, component, value: draft.value, isSecret: isHidden || undefined })) }));
+    async () => ({ set: targets.map(component => ({ name, component, file, value: draft.value, isSecret: isHidden || undefined })) }));
 }
 
 /** @param {Assembly} assembly @param {Variable[]} all */
@@ -127,24 +127,26 @@ export function askSecret(assembly, all) {
 
 /** @param {Assembly} assembly */
 export function askImport(assembly) {
-  const draft = { component: "", secrecy: "names" };
+  const draft = { component: "", secrecy: "names", envPath: "" };
   askChange(assembly, "Import a .env file",
     edited => [
       envFileField(draft, edited, "Each line becomes a setting. Other settings stay."), componentChoice(assembly, draft, edited, true),
+      !draft.component && envPathField(draft, edited),
       choice("Secrets", "secrecy", [["names", "Names such as PASSWORD or TOKEN"], ["all", "Every line"]], bind(draft, "secrecy", edited)),
     ],
     async () => {
       const file = await envFileOf(draft);
       if (!file) throw new Problem({ detail: "Paste or choose a .env file first." });
-      return { envFile: { ...file, component: draft.component || undefined, isSecret: draft.secrecy === "all" || undefined } };
+      const scope = draft.component ? { component: draft.component } : { file: draft.envPath.trim() || undefined };
+      return { envFile: { ...file, ...scope, isSecret: draft.secrecy === "all" || undefined } };
     });
 }
 
 /** @param {Assembly} assembly @param {Variable} variable */
-export function askRemoval(assembly, { name, component, storedSecret }) {
+export function askRemoval(assembly, { name, component, file, storedSecret }) {
   askChange(assembly, component ? `Remove ${name} from ${component}?` : `Remove ${name}?`,
     () => storedSecret && h("p", {}, `The stored secret ${storedSecret} stays, because a rollback needs it. You can delete it under Data.`),
-    async () => ({ unset: [{ name, component }] }));
+    async () => ({ unset: [{ name, component, file }] }));
 }
 
 /** @param {Assembly} assembly @param {string} secret @param {Variable[]} all */

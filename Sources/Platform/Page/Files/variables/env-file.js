@@ -2,7 +2,7 @@
 
 import { h, redraw } from "../base/draw.js";
 import { report } from "../parts/dialog.js";
-import { bind, button, labelled } from "../parts/forms.js";
+import { bind, button, field, labelled } from "../parts/forms.js";
 import { row } from "../parts/layout.js";
 import { base64Of } from "../upload/file.js";
 
@@ -36,3 +36,8 @@ export function envFileField(draft, edited, hint) {
     row(h("label.button.slim", {}, "Choose a .env file…", h("input.unseen", { type: "file", onchange }))),
   ];
 }
+
+/** @param {Values} draft @param {() => void} edited */
+export const envPathField = (draft, edited) =>
+  field("Stands for", "envPath", { placeholder: ".env", ...bind(draft, "envPath", edited) },
+    "An env_file, as the compose file names it. Only its services then get these values.");

@@ -17,10 +17,10 @@ const origins = {
 };
 
 /** @param {Variable} variable */
-function originOf({ origin, path, overrides }) {
+function originOf({ origin, path, file, overrides }) {
   /** @type {Values} */
   const files = path ? { kept: `an earlier ${path}`, "env-file": path } : {};
-  const place = files[origin] ?? origins[origin] ?? origin;
+  const place = file ? `a setting for ${file}` : files[origin] ?? origins[origin] ?? origin;
   return `from ${place}${overrides ? `; overrides ${origins[overrides] ?? overrides}` : ""}`;
 }
 
