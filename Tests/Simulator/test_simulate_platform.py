@@ -25,9 +25,10 @@ def test_a_seed_gives_the_same_history_beside_other_runs(tmp_path: Path) -> None
 
 
 def test_a_failure_is_shrunk_to_the_steps_that_cause_it(tmp_path: Path) -> None:
-    done = simulate("8 deploy web sound\n9 compact\n60 deploy web closed-port\n", tmp_path, "--shrink")
-    assert done.returncode == 1 and "safe-release" in done.stdout
-    assert "seed 1\n8 deploy web sound\n60 deploy web closed-port\n" in done.stdout
+    """No probe is simulated, so a first release that visitors cannot reach lacks its incident."""
+    done = simulate("8 deploy db sound\n9 compact\n20 deploy web closed-port\n", tmp_path, "--shrink")
+    assert done.returncode == 1 and "failed with incident" in done.stdout
+    assert "seed 1\n20 deploy web closed-port\n" in done.stdout
 
 
 def test_a_wrong_line_is_named_with_its_choices(tmp_path: Path) -> None:

@@ -49,6 +49,7 @@ extension FileWriter.File {
                 read.components[index].volumes?[place].holder = volume.holder
             }
             expected.components[index].routes = old.writtenRoutes
+            expected.components[index].platformValues = nil
             for (place, route) in (old.writtenRoutes ?? []).enumerated() where route.isAutomatic == true {
                 expected.components[index].routes?[place].host = nil
             }

@@ -28,7 +28,6 @@ extension AssemblySpecification {
             plain.components[index].container?.imageBuild?.archive = nil
             plain.components[index].container?.imageBuild?.architecture = nil
             plain.components[index].restartedByRevision = nil
-            plain.components[index].platformValues = nil
         }
         return plain
     }

@@ -35,6 +35,8 @@ public struct SettingOrder: Sendable {
             let longest: Int? = alike.map(\.count).max()
             let best = envFiles.contains(path) ? [path] : alike.filter { $0.count == longest || $0.count > path.count }
             if best.count == 1, best.first != ".env" { own.file = best.first }
+            // It could be either file, so it reaches no service, and the reading says so.
+            if best.count > 1 { own.file = path }
             return own
         }
         waiting = waiting.map(settled)

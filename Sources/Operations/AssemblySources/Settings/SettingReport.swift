@@ -107,7 +107,7 @@ struct SettingReport {
                 fix =
                     isNamed
                     ? "`environment`, a later file or --component wins over \(path)"
-                    : "no service has the env_file \(path)"
+                    : "no service has the env_file \(path); give --env-file as the file has it"
             }
             return [SettingNote(.unused, name: name, text: "\(name) is set, but no component gets it; \(fix)")]
         }

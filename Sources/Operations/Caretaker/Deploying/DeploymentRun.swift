@@ -298,7 +298,9 @@ struct DeploymentRun {
             for node in await writer.stopBuilds() {
                 transcript.add("a build may go on to its end on \(node); its image is not used")
             }
-            if let loss = situation.deployment.lossOfSettings(restored: restored) { transcript.add("warning: \(loss)") }
+            if let loss = situation.deployment.lossOfSettings(restored: restored, because: reason) {
+                transcript.add("warning: \(loss)")
+            }
             transcript.add(Self.lastLine(of: situation.deployment, state, reason))
             hasLoggedEnd = true
             verdict = .end(state, given)

@@ -63,8 +63,8 @@ struct PreviewRevision: Sendable {
         let placement = try PreviewPlacement(
             trial, file: file, copy: copy, hasData: settings.rules.hasData, in: view, at: .now)
         var variables: [String: String] = [:]
-        for variable in settings.variables where variable.component == nil && variable.file == nil {
-            variables[variable.name] = variable.value
+        for setting in file.settings?.variables ?? [] where setting.isOfAssembly {
+            variables[setting.name] = file.inputs[setting.inputName]
         }
         release.preview = Previewing(shape, variables: variables)
         let preview = self

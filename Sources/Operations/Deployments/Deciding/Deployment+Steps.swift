@@ -23,12 +23,10 @@ extension Deployment {
         steps[last].endedAt = now
     }
 
-    /// - Parameter restored: see ``lossOfSettings(restored:)``.
+    /// - Parameter restored: see ``lossOfSettings(restored:because:)``.
     package mutating func end(as state: State, _ reason: Reason?, at now: Timestamp, restored: Int? = nil) {
         // It comes first, because a record that is too large loses its last warnings.
-        if let loss = lossOfSettings(restored: restored) {
-            warnings = [loss + adviceToSpare(reason?.cause)] + (warnings ?? [])
-        }
+        if let loss = lossOfSettings(restored: restored, because: reason) { warnings = [loss] + (warnings ?? []) }
         switch state {
         case .succeeded: endStep(as: .done, at: now)
         case .failed: endStep(as: .failed, at: now)
@@ -43,26 +41,30 @@ extension Deployment {
     /// Returns the warning for a deployment that ends now, if its settings are not in force.
     ///
     /// - Parameter restored: the earlier revision that the assembly's current one restores, if any.
-    package func lossOfSettings(restored: Int?) -> String? {
+    package func lossOfSettings(restored: Int?, because reason: Reason? = nil) -> String? {
         guard let names = source.settings, !names.isEmpty else { return nil }
         if let revision {
             guard changed != false, let restored, restored < revision else { return nil }
         }
-        if names.count == 1 { return "the change to the setting \(names[0]) was not kept; make it again" }
+        let advice: String? = adviceToSpare(reason?.cause)
+        if names.count == 1 {
+            return "the change to the setting \(names[0]) was not kept; \(advice ?? "make it again")"
+        }
         let more = names.count < Source.mostSettings ? "" : " and any others"
-        return "the changes to the settings \(names.joined(separator: ", "))\(more) were not kept; make them again"
+        return
+            "the changes to the settings \(names.joined(separator: ", "))\(more) were not kept; \(advice ?? "make them again")"
     }
 
     /// Says how to keep a variable from a component that has failed with it, such as a migration that has run again.
-    private func adviceToSpare(_ failure: Cause?) -> String {
+    private func adviceToSpare(_ failure: Cause?) -> String? {
         guard let failed = failure?.chain.compactMap(\.instance).first?.component,
             let note = notes?.first(where: { $0.kind == .set && $0.components.contains(failed) }), let name = note.name
-        else { return "" }
+        else { return nil }
         let commands: [String] = note.components.filter { $0 != failed }.prefix(5).map {
             "megam env set \(name)=VALUE --component \($0) --name \(assembly)"
         }
-        if commands.isEmpty { return "" }
-        return "; it has started \(failed) anew, which has failed, so give it only to the others: "
+        if commands.isEmpty { return nil }
+        return "\(name) has started \(failed) anew, which has failed, so give it only to the others: "
             + commands.joined(separator: "; ")
     }
 

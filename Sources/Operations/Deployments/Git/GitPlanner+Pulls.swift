@@ -92,6 +92,7 @@ extension GitPlanner {
             digest == production || digest == status.pulls[index].unrelatedContent
         else { return false }
         (status.pulls[index].unrelatedCommit, status.pulls[index].unrelatedContent) = (reading.commit.id, digest)
+        status.pulls[index].generation = facts.settings?.generation
         return true
     }
 
@@ -180,7 +181,7 @@ extension GitPlanner {
     /// An expired or removed preview returns only with the next push. After giving way, it returns at once.
     private func unreadHead(of pull: GitStatus.Pull, in listing: PullListing) -> GitCommit? {
         guard let request = listing.open.first(where: { $0.number == pull.number }), mayPreview(request),
-            let head = request.head, head.id != pull.unrelatedCommit
+            let head = request.head, head.id != pull.unrelatedCommit || pull.generation != facts.settings?.generation
         else { return nil }
         if pull.attempt?.commit.id != head.id || pull.generation != facts.settings?.generation { return head }
         guard let found = preview(of: pull) else { return nil }

@@ -1,3 +1,4 @@
+import AssemblySources
 import LaunchModel
 
 /// Decides for one git source without I/O, and keeps its status in step with the facts.
@@ -18,6 +19,7 @@ struct GitPlanner: Sendable {
         adoptUnrecordedDeployment()
         bindToLaunch()
         settleAttempts()
+        yieldToLaterChoice()
         settleReports()
         if !wantsPreviews { closeAllPulls() }
     }
@@ -149,9 +151,15 @@ struct GitPlanner: Sendable {
         facts.deployments.filter { $0.value.assembly == source.assembly && $0.value.source.kind == .settings }
     }
 
-    /// The store's revision of the newest change of settings that is in force.
+    /// The store's revision of the newest change that has set a variable, and is in force.
     private var settingsRevision: Int64 {
-        let done = settingChanges.filter { $0.value.state == .succeeded || $0.value.state == .stored }
+        let done = settingChanges.filter { change in
+            let names: [String] = change.value.source.settings ?? []
+            let setsVariable: Bool = (change.value.notes ?? []).contains {
+                ($0.kind == .set || $0.kind == .unused) && names.contains($0.name ?? "")
+            }
+            return setsVariable && (change.value.state == .succeeded || change.value.state == .stored)
+        }
         return max(facts.waitingRevision, done.map { $0.createRevision }.max() ?? 0)
     }
 
@@ -192,6 +200,17 @@ struct GitPlanner: Sendable {
             let launch: Int64? = deployment(of: head)?.launch
             status.launch = launch
         }
+    }
+
+    /// A person's rollback or files hold until the next push, so a new value does not deploy the failed commit over them.
+    private mutating func yieldToLaterChoice() {
+        guard let head = status.head, head.waitsForValues == true else { return }
+        let own = facts.deployments.filter { $0.value.assembly == source.assembly }
+        let failedAt: Int64 = own.first { $0.value.number == head.deployment }?.createRevision ?? 0
+        let hasOtherFiles: Bool = own.contains {
+            $0.value.number > head.deployment && $0.value.revision != nil && $0.value.source.kind != .settings
+        }
+        if hasOtherFiles || facts.assembly?.rolledBackAt ?? 0 > failedAt { status.head?.waitsForValues = nil }
     }
 
     private mutating func settleAttempts() {

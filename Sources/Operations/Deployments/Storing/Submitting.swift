@@ -52,16 +52,25 @@ extension LaunchStore {
         if changes.ofPreviews == true {
             return try await changePreviewVariables(changes, of: name, in: organisation, rights: rights)
         }
+        let source = GitSourceID(organisation: organisation, assembly: name)
+        let values: [SettingChanges.Value] = try changes.resolved().set ?? []
+        let status: GitStatus? = try await gitRecords(source)?.status
+        let waiting: GitCommit? = status?.head?.waitsForValues == true ? status?.head?.commit : nil
+        // An import is matched against the file that runs, and the failed push may name further files.
+        if waiting != nil, status?.launch != nil, values.contains(where: { $0.importedFrom != nil }) {
+            throw OperationError.field(
+                "file",
+                "the last push has failed, so the file's own name does not show who is to get its values; "
+                    + "give --env-file PATH as the compose file has it, or --env-file .env for the whole assembly")
+        }
         var changed = try await submitProductionSettings(
             changes, of: name, in: organisation, rights: rights, token: token)
-        let source = GitSourceID(organisation: organisation, assembly: name)
-        if let first = try changes.resolved().set?.first, let head = try await gitRecords(source)?.status?.head,
-            head.waitsForValues == true
-        {
-            try await nudgeGitSource(source)
-            let text = "the failed commit \(head.commit.shortID) is tried again; megam git show \(name) has the result"
-            changed.notes.append(SettingNote(.other, name: first.name, text: text))
-        }
+        guard let waiting, let first = values.first else { return changed }
+        try await nudgeGitSource(source)
+        // A limited key cannot read a source.
+        let commit: String = rights == nil ? "commit \(waiting.shortID)" : "push"
+        let text = "the failed \(commit) is tried again; megam git show \(name) has the result"
+        changed.notes.append(SettingNote(.other, name: first.name, text: text))
         return changed
     }
 
@@ -89,7 +98,7 @@ extension LaunchStore {
 
     /// An engine of release 0.5 would give the value of one `env_file` to the services of all.
     func requireEngine(toScope changes: SettingChanges?) async throws {
-        guard changes?.set?.contains(where: { $0.file != nil }) == true else { return }
+        guard changes?.set?.contains(where: { $0.file != nil || $0.importedFrom != nil }) == true else { return }
         try await requireEngine(with: .scopedSettings, for: "a variable of one env_file")
     }
 

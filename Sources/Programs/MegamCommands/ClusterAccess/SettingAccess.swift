@@ -49,9 +49,15 @@ extension RemoteCluster {
     {
         try await sending(changes, orWithout: "importedFrom", changes.withoutImportPaths) { sent in
             let body = SettingsRequest(sent, organisation: organisation, token: UUID().uuidString)
-            return try await requiringDeployments { () async throws -> SettingsChanged in
+            var changed = try await requiringDeployments { () async throws -> SettingsChanged in
                 try await gateway.send(.post, ["settings", name], body: body, mayRepeat: true)
             }
+            if sent != changes {
+                let text =
+                    "this gateway is too old to keep values within their env_file, so they are the whole assembly's"
+                changed.notes.append(SettingNote(.stale, name: sent.set?.first?.name, text: text))
+            }
+            return changed
         }
     }
 

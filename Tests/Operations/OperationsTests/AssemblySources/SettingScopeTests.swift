@@ -74,6 +74,15 @@ extension SettingsProject {
             })
     }
 
+    @Test func anImportThatFitsTwoFilesReachesNeither() throws {
+        var project = SettingsProject()
+        let text = "services: {web: {image: web, env_file: web/live.env}, db: {image: db, env_file: db/live.env}}"
+        try project.deploy(text, files: ["web/live.env": Array("A=web".utf8), "db/live.env": Array("A=db".utf8)])
+        try project.change(importing("A=new", from: "live.env"))
+        #expect(project.earlier?.specification.components.map { $0.environment["A"] }.contains("new") == false)
+        #expect(project.notes.contains { $0.kind == .unused && $0.text.contains("--env-file") })
+    }
+
     @Test func theLaterOfAnImportAndASettingWins() throws {
         for importsFirst in [true, false] {
             var project = SettingsProject()

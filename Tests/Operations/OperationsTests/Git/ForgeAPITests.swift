@@ -66,8 +66,23 @@ private func hubPull(head: String) -> String {
         ]
         for (head, isFork) in heads {
             let found = try api(.gitea).pulls(in: ForgeAnswer(status: 200, body: hubPull(head: head)))
-            let commit = GitCommit(id: sha, ref: "refs/pull/7/head")
-            #expect(found == [PullRequest(number: 7, head: commit, isFork: isFork, isClosed: false)])
+            #expect(found.map { $0.isFork } == [isFork])
+            #expect(found.first?.head?.id == sha && found.first?.head?.ref == "refs/pull/7/head")
+        }
+    }
+
+    @Test func aRedirectIsFollowedOnlyWithinTheAPI() throws {
+        let hub = try api(.github)
+        let request = hub.postComment("text", on: 7)
+        let inner = hub.forge.api + "/repositories/5/issues/7/comments"
+        func next(_ location: String) -> ForgeRequest? {
+            hub.following(ForgeAnswer(status: 307, headers: ["location": location]), of: request)
+        }
+        #expect(next(inner)?.url == inner && next(inner)?.body == request.body)
+        for outer in [
+            "https://other.test/a", "//other.test/a", hub.forge.api + ".other.test/a", hub.forge.api + "/../a",
+        ] {
+            #expect(next(outer) == nil)
         }
     }
 

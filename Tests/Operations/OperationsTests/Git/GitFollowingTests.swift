@@ -58,6 +58,17 @@ private func previewing() async throws -> FollowedSource {
         #expect(source.world.production.map { $0.state } == (content == nil ? [.failed] : [.failed, .succeeded]))
     }
 
+    @Test func aValueDoesNotDeployAFailedCommitOverALaterRollback() async throws {
+        var source = try await launched()
+        source.world.push("needs a value")
+        try await source.run()
+        source.world.rollBack(to: "earlier")
+        try await source.run()
+        source.world.setValue()
+        try await source.run()
+        #expect(source.world.running == "earlier")
+    }
+
     @Test func neitherABotNorAnUnrelatedRequestTakesAPlace() async throws {
         var source = try await launched()
         source.world.switchPreviewsOn(limit: 1)
@@ -404,7 +415,7 @@ private func previewing() async throws -> FollowedSource {
             let index = world.random.next(below: pushed.count)
             world.head = pushed[index]
         case 3, 4:
-            let head = world.commit(content)
+            let head = world.commit(content.map { "\($0) and a change" })
             world.forge.pulls[number] = SimulatedForge.Pull(head: head, isFork: number == 5)
         case 5: world.forge.pulls[number]?.isOpen = false
         case 6: world.forge.outage = isRare ? 503 : nil
