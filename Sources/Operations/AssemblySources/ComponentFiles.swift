@@ -10,7 +10,7 @@ final class ComponentFiles {
     let allowance = Allowance(isUpload: true)
     /// The cleaned paths of files with secrets. A bundle that holds one gets a warning.
     var privateFiles: Set<String> = []
-    /// Those of the packed contexts, by ``DockerfileValues/key(context:dockerfile:)``.
+    /// The values that the packed contexts ask for, by ``DockerfileValues/key(context:dockerfile:)``.
     var dockerfiles: [String: DockerfileValues] = [:]
     private let noRules: IgnoreRules
     /// The digests of the bundles from folders that no `.megamignore` above them covers.

@@ -120,7 +120,7 @@ def test_the_incident_of_a_revoked_token_leads_to_a_new_one(page: Browser, scene
     page.press("New token…")
     page.fill("Token", token)
     page.confirm("Set")
-    page.see("followed", "dl")
+    page.see("deployed", "dl")
     scene.forget("wiki")
 
 
@@ -130,7 +130,7 @@ def test_a_failed_push_is_shown_with_the_commit_that_stays(page: Browser, scene:
     scene.wait_commit("mail", repository.commit({"megam.yaml": "components: 7"}), "failed")
     page.go("#/git/mail")
     page.see("the deployment has failed", "dl")
-    page.see(f"Revision 1 has another commit, {first[:8]}", "dl")
+    page.see(f"Live now is another commit, {first[:8]}", "dl")
     scene.forget("mail")
 
 

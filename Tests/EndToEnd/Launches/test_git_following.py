@@ -227,7 +227,7 @@ def test_a_rollback_holds_until_the_next_push(scene: GitSite) -> None:
     shop = follow(scene, "back")
     second = shop.push("two")
     scene.megam("rollback", shop.name, "--wait")
-    shop.repository.wait_status(shop.repository.commit({"README.md": "No part of the assembly."}), "success")
+    shop.repository.wait_status(shop.repository.commit({"README.md": "No part of the assembly."}), "error")
     shop.wait_polls()
     assert shop.tried() == [shop.first, second] and shop.word() == "one"
     history = sorted(scene.megam("history", shop.name, "--json").json, key=lambda entry: entry["revision"])

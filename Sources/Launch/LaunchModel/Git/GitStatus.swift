@@ -60,7 +60,7 @@ public struct GitStatus: Record {
         public var standing: Report.Verdict?
         /// Why the deployment has failed before it wrote a revision.
         public var failure: String?
-        /// A value may mend that failure, so new settings make the commit be read again; nil for false.
+        /// A missing value may be the cause, so the commit is read again after a variable is set; nil for false.
         public var waitsForValues: Bool?
         /// The store's revision of the newest settings that the deployment has had.
         public var settingsRevision: Int64?

@@ -117,6 +117,8 @@ extension ComponentSpecification {
             other.volumes?[index].isNamed = volume.isNamed
             other.volumes?[index].content = volume.content
         }
+        // No run has the secrets of its build. A plan, whose image is not built yet, would otherwise replace it for ever.
+        other.container?.imageBuild?.secretTexts = container?.imageBuild?.secretTexts
         // A changed context may give the same image.
         if container?.imageId != nil { other.container?.imageBuild = container?.imageBuild }
         return other == self

@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// What a source remembers of its forge's answers, so that it calls no more than it must. A new leader begins without it.
+/// Keeps a source's last answers from its forge, so that it calls no more than it must. A new leader begins without it.
 struct ForgeMemory: Sendable {
     private static let leastPauseSeconds: Int64 = 60
     private static let longestPauseSeconds: Int64 = 3_600

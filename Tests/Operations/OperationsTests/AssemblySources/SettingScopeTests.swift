@@ -124,6 +124,8 @@ extension SettingsProject {
         #expect(project.build?.args == ["PUBLIC_URL": "u", "NAMED_TOKEN": "t2", "FIXED": "written"])
         #expect(project.build?.secretTexts == ["npm": "t3"])
         #expect(project.warnings.filter { $0.contains("does not get ARG") }.map { $0.contains("API_TOKEN") } == [true])
+        let web = try #require(project.component("web"))
+        #expect(web.withoutBuildSecrets.runsLike(web))
         let build = project.build
         try project.change(assign(["IDLE": "j"], of: "web"))
         #expect(project.build == build)

@@ -12,7 +12,7 @@ func assign(_ values: [String: String], of component: String? = nil) -> SettingC
 
 func removal(_ name: String) -> SettingChanges { SettingChanges(unset: [SettingChanges.Name(name: name)]) }
 
-/// One assembly, whose revisions are read as the cluster reads them.
+/// Reads the revisions of one assembly as the cluster does.
 struct SettingsProject {
     var earlier: EarlierRevision?
     var notes: [SettingNote] = []

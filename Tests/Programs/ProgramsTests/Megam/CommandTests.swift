@@ -168,7 +168,7 @@ extension WithStore {
                     ["launch", file, "--wait", "--name", name, "--wait-timeout", "\(seconds)s"], for: name
                 ) { launch in try await store.enter(name, .initialized, launch: launch, event: 1) }
                 #expect(slow.status == .timedOut)
-                if slow.errors.contains("it is initialized") { break }
+                if slow.errors.contains("it is still starting") { break }
                 #expect(seconds < 64, "\(slow.errors)")
             }
 

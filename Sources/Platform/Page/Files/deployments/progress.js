@@ -59,7 +59,8 @@ export class Following {
   add(progress) {
     const { offset, lines } = progress;
     if (offset > this.lineCount) this.log += `(${offset - this.lineCount} lines are left out)\n`;
-    this.log += lines.map(({ component, text }) => component ? `${component} | ${text}\n` : `${text}\n`).join("").replace(terminalCodes, "");
+    this.log += lines.map(({ component, text }) => component ? `${component} | ${text}\n` : `${text}\n`).join("")
+      .replace(terminalCodes, "");
     this.lineCount = offset + lines.length;
     this.value = progress;
     this.problem = undefined;

@@ -107,14 +107,16 @@ function askImport(name) {
     async submit() {
       const lines = await envFileOf(draft);
       if (!lines) throw new Problem({ detail: "Paste or choose a .env file first." });
-      return changePreviews(name, { variables: { envFile: { ...lines, file: draft.envPath.trim() || undefined } } }, "The variables are set.");
+      const envFile = { ...lines, file: draft.envPath.trim() || undefined };
+      return changePreviews(name, { variables: { envFile } }, "The variables are set.");
     },
   });
 }
 
 /** @param {Assembly} assembly @param {PreviewOverview["variables"]} variables */
 function variableTable(assembly, variables) {
-  const titleOf = (/** @type {typeof variables[0]} */ { name, component, file }) => component ?? file ? `${name} of ${component ?? file}` : name;
+  const titleOf = (/** @type {PreviewVariable} */ { name, component, file }) =>
+    component ?? file ? `${name} of ${component ?? file}` : name;
   return table(variables, titleOf, {
     Name: each => [h("code", {}, each.name), (each.component ?? each.file) && aside(`for ${each.component ?? each.file}`)],
     Value: each => each.value === undefined ? h("span.quiet", {}, "(hidden)") : h("code.brief", { title: each.value }, each.value),
