@@ -20,6 +20,8 @@ READERS = {
     "Formats/TOSCA/Syntax/Composer.swift",
     "Node/AgentParts/Door/HAProxy.swift",
     "Node/AgentParts/Git/GitFailure.swift",
+    "Node/AgentParts/NodeVolumes/Restic.swift",
+    "Operations/Deployments/Git/ForgeAPI+Answers.swift",
     "Node/Containers/Docker/ContainerEngine+Storage.swift",
     "Node/Containers/Docker/UnreachableRegistry.swift",
     "Proof/BenchKit/StalledSyncs.swift",

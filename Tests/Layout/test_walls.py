@@ -27,6 +27,7 @@ AGENTS_OWN = {
     "AgentParts/Naming/NameInstaller.swift": "open",  # the instance's file `hosts`
     "AgentParts/NodeVolumes/NodeVolumes+Fetching.swift": "rename",  # a stage, which only the agent can enter
     "AgentParts/NodeVolumes/NodeVolumes+Offsite.swift": "unlink",  # offsite-pieces/
+    "AgentParts/NodeVolumes/Repository.swift": "open",  # /dev/null
     "AgentParts/NodeVolumes/RepositoryCache.swift": "open",  # backup-caches/
     "AgentParts/NodeVolumes/RepositoryShelf.swift": "open open rename rename unlink unlink",
     "AgentParts/OffsiteBackups/ClusterBackup.swift": "link",  # the bundles

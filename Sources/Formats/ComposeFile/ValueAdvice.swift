@@ -1,4 +1,5 @@
 import LaunchModel
+import SecretHiding
 
 /// Says how the reader of a message can supply a value that a file lacks.
 package enum ValueAdvice: Sendable {
@@ -20,7 +21,9 @@ package enum ValueAdvice: Sendable {
 
     package func toSet(_ name: String) -> String {
         if case .folder = self { return "set it in .env, or give --input \(name)=VALUE" }
-        return "set it by \(command.start) set \(name)=VALUE\(command.end)"
+        // A name alone asks for the value, which keeps a secret out of the shell's history.
+        let isSecret: Bool = SecretInputs.holdsSecret(name, value: nil, declared: nil)
+        return "set it by \(command.start) set \(name)\(isSecret ? "" : "=VALUE")\(command.end)"
     }
 
     /// - Parameter path: the missing `env_file`, as the compose file names it.

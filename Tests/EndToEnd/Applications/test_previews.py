@@ -146,6 +146,7 @@ def test_values_that_wait_for_the_launch_reach_only_their_own_side_and_service(s
     for assembly, side, url in [("duo", "live", address), (made["copy"], "trial", made["addresses"][0])]:
         assert scene.shell(f"{assembly}.web", "echo $LOGIN $SITE $MEGAM_URL").split() == [f"{side}-web", url, url]
         assert scene.shell(f"{assembly}.db", "echo $LOGIN; grep -ao 'only[.][a-z]*' /proc/$$/environ").split() == [f"{side}-db", "only.db"]
+    assert "give --env-file db.env" in scene.megam("env", "set", "LOGIN=new", "--name", "duo", expect=1).text
 
 
 def test_a_dockerfile_in_a_subfolder_builds_with_the_values_of_its_side(scene: PreviewScene) -> None:

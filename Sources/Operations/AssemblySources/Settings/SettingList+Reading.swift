@@ -10,6 +10,7 @@ extension SettingList {
         let filter = SecretFilter(waiting.secrets)
         variables = waiting.variables.map { setting in
             var row = Variable(setting)
+            if waiting.isImported(setting) { row.path = setting.file }
             row.show(waiting.values[setting.inputName], declared: setting.isSecret, hiding: filter)
             return row
         }

@@ -17,7 +17,7 @@ public struct SettingNote: Record {
         case missingFile = "missing-file"
         /// A variable was set, and ``SettingNote/components`` get it.
         case set
-        /// A variable is set, and no component gets it.
+        /// A variable is set, and no component gets it. ``SettingNote/components`` have it from an `env_file`'s setting.
         case unused
         /// A variable was set before the launch.
         case waiting

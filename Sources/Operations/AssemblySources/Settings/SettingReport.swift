@@ -109,7 +109,11 @@ struct SettingReport {
                     ? "`environment`, a later file or --component wins over \(path)"
                     : "no service has the env_file \(path); give --env-file as the file has it"
             }
-            return [SettingNote(.unused, name: name, text: "\(name) is set, but no component gets it; \(fix)")]
+            let ofFiles = settings.filter { setting.isOfAssembly && $0.name == name && $0.file != nil }
+            let holders: [String] = Set(ofFiles.flatMap { receivers(of: $0) }).sorted()
+            let state: String =
+                holders.isEmpty ? "is set, but no component gets it" : "of the whole assembly reaches no component"
+            return [SettingNote(.unused, name: name, components: holders, text: "\(name) \(state); \(fix)")]
         }
         var notes: [SettingNote] = []
         if isNew {

@@ -62,7 +62,7 @@ struct SettingValues: Sendable {
                 name: setting.name, component: setting.component, value: values[setting.inputName],
                 isSecret: setting.isSecret)
             (value.storedSecret, value.reachesBuilds) = (setting.storedSecret, setting.reachesBuilds)
-            if imported.contains(setting.inputName) {
+            if isImported(setting) {
                 value.importedFrom = setting.file
             } else {
                 value.file = setting.file
@@ -86,6 +86,9 @@ struct SettingValues: Sendable {
         let index = variables.firstIndex { $0.order > setting.order }
         variables.insert(setting, at: index ?? variables.count)
     }
+
+    /// Whether its `file` only says where it was imported from.
+    func isImported(_ setting: VariableSetting) -> Bool { imported.contains(setting.inputName) }
 
     /// Replaces only the value of a setting.
     mutating func setValue(_ value: String, of setting: VariableSetting) { values[setting.inputName] = value }

@@ -173,7 +173,7 @@ struct LeaderGitWorld: GitWorld {
         var warnings = found.warnings
         if facts.assembly == nil, let own = found.ownName, own != id.assembly {
             warnings.append(
-                "the file's own name is \(own), and this assembly is \(id.assembly); outside a clone, give megam that name"
+                "the file's own name is \(own), and this assembly is \(id.assembly); where megam does not find it, give --name \(id.assembly)"
             )
         }
         if !warnings.isEmpty { order.warnings = warnings }

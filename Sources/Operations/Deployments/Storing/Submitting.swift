@@ -41,7 +41,8 @@ extension LaunchStore {
         _ order: DeploymentOrder, of name: String, in organisation: String, source: Deployment.Source, token: String?,
         prepare: () async throws -> Void
     ) async throws -> Deployment {
-        try await submit(order, of: name, in: organisation, source: source, token: token, prepare: prepare).deployment
+        try await submit(order, of: name, in: organisation, source: source, token: token) { _ in try await prepare() }
+            .deployment
     }
 
     /// Changes an assembly's settings by a deployment. Before the launch, it stores them for that.
@@ -64,19 +65,20 @@ extension LaunchStore {
                     + "give --env-file PATH as the compose file has it, or --env-file .env for the whole assembly")
         }
         var changed = try await submitProductionSettings(
-            changes, of: name, in: organisation, rights: rights, token: token)
+            changes, of: name, in: organisation, rights: rights, token: token, isForPush: waiting != nil)
         guard let waiting, let first = values.first else { return changed }
         try await nudgeGitSource(source)
         // A limited key cannot read a source.
         let commit: String = rights == nil ? "commit \(waiting.shortID)" : "push"
-        let text = "the failed \(commit) is tried again; megam git show \(name) has the result"
+        let text = "the failed \(commit) is tried again after this change; megam git show \(name) has the result"
         changed.notes.append(SettingNote(.other, name: first.name, text: text))
         return changed
     }
 
+    /// - Parameter isForPush: a failed push may use the variables, although the file that runs does not.
     private func submitProductionSettings(
         _ changes: SettingChanges, of name: String, in organisation: String, rights: DeploymentOrder.Rights?,
-        token: String?
+        token: String?, isForPush: Bool
     ) async throws -> SettingsChanged {
         let given = DeploymentOrder(RevisionOrder(settings: changes), rights: rights)
         let order = try given.checked(for: name, in: organisation)
@@ -92,7 +94,16 @@ extension LaunchStore {
             }
         }
         let source = Deployment.Source(.settings)
-        let result = try await submit(order, of: name, in: organisation, source: source, token: token, prepare: {})
+        let result = try await submit(order, of: name, in: organisation, source: source, token: token) { notes in
+            // The person means the value of an `env_file`, and would take a deployment without any effect for its change.
+            let idle = notes.filter {
+                $0.kind == .unused && !$0.components.isEmpty && resolved.names.contains($0.name ?? "")
+            }
+            guard !isForPush, resolved.unset == nil, let first = idle.first, idle.count == resolved.names.count else {
+                return
+            }
+            throw OperationError(.refused, first.text, cause: RefusalCause(.conflict, .setting, first.name))
+        }
         return SettingsChanged(deployment: result.deployment, notes: result.notes)
     }
 
@@ -119,7 +130,7 @@ extension LaunchStore {
 
     private func submit(
         _ given: DeploymentOrder, of name: String, in organisation: String, source: Deployment.Source, token: String?,
-        prepare: () async throws -> Void
+        prepare: ([SettingNote]) async throws -> Void
     ) async throws -> (deployment: Deployment, notes: [SettingNote]) {
         var order = try given.checked(for: name, in: organisation)
         // With a token, a transaction whose answer is lost can be sent again.
@@ -142,7 +153,7 @@ extension LaunchStore {
         let seen = try await preview(
             order, of: name, in: organisation, replacing: current, behind: earlier, commit: source.commit)
         if let objection = seen.objection { throw objection }
-        try await prepare()
+        try await prepare(seen.answer.notes)
 
         var source = source
         source.fileName = source.fileName?.split(separator: "/").last.map { String($0).cut(toBytes: 255) }

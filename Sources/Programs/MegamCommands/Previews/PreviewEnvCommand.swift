@@ -33,7 +33,7 @@ struct PreviewEnvCommand: ParsableCommand {
             change.variables = changes
             let overview = try await session.cluster.changePreviews(of: name, change)
             session.warn(overview.warnings)
-            session.report(overview, "\(outcome), from their next deployment on")
+            session.report(overview, "\(outcome); those of pull requests are deployed again")
         }
     }
 
@@ -49,7 +49,8 @@ struct PreviewEnvCommand: ParsableCommand {
             var table = Table("NAME", "COMPONENT", "FILE", "VALUE")
             for row in rows {
                 let value: String = row.value ?? (row.isSecret ? SecretFilter.mark : "-")
-                table.add(row.name, row.component ?? "-", row.file ?? "-", value)
+                table.add(
+                    row.name, row.component ?? "-", row.path.map { "imported from \($0)" } ?? row.file ?? "-", value)
             }
             try session.print(rows) { table.text(within: session.console.width) }
         }

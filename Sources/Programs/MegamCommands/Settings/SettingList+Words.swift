@@ -20,7 +20,7 @@ extension SettingList.Variable {
     fileprivate var source: String {
         var text = origin.words(path: path)
         if let component { text += " --component \(component)" }
-        if let file { text += " --env-file \(file)" }
+        if let file { text += path == nil ? " --env-file \(file)" : " import \(file)" }
         if let storedSecret { text += ", the secret \(storedSecret)" }
         if let overrides { text += " (overrides \(overrides.words(path: nil)))" }
         return text
