@@ -402,7 +402,9 @@ addWing(
                 """),
         .library(
             "Deployments",
-            imports: "AgentCalls AssemblySources Digests EtcdClient LaunchModel Operations Refusals SecretHiding"),
+            imports: """
+                AgentCalls AssemblyFile AssemblySources Digests EtcdClient LaunchModel Operations Refusals SecretHiding
+                """),
         .library(
             "IncidentOperations",
             imports:

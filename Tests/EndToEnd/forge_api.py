@@ -213,7 +213,7 @@ class ForgeAPI:
         described: list[dict[str, Any]] = []
         for pull, head in zip(pulls, heads, strict=True):
             # The id is never the number, and a client must not take one for the other.
-            common = {"id": 900_000 + pull.number, "state": self._state(pull.is_open)}
+            common = {"id": 900_000 + pull.number, "state": self._state(pull.is_open), "title": f"Merge {pull.branch}"}
             origin = project.id + 1_000 * pull.is_fork
             if self.is_gitlab:
                 author = {"username": f"project_{project.id}_bot_1a2b" if pull.is_of_bot else "developer"}

@@ -61,7 +61,7 @@ REFUSED = {
         POST=f"/v2/git/{{name}}/look /v2/git/{{name}}/hook {SHOP}/preview-password", PATCH=f"{SHOP}/previews",
         PUT=f"/v2/git/{{name}} {SHOP}/previews/{{key}}", DELETE=f"/v2/git/{{name}} {SHOP}/previews/{{key}}",
     ),
-    **_rows(STRANGERS, GET="/v2/deployments"),
+    **_rows(STRANGERS, GET="/v2/deployments /v2/activities"),
     **_rows(STRANGERS | {OUTSIDER}, GET="/v2/deployments/{name}/{number}"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST="/v2/deployments /v2/deployments/plan /v2/deployments/{name}/{number}/cancel /v2/settings/{name}"),
     **_rows(STRANGERS | {VIEWER, OUTSIDER}, POST=f"{SHOP}/commands {SHOP}/commands/input"),

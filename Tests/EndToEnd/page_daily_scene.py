@@ -58,7 +58,7 @@ def daily_tour(page: Browser) -> Iterator[str]:
         ("addresses", "", "https://notes.test"),
         ("address", "assemblies/notes", "GET /?alive"),
         ("restart", "assemblies/notes", "replaced in turn", "Restart…"),
-        ("rollback", "assemblies/notes", "env.LEVEL", "Roll back to 1…"),
+        ("rollback", "assemblies/notes", "LEVEL of", "Roll back…"),
         ("scaled-to-0", "assemblies/idle", "scaled to 0"),
         ("runs", "assemblies/notes/log", "are hidden", "Hide health probes"),
         ("variables", "assemblies/notes/variables", "hello"),
@@ -94,9 +94,9 @@ def daily_tour(page: Browser) -> Iterator[str]:
     yield "variable-plan"
     page.confirm("Apply")
     page.go("#/deployments")
-    page.see("settings: MODE", "td")
+    page.see("Settings: MODE", ".time")
     yield "deployments"
-    page.press("idle 1")
+    page.press("Settings: MODE")
     page.see("revision 2", ".head")
     yield "deployment"
     page.go("#/assemblies/notes/console?instance=web.0")

@@ -3,7 +3,7 @@
     .venv/bin/python Tests/EndToEnd/page_pictures.py DIRECTORY [daily]
 
 With `daily` it takes those of page_daily_scene.py. The files sheet-N.png show them side by side.
-docs/reference/page.png is status-wide-light.png.
+docs/reference/page.png comes from Tests/Packages/test_page_pushes.py.
 """
 
 import sys

@@ -60,6 +60,7 @@ class Journey:
         self.laptop, self.internet = laptop, internet
         made: Any = laptop.json(*laptop.create, "--machines", "3", "--domain", "example.test")
         (address,) = made["addresses"]
+        self.link: str = made["link"]
         internet.acme.lead_names_to(address)
         user, _, password = LOGIN.partition(":")
         laptop.megam("registries", "add", "docker.io", "--user", user, stdin=password)

@@ -216,8 +216,8 @@ def deploy_the_second_release(person: Person, visitor: Visitor, folder: Path) ->
     page.see("Our guests", "td")
     assert "DB_PASSWORD" in page.text() and PASSWORD not in page.text()
     person.look("variables")
-    page.go("#/assemblies/guestbook/deployments")
-    page.see("guestbook-1.1.tar.gz", "td")
+    page.go("#/assemblies/guestbook/history")
+    page.see("guestbook-1.1.tar.gz", ".time")
     person.look("deployments")
 
     page.go("#/assemblies/guestbook/data")
@@ -230,11 +230,12 @@ def deploy_the_second_release(person: Person, visitor: Visitor, folder: Path) ->
     person.look("assembly")
 
 
-def add_a_server(person: Person, new: LocalMachine) -> None:
+def join(person: Person, new: LocalMachine, role: str) -> None:
     page = person.page
     page.go("#/nodes")
     page.press("Add a server…")
     page.fill("Name", new.name)
+    page.choose("Role", role)
     page.press("Make the line")
     line = page.value("Line to paste")
     person.look("line-to-paste")
@@ -247,8 +248,13 @@ def add_a_server(person: Person, new: LocalMachine) -> None:
 
     wait_until(has_joined, "the server to join", seconds=PATIENCE)
     page.confirm("Close")
+
+
+def add_a_server(person: Person, new: LocalMachine) -> None:
+    page = person.page
+    join(person, new, "Worker: runs applications")
     page.see("2 of 2 up")
-    page.wait(lambda: page.text("tbody").count(" in use") >= 3, "the first node's use")
+    page.wait(lambda: page.text("tbody").count(" in use") == 6, "the use of both nodes, of which one is idle")
     person.look("nodes")
     # The line must not have made a voter, which gets all keys.
     assert page.run("return import('/base/api.js').then(api => api.get('nodes'))")["security"]["admitted"][new.name] == "worker"
@@ -283,5 +289,32 @@ def test_the_journey_in_a_browser(internet: Internet, laptop: Laptop, bucket: st
         deploy_the_second_release(person, visitor, tmp_path)
         add_a_server(person, berta)
         page.go("#/")
-        page.see("guestbook", "td")
+        page.see("guestbook", ".application")
         person.look("overview")
+
+
+@pytest.mark.long("machines")
+def test_two_voters_from_the_page_outlive_the_first_server(internet: Internet, laptop: Laptop, tmp_path: Path) -> None:
+    rack = Rack(laptop)
+    laptop.cloud.settings["files"] = str(internet.machine_files)
+    names = ("anna", "berta", "carla")
+    for name in names:
+        rack.order(name, USUAL_IMAGE)
+    anna, berta, carla = (rack.receive(name) for name in names)
+    rack.accept_host_key(anna)
+    made = laptop.json("clusters", "create", "shop", "--ssh", "root@anna", "--packages", str(laptop.packages))
+    flags = [f"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE {made['addresses'][0]}", "--ignore-certificate-errors"]
+    with Browser(internet.processes, flags) as page:
+        person = Person(page, tmp_path / "pictures")
+        page.log_in(made["link"], "@")
+        for new in (berta, carla):
+            assert "Give it" not in page.text()
+            join(person, new, "Voter: also holds the store, ingress and this page")
+        page.press("Give it 3 seats")
+        wait_until(lambda: len(laptop.json("nodes")["store"]["voters"]) == 3, "three voters", seconds=PATIENCE)
+        page.see_no("Give it 3 seats")
+    for machine in (berta, carla):
+        wait_until(lambda each=machine: each.succeeds("systemctl", "is-active", "--quiet", "megamd"), "the engine", seconds=PATIENCE)
+        wait_until(lambda each=machine: each.succeeds("systemctl", "is-active", "--quiet", "megam-gateway"), "the gateway", seconds=PATIENCE)
+    anna.run("systemctl", "stop", "gulpd")
+    wait_until(lambda: berta.succeeds("gulpctl", "put", "/after", "the loss"), "a write without the first server", seconds=PATIENCE)

@@ -79,13 +79,14 @@ package actor MachineBoot {
     /// - Parameter makeURL: makes the join URL. It is not called if the packages are missing.
     /// - Throws: ``CloudError`` if a person must act; else the errors of the store and of `makeURL`.
     package func joinLine(
-        for name: String, at address: String?, by client: EtcdClient, makeURL: @Sendable () async throws -> JoinURL
+        for name: String, at address: String?, asVoter: Bool, by client: EtcdClient,
+        makeURL: @Sendable () async throws -> JoinURL
     ) async throws -> String {
-        let packages = try folder.packages(for: [])
+        var script = BootScript(ofServer: name, at: address ?? "", isVoter: asVoter, patienceSeconds: 600)
+        script.joinsGateways = asVoter
+        let packages = try folder.packages(for: script.services)
         let places = try await sources(near: client.voterEndpoints())
         let url = try await makeURL()
-        let script = BootScript(
-            name: name, labels: [:], services: [], patienceSeconds: 600, serverAddress: address ?? "")
         return ShellLine.running(try script.joining(url.text, packages: packages, from: places))
     }
 

@@ -13,10 +13,7 @@ package struct ServerBoot {
 
     /// - Parameter address: the other servers reach it there.
     package init(name: String, address: String, isVoter: Bool, patienceSeconds: Int) {
-        script = BootScript(
-            name: name, labels: isVoter ? [NodeRecord.doorLabel: "true"] : [:],
-            services: isVoter ? MachineTemplate.Service.allCases : [],
-            patienceSeconds: patienceSeconds, mayVote: isVoter, serverAddress: address)
+        script = BootScript(ofServer: name, at: address, isVoter: isVoter, patienceSeconds: patienceSeconds)
     }
 
     /// Returns the script that founds or restores a cluster on this server.
@@ -26,5 +23,15 @@ package struct ServerBoot {
         var script = script
         script.joinsGateways = script.mayVote
         return try script.joining(url)
+    }
+}
+
+extension BootScript {
+    /// A voter also has ingress and all services.
+    init(ofServer name: String, at address: String, isVoter: Bool, patienceSeconds: Int) {
+        self.init(
+            name: name, labels: isVoter ? [NodeRecord.doorLabel: "true"] : [:],
+            services: isVoter ? MachineTemplate.Service.allCases : [], patienceSeconds: patienceSeconds,
+            mayVote: isVoter, serverAddress: address)
     }
 }

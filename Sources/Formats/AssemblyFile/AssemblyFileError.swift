@@ -10,8 +10,8 @@ public struct AssemblyFileError: Error, Hashable, Sendable, CustomStringConverti
     public var field: String
     /// Says what is wrong and what to do.
     public var text: String
-    /// The fault ends when a variable or a file of variables is given.
-    package var lacksValue = false
+    /// The fault ends when this is given.
+    package var missing: MissingValue?
 
     package init(file: String, line: Int?, column: Int?, field: String, text: String) {
         self.file = file
@@ -21,10 +21,10 @@ public struct AssemblyFileError: Error, Hashable, Sendable, CustomStringConverti
         self.text = text
     }
 
-    /// The same error, marked by ``lacksValue``.
-    package var forLackOfValue: AssemblyFileError {
+    /// Returns the same error, with what it lacks.
+    package func lacking(_ value: MissingValue) -> AssemblyFileError {
         var error = self
-        error.lacksValue = true
+        error.missing = value
         return error
     }
 
@@ -39,4 +39,14 @@ public struct AssemblyFileError: Error, Hashable, Sendable, CustomStringConverti
         }
         return String(String.UnicodeScalarView(line))
     }
+}
+
+/// A variable, or a file of variables, without which a project cannot be deployed. One of the two fields is set.
+public struct MissingValue: Codable, Hashable, Sendable {
+    public var name: String?
+    /// The path of an `env_file`.
+    public var file: String?
+
+    package init(name: String) { self.name = name }
+    package init(file: String) { self.file = file }
 }

@@ -229,7 +229,8 @@ final class Variables {
             let reason = try argument().pieces.compactMap { if case .literal(let text) = $0 { text } else { nil } }
             let note = reason.isEmpty ? "" : " (\(reason.joined().prefix(200)))"
             missing[name] =
-                missing[name] ?? place.error("\(name) needs a value\(note); \(advice.toSet(name))").forLackOfValue
+                missing[name]
+                ?? place.error("\(name) needs a value\(note); \(advice.toSet(name))").lacking(MissingValue(name: name))
             if inputs[name] == nil { inputs[name] = Input(isFromOutside: true) }
             return Text(input: name, value: nil)
         case nil:

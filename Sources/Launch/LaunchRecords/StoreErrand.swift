@@ -4,6 +4,10 @@ package enum StoreErrand: String, Record, CaseIterable {
     /// A workers' URL that ends after ``briefSeconds``.
     case briefWorkerURL = "brief-worker-url"
     case voterURL = "voter-url"
+    case briefVoterURL = "brief-voter-url"
+    /// Sets the number of voters that the store's leader keeps.
+    case threeVoters = "three-voters"
+    case fiveVoters = "five-voters"
     case rotateAuthority = "rotate-authority"
     case rotateSealingKey = "rotate-sealing-key"
     /// Drops the history, gives the space back to the disk, and ends the alarm of a full store.

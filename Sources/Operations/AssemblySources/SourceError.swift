@@ -39,8 +39,8 @@ public struct Remark: Codable, Hashable, Sendable {
     public var text: String
     /// All of it in one line, as it is printed for people.
     public var message: String
-    /// The fault ends when a variable or a file of variables is given; nil for false.
-    public var lacksValue: Bool?
+    /// The fault ends when this is given.
+    public var missing: MissingValue?
 
     /// The element, for an answer that must name a field.
     public var field: String { element.isEmpty ? "file" : element }
@@ -59,6 +59,6 @@ extension Remark {
         self.init(
             file: error.file, line: error.line, column: error.column, element: error.field, text: error.text,
             message: error.description)
-        lacksValue = error.lacksValue ? true : nil
+        missing = error.missing
     }
 }

@@ -139,8 +139,8 @@ public struct SourceFile: Sendable {
             if received != nil { loaded.sentAhead = read.packedFiles }
             return loaded
         } catch var error {
-            if error.lacksValue, let name = error.field.split(separator: ".").last, settingOrder.isOfRepository {
-                error.text = "has no default; \(settingOrder.advice.toSet(String(name)))"
+            if let name = error.missing?.name, settingOrder.isOfRepository {
+                error.text = "has no default; \(settingOrder.advice.toSet(name))"
             }
             throw SourceError([Remark(error)])
         }

@@ -3,6 +3,8 @@ public enum DeploymentLimits {
     /// An order must fit into one transaction with its record, also when both are sealed.
     public static let orderBytes = 768 << 10
     public static let recordBytes = 16 << 10
+    /// A record names this many of the values that its source lacks. The next attempt names the rest.
+    public static let missingValues = 30
 
     /// A longer log keeps its first ``logHeadBytes`` and its end.
     public static let logBytes = 1 << 20

@@ -12,6 +12,7 @@
 //
 // `Storing` has the callers' part. `Deciding` chooses steps, cuts logs and picks old records without I/O, for the driver in
 // `Caretaker`. `Git` turns the commits of a repository into deployments, and reports their outcomes to its forge.
+// `Activity` picks what people are shown beside an application: its notable deployment and its previews.
 // `Previews` deploys to trial copies.
 //
 // docs/decisions/updates.md has the reasons.

@@ -43,6 +43,9 @@ public struct PreviewSummary: Codable, Hashable, Sendable {
     public var expiresAt: Timestamp
     /// nil for a preview of `megam preview`.
     public var pullRequest: Int?
+    /// The title of the pull request, and its address at the forge; nil if they are not known.
+    public var title: String?
+    public var link: String?
     /// The number of its last deployment, and the commit of that.
     public var deployment: Int?
     public var commit: GitCommit?
@@ -61,6 +64,14 @@ public struct PreviewSummary: Codable, Hashable, Sendable {
     }
 }
 
+/// A pull request that waits for a free place among the previews.
+public struct WaitingPull: Codable, Hashable, Sendable {
+    public var number: Int
+    public var title: String?
+    /// Its address at the forge.
+    public var link: String?
+}
+
 /// An assembly's previews, and their settings without any secret.
 public struct PreviewOverview: Codable, Sendable {
     public var rules: PreviewSettings.Rules
@@ -68,8 +79,8 @@ public struct PreviewOverview: Codable, Sendable {
     public var variables: [SettingChanges.Name]
     /// The same with their values, unless those are secret or the reader is no operator; nil from release 0.5.
     public var values: [SettingList.Variable]?
-    /// The numbers of the pull requests that wait for a preview; nil for none.
-    public var waiting: [Int]?
+    /// The pull requests that wait for a preview; nil for none.
+    public var waiting: [WaitingPull]?
     /// The newest preview of each key, sorted by key. A removed one stays for an hour.
     public var previews: [PreviewSummary]
     /// The consequences of a change that the person may not expect.

@@ -20,6 +20,8 @@ public struct JoinOrder: Codable, Sendable, Exemplified {
     public var name: String
     /// The server's address at which the other nodes reach it; nil lets the server choose.
     public var address: String?
+    /// Makes it a voter, with ingress, an engine and a gateway; nil for a worker.
+    public var voter: Bool?
 
     public init(name: String, address: String? = nil) {
         self.name = name

@@ -19,7 +19,7 @@ enum KeyVerbs {
         ([.launch], ["POST /v2/assemblies"]),
         ([.update], ["PUT \(one)", "POST \(one)/cancel", "POST \(one)/routes", "DELETE \(one)/routes"]),
         ([.update, .launch], ["POST /v2/plan", "POST /v2/bundles"]),
-        ([.read], ["GET /v2/deployments"]),
+        ([.read], ["GET /v2/deployments", "GET /v2/activities"]),
         ([.read, .preview], ["GET /v2/engine", "GET /v2/deployments/{name}/{number}", "GET \(one)/previews"]),
         ([.preview], ["PUT \(one)/previews/{key}", "DELETE \(one)/previews/{key}"]),
         ([.update, .launch], ["POST /v2/deployments", "POST /v2/deployments/plan"]),

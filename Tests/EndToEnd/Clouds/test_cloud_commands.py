@@ -214,7 +214,7 @@ def test_a_laptop_keeps_a_cloud_for_itself(direct: Laptop, cloud: FakeCloud, sit
 
 def walk(page: Browser, site: Site, cloud: FakeCloud) -> Iterator[str]:
     """Adds, changes and removes a cloud and a pool on the page, and yields the name of each view and dialog."""
-    page.press("Later", "Machines", "Clouds", "Add a cloud…")
+    page.press("Later", "Cluster", "Machines", "Clouds", "Add a cloud…")
     page.fill("Name", "lab")
     page.choose("Kind", "command")
     page.fill("program", cloud.settings["program"])

@@ -88,9 +88,9 @@ def test_the_page_launches_a_large_archive(platform: Platform, front: str, proce
         page.go("#/launch")
         page.drop(file)
         page.see("A valid assembly file")
-        page.press("Show plan", "Launch", "Show assembly")
+        page.press("Show plan", "Launch", "Show application")
         page.see("running · 1 of 1")
-        page.press("Log")
+        page.press("Logs and graphs")
         page.see(DIGEST, ".log")
 
 

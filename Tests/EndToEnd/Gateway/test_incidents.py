@@ -412,6 +412,9 @@ def test_the_page_shows_the_status_silences_an_incident_and_adds_a_channel(site:
 
     def views(page: Browser) -> Iterator[str]:
         page.go("#/")
+        page.see(f"{name} keeps crashing", ".need")
+        yield "overview"
+        page.go("#/cluster")
         page.see(f"{shop}.db on {node}: no backup elsewhere", ".status")
         page.see(f"{name} keeps crashing", ".status")
         yield "status"

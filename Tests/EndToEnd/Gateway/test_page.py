@@ -112,24 +112,24 @@ def test_from_the_printed_link_to_destroy(stranger: Browser, platform: Platform)
     page.press("Show plan")
     page.see("starts on n")
     assert platform.admin.items("/v2/assemblies") == []
-    page.press("Launch", "Show assembly")
-    page.see("running · 1 of 1 instance · revision 1 by admin@localhost")
+    page.press("Launch", "Show application")
+    page.see("Live An upload\nadmin@localhost · just now\nrunning · 1 of 1 instance · revision 1")
     page.see("INFO listening", ".log")
 
-    page.press("Log")
+    page.press("Logs and graphs")
     page.fill("Search", "ahoy")
     # The page marks the word at once, and filters the lines only after a pause in the typing.
     page.see_no("listening", ".log")
     page.see("Ahoy", ".log mark")
     assert "says Ahoy" in page.download("Download")
 
-    page.press("Status")
+    page.press("Overview")
     os.kill(greeter(platform)["report"]["pid"], signal.SIGKILL)
     page.see("signal 9", ".time")
     page.see("says Ahoy", ".time pre")
     page.see("running\n1 restart", "td")
 
-    page.press("Policies", "Add scaling…", "Edit as text")
+    page.press("Settings", "Policies", "Add scaling…", "Edit as text")
     page.fill("Policy", "policies:\n  busy:\n    scale: {metric: memory, target: 1KiB, maximum: none}")
     page.press("Set policy", "Line 3")
     page.fill("Policy", "policies:\n  busy:\n    scale: {metric: memory, target: 1KiB, maximum: 2, window: 1s, grace: 0s}")
@@ -145,9 +145,9 @@ def test_from_the_printed_link_to_destroy(stranger: Browser, platform: Platform)
     page.fill("File", page.value("File").replace("says", "sings"))
     page.press("Show plan")
     page.see("sings", "ins")
-    page.press("Update", "Show assembly")
+    page.press("Update", "Show application")
     page.see("sings Ahoy", ".log")
-    page.confirm("Roll back to 2…", "Roll back")
+    page.confirm("Roll back…", "Roll back")
     page.see("running · 2 of 2 instances · revision 4")
     page.wait(lambda: re.findall("says|sings", page.text(".log"))[-1] == "says", "the old words")
 
@@ -155,7 +155,7 @@ def test_from_the_printed_link_to_destroy(stranger: Browser, platform: Platform)
     page.see("This deletes")
     page.confirm("Destroy")
     page.see("Nothing is launched yet")
-    page.press("Logs")
+    page.press("Activity", "Logs")
     page.fill("Words", "sings")
     page.fill("Assembly", "greeter")
     page.fill("Instance", "web 1")
@@ -214,7 +214,7 @@ def test_a_keyboard_is_enough(page: Browser) -> None:
     page.tab_to("Show plan", Keys.ENTER)
     assert page.has_focus("Launch")
     page.keys(Keys.ENTER)
-    page.tab_to("Show assembly", Keys.ENTER)
+    page.tab_to("Show application", Keys.ENTER)
     page.tab_to("Scale…", Keys.ENTER)
     page.tab_to("web", Keys.ESCAPE)
     assert page.has_focus("Scale…")
@@ -227,9 +227,9 @@ def test_a_keyboard_is_enough(page: Browser) -> None:
     assert page.has_focus("Start")
     page.keys(Keys.SPACE)
     page.see("running · 2 of 2")
-    page.tab_to("Revisions", Keys.ENTER)
+    page.tab_to("History", Keys.ENTER)
     page.see("Scaled by admin@localhost")
-    assert page.has_focus("Revisions")
+    assert page.has_focus("History")
 
 
 @pytest.mark.long("gateway")
@@ -243,7 +243,7 @@ def test_a_dropped_csar_goes_through_the_catalogue(page: Browser, tmp_path: Path
         page.drop(tmp_path / name)
         page.see(words)
     page.confirm("Keep in catalogue…", "Keep")
-    page.press("Catalogue", "Launch… packed", "Show plan", "Launch", "Show assembly")
+    page.press("Applications", "Catalogue", "Launch… packed", "Show plan", "Launch", "Show application")
     page.see("out of the archive", ".log")
     page.see("javascript:", "td")
     assert not page.count("[href^=javascript]")
@@ -251,7 +251,7 @@ def test_a_dropped_csar_goes_through_the_catalogue(page: Browser, tmp_path: Path
     page.see("these files are kept with it: create.sh")
     page.see("A valid TOSCA template")
     assert page.value("File") == TEMPLATE
-    page.confirm("Catalogue", "Remove… packed", "Remove")
+    page.confirm("Applications", "Catalogue", "Remove… packed", "Remove")
     page.see_no("packed", "main")
     page.press("Launch… postgres")
     page.see("archive-url")
@@ -265,7 +265,7 @@ def test_a_workflow_is_run_with_its_inputs_and_cancelled(page: Browser, platform
     (tmp_path / "nap.csar").write_bytes(zipped({"service.yaml": TEMPLATE + flow, "create.sh": "sleep ${PAUSE:-0}"}))
     platform.site.megam("launch", tmp_path / "nap.csar", "--wait")
     page.go("#/assemblies/packed")
-    page.press("Workflows")
+    page.press("Run", "Workflows")
     for pause, words in ("0", "succeeded · started"), ("600", "running · started"):
         page.press("Run… nap")
         page.fill("pause", pause)
@@ -301,7 +301,7 @@ def test_news_takes_no_focus_selection_scroll_or_typed_text(page: Browser, platf
 
     page.press("Cancel", "Update…")
     page.fill("File", "# half a thought")
-    page.press("Nodes")
+    page.press("Cluster")
     platform.admin.ok("POST", "/v2/assemblies/busy/scale", json={"counts": {"web": 1}})
     page.driver.back()
     page.see("Revision 3 was made meanwhile")
@@ -384,7 +384,7 @@ def test_a_new_person_gets_a_password_keys_and_the_buttons_of_their_role(page: B
 def test_drain_move_and_the_deletion_of_data(page: Browser, platform: Platform) -> None:
     launch(platform, SHOP.replace("count: 3", "count: 1"), name="store")
     node = platform.admin.ok("GET", "/v2/assemblies/store")["instances"][0]["node"]
-    page.confirm("Nodes", f"Drain… {node}", "Drain")
+    page.confirm("Cluster", "Nodes", f"Drain… {node}", "Drain")
     page.see("store.db.0 stays")
     page.press(f"End drain {node}")
     page.see_no("drained", "main")
@@ -434,7 +434,7 @@ def test_an_update_that_finds_no_node_is_foreseen_and_cancelled(page: Browser, p
     page.see("finds no node")
     page.press("Update")
     page.see("moon", ".need")
-    page.press("Show assembly", "Cancel update")
+    page.press("Show application", "Cancel update")
     page.see("running · 1 of 1 instance · revision 3")
 
 
@@ -475,6 +475,7 @@ def test_an_admin_edits_and_deletes_people_and_organisations(page: Browser, plat
 def test_the_kept_past_has_pages_times_and_graphs(page: Browser, platform: Platform) -> None:
     launch(platform, script("past", "seq -f 'item %g' 150; exec sleep 999"))
     wait_until(lambda: platform.admin.ok("GET", "/v2/search/samples?assembly=past")["series"], "a minute of samples")
+    wait_until(lambda: len(platform.admin.items("/v2/search/logs", text="item", assembly="past")) == 150, "the lines to be kept")
     page.go("#/logs?assembly=past&text=item&span=between&from=2020-01-01T00:00")
     page.press("Older lines")
     page.see("150 lines")
@@ -489,7 +490,7 @@ def test_the_kept_past_has_pages_times_and_graphs(page: Browser, platform: Platf
 def test_a_pasted_tosca_template_is_there_for_its_update(page: Browser) -> None:
     page.press("Launch…")
     page.fill("File", template := re.sub(r".*interfaces.*\n", "", TEMPLATE))
-    page.press("Show plan", "Launch", "Show assembly")
+    page.press("Show plan", "Launch", "Show application")
     page.see("running · 1 of 1")
     page.press("Update…")
     assert page.value("File") == template
@@ -506,12 +507,12 @@ def test_update_shows_the_launched_file_with_working_inputs(page: Browser, platf
     page.fill("File", text := text.replace("Ann", "Bob"))
     page.press("Show plan", "Save file")
     page.see("succeeded", ".head")
-    page.press("Show assembly", "Update…")
+    page.press("Show application", "Update…")
     page.fill("word", "Ahoy")
     assert page.value("File") == text
     page.press("Show plan")
     page.see("Ahoy (secret)", ".changes")
-    page.press("Update", "Show assembly")
+    page.press("Update", "Show application")
     page.see("says Ahoy (secret)", ".log")
     page.see("2 of 2 instances")
 
@@ -534,7 +535,7 @@ def test_the_page_stands_on_another_origin(page: Browser, platform: Platform, pr
     index = shutil.copytree(FILES, processes.directory / "cloud") / "index.html"
     index.write_text(index.read_text().replace('content=""', f'content="{gateway.url}"'))
     page.log_in(gateway.login_link().replace(gateway.url, f"{origin}/cloud"))
-    page.press("Launch…", "Try an example", "Show plan", "Launch", "Show assembly", "Log")
+    page.press("Launch…", "Try an example", "Show plan", "Launch", "Show application", "Logs and graphs")
     page.see("Hello", ".log")
     page.driver.refresh()
     assert "Hello" in page.download("Download")
@@ -563,7 +564,7 @@ def test_it_says_what_it_cannot_show_and_recovers(page: Browser, platform: Platf
         "gateway": ([platform.gateway], "assemblies/steady/log", "new lines", "tick"),
         "database": ([platform.postgres], "people", "the people", "admin@localhost"),
         "analytics": ([platform.analytics], "logs?text=tick", "the kept logs", "steady.web.0"),
-        "store": (platform.site.store.members, "assemblies/steady/revisions", "the revisions", "Launched"),
+        "store": (platform.site.store.members, "assemblies/steady/history", "the history", "Launched"),
     }[part]
     launch(platform, script("steady", COUNTING))
     wait_until(lambda: platform.admin.items("/v2/search/logs", text="tick", assembly="steady"), "a line to be kept")
@@ -608,23 +609,23 @@ def test_a_fleet_without_analytics(
             for key, change in {"spec": {"name": f"a{number}"}, "wanted": {}}.items():
                 agent.put(f"/megam/assemblies/a{number}/{key}", records[f"/megam/assemblies/a0/{key}"].value | change, 0)
         page.log_in(platform.login_link())
-        page.wait(lambda: page.text("td").count("1 of 1") == assemblies, "all to run")
+        page.wait(lambda: page.text(".application").count("1 of 1 instance") == assemblies, "all to run")
         # The agents' reports come before the engine's verdicts.
-        page.wait(lambda: page.count("tbody .state:not(.good)") == 0, "all states to say so")
+        page.wait(lambda: page.count(".application .state:not(.good)") == 0, "all states to say so")
 
         # A notice may appear above the table at any time, and the browser would scroll by its height.
         page.run("document.documentElement.style.overflowAnchor = 'none'")
         # One change touches one row, however many there are.
         page.run("""window.rows = new Set(); scrollTo(0, 200);
-            new MutationObserver(all => all.forEach(each => rows.add(each.target.parentElement.closest("tr")?.cells[0].innerText)))
-              .observe(document.querySelector("tbody"), {subtree: true, childList: true, attributes: true})""")
+            new MutationObserver(all => all.forEach(each => rows.add(each.target.parentElement.closest(".application")?.querySelector(".title").innerText)))
+              .observe(document.querySelector(".applications"), {subtree: true, childList: true, attributes: true})""")
         platform.admin.ok("POST", f"/v2/assemblies/a{assemblies - 1}/stop")
         page.see("stopping", ".state")
         assert page.run("return [scrollY, ...rows]") == [200, f"a{assemblies - 1}"]
         page.fill("Name or organisation", f"a{assemblies - 2}")
-        page.see(f"1 of {assemblies} assemblies")
-        page.press("Nodes")
+        page.see(f"1 of {assemblies} applications")
+        page.press("Cluster", "Nodes")
         page.see(f"{nodes} of {nodes} up")
         assert page.count("tbody tr") == nodes
-        page.press("Logs")
+        page.press("Activity", "Logs")
         page.see("There is no analytics")

@@ -105,7 +105,7 @@ def test_an_archive_fills_a_volume(page: Browser, platform: Platform, tmp_path: 
     page.find("Archive").send_keys(str(archive))
     page.confirm("Import")
     page.see("data-replaced-", "td")
-    page.press("Log")
+    page.press("Logs and graphs")
     page.see("rows: from the archive", ".log")
 
 
@@ -207,3 +207,29 @@ def test_the_dialogs_have_no_barriers_and_fit_a_phone(page: Browser, platform: P
 
     launch(platform, NOTES)
     assert faults_of_views(page, views()) == {}
+
+
+@pytest.mark.long("gateway")
+def test_an_application_takes_the_present_file_of_its_catalogue_entry(page: Browser, platform: Platform) -> None:
+    launch(platform, script("wiki", "exec sleep 86400"))
+    other = {"name": "wiki", "components": {"db": {"command": "sleep 86400"}}}
+    platform.admin.ok("POST", "/v2/catalogue", json={"name": "wiki", "text": script("wiki", "echo second edition; exec sleep 86400")})
+    platform.admin.ok("POST", "/v2/catalogue", json={"name": "database", "text": json.dumps(other)})
+    page.go("#/catalogue")
+    page.press("Update an application… to database")
+    page.choose("Application", "wiki")
+    page.press("Continue")
+    page.see("wiki has web, which database lacks")
+    page.confirm("Cancel")
+    page.press("Update an application… to wiki", "Continue", "Show plan", "Update", "Show application")
+    page.see("second edition", ".log")
+
+
+def test_a_log_shows_colours_with_enough_contrast_and_hides_nothing(page: Browser, platform: Platform) -> None:
+    colours = "".join(rf"\033[{30 + number}mink{number}\033[0m " for number in range(8))
+    launch(platform, script("paint", rf"printf '{colours}\033[8;41m<b>concealed</b>\033[2K\n'; exec sleep 86400"))
+    page.go("#/assemblies/paint/log")
+    page.see("ink7 <b>concealed</b>", ".log")
+    assert [page.text(f".log .ink{number}") for number in range(8)] == [f"ink{number}" for number in range(8)]
+    assert "[" not in page.text(".log")
+    assert faults_of_views(page, iter(["the log"])) == {}

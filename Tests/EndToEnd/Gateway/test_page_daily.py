@@ -68,11 +68,11 @@ def apply(page: Browser, revision: int) -> None:
 def test_a_variable_is_set_beside_the_file_and_rolled_back(page: Browser, platform: Platform, door: Door) -> None:
     launch(platform, NOTES)
     address = f"https://notes.test:{door.https}"
-    page.see(address, "td a")
+    page.see(address, ".application a")
     page.press("notes")
     page.see(address, ".addresses a")
 
-    page.press("Variables", "Change… WORD of web")
+    page.press("Settings", "Change… WORD of web")
     page.fill("Value", 'a: "b" # c')
     apply(page, 2)
     assert platform.admin.ok("GET", "/v2/assemblies/notes/file")["text"] == NOTES
@@ -80,14 +80,14 @@ def test_a_variable_is_set_beside_the_file_and_rolled_back(page: Browser, platfo
     settings = platform.admin.ok("GET", "/v2/settings/notes")["variables"]
     assert [each.get("component") for each in settings if each["name"] == "WORD"] == ["web"]
 
-    page.press("Log")
+    page.press("Logs and graphs")
     page.see("GET /?alive", ".log")
     page.press("Hide health probes")
     page.see('says a: "b" # c', ".line:not(.old)")
     assert "alive" not in page.text(".log")
 
-    page.press("Roll back to 1…")
-    page.see("env.WORD", ".changes")
+    page.press("Roll back…")
+    page.see("WORD of web", ".changes")
     assert 'a: "b" # c' in page.text("del") and "hello" in page.text("ins")
     preview = "/v2/assemblies/notes/rollback-preview"
     assert platform.admin.get(f"{preview}?to=9").json()["cause"]["code"] == "not-found"
@@ -118,7 +118,7 @@ def test_secrets_inputs_and_restarts(page: Browser, platform: Platform) -> None:
     page.fill("Value", "open sesame")
     page.confirm("Set")
     page.see("running · 1 of 1 instance · revision 4")
-    page.press("Log", "Hide health probes")
+    page.press("Logs and graphs", "Hide health probes")
     page.see("at debug with 11 letters", ".line:not(.old)")
     page.see("at debug with 6 letters", ".line.old")
     page.see("web 0: a new run of revision 4", ".rule")
@@ -127,10 +127,10 @@ def test_secrets_inputs_and_restarts(page: Browser, platform: Platform) -> None:
 
     page.confirm("Restart…", "Restart")
     page.see("running · 1 of 1 instance · revision 5")
-    page.press("Variables", "Remove… API_TOKEN of web")
+    page.press("Settings", "Remove… API_TOKEN of web")
     apply(page, 6)
     page.see_no("API_TOKEN", "td")
-    page.press("Revisions")
+    page.press("History")
     page.see("Restarted web by admin@localhost")
 
 
@@ -195,7 +195,7 @@ def test_the_console_resizes_runs_beside_and_ends_with_its_tab(page: Browser, pl
     page.resize(700, 900)
     page.wait(lambda: 60 < int(page.text(".output").split()[-1]) < int(columns), "fewer columns")
     page.resize(1280, 900)
-    page.press("Status")
+    page.press("Overview")
     wait_until(lambda: not Path(f"/proc/{pid}").exists(), "the command to end")
 
 
@@ -280,7 +280,7 @@ def test_a_job_is_run_and_paused_and_a_component_scaled_to_0(page: Browser, plat
     page.see("next run 29 Feb")
     page.press("Scale…")
     page.fill("web", "0")
-    page.confirm("Scale", "Routes")
+    page.confirm("Scale", "Settings", "Routes")
     page.see("0 instances", "td")
     assert not platform.admin.ok("GET", "/v2/assemblies/notes/schedules")["items"][0]["paused"]
 
@@ -334,11 +334,11 @@ def test_a_volume_is_backed_up_restored_exported_and_moved(page: Browser, platfo
     page.see("running · 1 of 1 instance · revision 2")
     page.confirm("Restore… db 0", "Restore")
     page.see("kept.db.0:data-replaced-")
-    page.press("Log")
+    page.press("Logs and graphs")
     page.wait(lambda: page.text(".log").count("1 starts before") == 2, "a start with the backup's data")
     page.press("Data")
     assert "starts" in page.download("Export kept.db.0:data")
-    page.confirm("Status", "db 0", "Move… db 0", "Copy its volumes", "Move")
+    page.confirm("Overview", "db 0", "Move… db 0", "Copy its volumes", "Move")
     page.see("2 starts before", ".log")
 
 
@@ -371,16 +371,16 @@ def test_a_dropped_compose_folder_is_built_and_launched(server: Server, programs
         page.press("Show plan", "Launch")
         page.see("web | step 12", ".log")
         # The build goes on while the person looks elsewhere.
-        page.press("History", "Deployments", "app 1")
+        page.press("Applications", "app")
         page.see("failed", ".head")
         page.see("no module 42", ".log")
         page.press("Deploy again…")
         assert page.value("Name") == "app"
         page.press("Remove")
         drop("true")
-        page.press("Show plan", "Launch", "Show assembly")
+        page.press("Show plan", "Launch", "Show application")
         page.see("says hello", ".log")
-        page.press("Variables", "Change… WORD of web")
+        page.press("Settings", "Change… WORD of web")
         page.fill("Value", "$5")
         page.confirm("Show plan", "Apply")
         page.see("$5", "td")
@@ -389,7 +389,7 @@ def test_a_dropped_compose_folder_is_built_and_launched(server: Server, programs
         page.fill("Value", "sesame")
         page.confirm("Show plan", "Apply")
         page.see("the secret token", "td")
-        page.press("Status")
+        page.press("Overview")
         page.see("says $5", ".log")
 
 

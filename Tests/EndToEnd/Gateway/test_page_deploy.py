@@ -116,7 +116,7 @@ def test_a_folder_and_its_next_archive_run_with_the_pasted_values(page: Browser,
     deploy(page, "Launch")
     page.see("revision 1", ".head")
     assert "made-up-token" not in page.text()
-    page.press("Show assembly")
+    page.press("Show application")
     page.see("one says hello there with 13 letters", ".log")
     assert not planned_by_megam(platform, folder / "megam.yaml")
 
@@ -127,13 +127,13 @@ def test_a_folder_and_its_next_archive_run_with_the_pasted_values(page: Browser,
     page.drop(archive)
     page.see("shop-main.zip")
     deploy(page, "Update")
-    page.press("Show assembly")
+    page.press("Show application")
     page.see("two says hello there with 13 letters", ".log")
-    page.press("Variables")
+    page.press("Settings")
     page.see("from a setting", "td")
     assert "made-up-token" not in page.text()
-    page.press("Deployments")
-    page.see("shop-main.zip", "td")
+    page.press("History")
+    page.see("shop-main.zip", ".time")
 
 
 def planned_by_megam(platform: Platform, path: Path) -> list[dict]:
@@ -153,7 +153,7 @@ def test_an_env_file_is_imported_and_a_setting_removed(page: Browser, platform: 
     page.see("grüß", "td")
     page.confirm("Remove… WORD of web", "Show plan", "Apply")
     page.see("No variables")
-    page.press("Status")
+    page.press("Overview")
     page.see("running · 1 of 1 instance · revision 3")
 
 
@@ -165,12 +165,12 @@ def test_a_deployment_outlasts_its_tab_and_is_cancelled(page: Browser, platform:
     page.fill("File", text.replace("ready-after", "requirements: {zone: moon}, ready-after"))
     deploy(page, "Update", "rolling out")
     page.driver.get(platform.url)
-    page.press("Deployment 1 of stuck")
+    page.press("Follow")
     page.see("moon", ".need")
     page.confirm("Cancel deployment…", "Cancel deployment")
     page.see("Roll out: interrupted", ".steps")
     assert "zone" in page.download("Download")
-    page.press("Show assembly")
+    page.press("Show application")
     page.see("running · 1 of 1 instance · revision 3")
 
 
@@ -221,7 +221,7 @@ def test_50000_files_deploy_as_a_folder_and_as_an_archive(server: Server, progra
         page.go("#/launch")
         page.drop(folder)
         deploy(page, "Launch")
-        page.press("Show assembly")
+        page.press("Show application")
         page.see("release one", ".log")
         assert not planned_by_megam(platform, folder)
 
@@ -231,6 +231,6 @@ def test_50000_files_deploy_as_a_folder_and_as_an_archive(server: Server, progra
         page.drop(archive)
         page.see("large.tar.gz")
         deploy(page, "Update")
-        page.press("Show assembly")
+        page.press("Show application")
         page.see("release two", ".log")
         assert not planned_by_megam(platform, folder)

@@ -1,14 +1,16 @@
 """Git sources and the settings of previews on the page, in Chromium."""
 
+import json
 from collections.abc import Iterator
 
 import pytest
 from browser import Browser
 from git_forge import Forge, Repository, SSHServer
-from git_scene import GitSite, project, running_git_site
+from git_scene import GitSite, app, project, running_git_site
 from harness import Processes, Server
 from launch_harness import Programs
 from page_scene import faults_of_views
+from selenium.webdriver import Keys
 
 pytestmark = [pytest.mark.long("pushes"), pytest.mark.gulpd_only("the page does not depend on the kind of store")]
 
@@ -63,9 +65,9 @@ def test_a_pasted_url_launches_and_each_revision_shows_its_commit(page: Browser,
     page.press("Deploy")
     page.see("Deployment 1 of shop")
     page.see("succeeded", ".head")
-    page.see(f"{first[:8]} of main: {HOSTILE}", ".head")
+    page.see(f"{HOSTILE}\nsucceeded · {first[:8]} of main", ".head")
 
-    page.press("Show assembly", "Git", "Webhook…")
+    page.press("Show application", "Settings", "Repository and previews", "Webhook…")
     second = repository.commit(project("two", "shop"), message="Say two")
     assert repository.send_hook(page.value("URL"), page.value("Secret")) == 204
     old = page.value("Secret")
@@ -75,9 +77,9 @@ def test_a_pasted_url_launches_and_each_revision_shows_its_commit(page: Browser,
     page.confirm("Close")
     scene.wait_commit("shop", second)
     page.see(f"{second[:8]} of main: Say two", "dl")
-    page.press("Revisions")
-    page.see(f"{second[:8]} of main: Say two", "table")
-    page.see(f"{first[:8]} of main: {HOSTILE}", "table")
+    page.press("History")
+    page.see(f"Say two Live\nsucceeded · {second[:8]} of main", ".time")
+    page.see(f"{HOSTILE}\nsucceeded · {first[:8]} of main", ".time")
     assert not page.count(".planted") and not page.run("return window.planted")
     assert forge.token not in page.driver.page_source
 
@@ -196,3 +198,65 @@ def test_a_launch_over_ssh_waits_for_its_deploy_key(server: Server, programs: Pr
             page.see("Deployment 1 of keyed")
             page.see("succeeded", ".head")
         assert page.errors() == []
+
+
+def test_the_page_and_megam_agree_on_a_failed_push_until_other_files_replace_it(page: Browser, scene: GitSite) -> None:
+    _, repository = follow(scene, "till")
+    good = repository.commit(project("two"), message="Say two")
+    scene.wait_commit("till", good)
+    broken = repository.commit({"megam.yaml": "components: 7"}, message=HOSTILE)
+    number = scene.wait_commit("till", broken, "failed")["number"]
+    # Neither of these deploys other files.
+    scene.megam("env", "set", "MOOD=calm", "--name", "till")
+    scene.megam("scale", "till", "web=2", "--wait")
+
+    for address in ("#/", "#/assemblies/till/log"):
+        page.go(address)
+        page.see(f"Live Say two\n{good[:8]} of main · Ada")
+        page.see(f"The push “{HOSTILE}” has failed")
+    page.press("Show why")
+    page.see(f"Deployment {number} of till")
+    assert not page.count(".planted")
+
+    for megam in (scene.megam, scene.site.megam):
+        (row,) = (each for each in megam("list", "--json").json if each["name"] == "till")
+        for answer in (row, megam("show", "till", "--json").json):
+            assert (answer["live"]["commit"]["id"], answer["live"]["commit"]["author"]) == (good, "Ada")
+            assert answer["activity"]["deployment"]["source"]["commit"]["id"] == broken
+        assert f"live: {good[:8]} (main) Say two, by Ada" in megam("list").text
+        assert f"failed    {broken[:8]}" in megam("show", "till").text
+        assert f"commit: {good[:8]} (main) Say two, by Ada" in megam("history", "till").text
+
+    page.go("#/assemblies/till/revisions")
+    assert page.run("return location.hash") == "#/assemblies/till/history"
+    page.press("Roll back… to revision 1")
+    page.see(f"Now: Say two\n{good[:8]}", "dialog")
+    page.see("WORD of web two → one", "dialog")
+    page.confirm("Roll back")
+    page.see("restored by admin@localhost", ".head")
+    page.see_no("has failed", ".needs")
+    scene.forget("till")
+
+
+def test_a_repository_that_lacks_a_value_gets_a_form(page: Browser, scene: GitSite) -> None:
+    forge = scene.forge()
+    repository = forge.repository("acme/needy")
+    file = {"inputs": {"greeting": None}, **json.loads(app("${greeting}"))}
+    repository.commit(project("one") | {"megam.yaml": json.dumps(file)})
+    page.go("#/launch")
+    page.fill("Repository URL", repository.url)
+    page.fill("Token", forge.token)
+    page.press("Deploy")
+    page.see("The project needs these values")
+    assert faults_of_views(page, iter(["the form"])) == {}
+
+    page.press("Applications")
+    page.see("It needs greeting.", ".application")
+    assert "needy is not launched yet" in scene.megam("list").text
+    page.tab_to("Give the values", Keys.ENTER)
+    page.tab_to("greeting", "hello")
+    page.tab_to("Save and deploy", Keys.ENTER)
+    page.see("Deployment 2 of needy")
+    page.see("succeeded", ".head")
+    assert scene.admin.ok("GET", "/v2/assemblies/needy")["specification"]["components"][0]["environment"]["WORD"] == "hello"
+    scene.forget("needy")

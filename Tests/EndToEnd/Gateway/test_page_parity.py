@@ -16,7 +16,7 @@ FILES = ROOT / "Sources/Platform/Page/Files"
 #: For each file of the page, the commands whose work it does, with the label or the call that shows it.
 PLACES = {
     "deployments/proposal.js": {"deploy, up, launch": '"Launch"', "update": '"Update"', "plan": '"Show plan"'},
-    "deployments/list.js": {"deployments list": 'getList("deployments"'},
+    "applications/history.js": {"deployments list": 'getList("deployments"', "events": "/timeline", "history": "/history"},
     "deployments/deployment.js": {"deployments show": '"Deployment log"', "deployments cancel": "Cancel deployment…"},
     "git/source.js": {
         "git list": 'head("Repositories"', "git show": "sourceView", "git set": "Change source…", "git deploy": "Deploy again…",
@@ -32,15 +32,16 @@ PLACES = {
     "parts/troubles.js": {"why": "What needs you"},
     "parts/advice.js": {"store reclaim": "Reclaim space…"},
     "variables/variables.js": {"env list": "settings/", "env set": "Add a variable…", "env unset": "Remove…", "env import": "Import .env…"},
-    "views/overview.js": {"list": 'head("Assemblies"'},
+    "applications/overview.js": {"list": 'head("Applications"'},
+    "assembly/requests.js": {"routes log": "/routes/log"},
+    "views/cluster.js": {"builder show": 'section("Builder"', "builder renew": "Renew the builder…"},
     "assembly/assembly.js": {"show": "assemblies/", "open": "webLink(address)"},
     "assembly/status.js": {"ps": 'section("Instances"'},
     "assembly/actions.js": {
-        "stop": "Stop…", "start": '"Start"', "restart": "Restart…", "scale": "Scale…", "rollback": "Roll back to", "destroy": "Destroy…",
+        "stop": "Stop…", "start": '"Start"', "restart": "Restart…", "scale": "Scale…", "rollback": "Roll back…", "destroy": "Destroy…",
     },
     "assembly/instances.js": {"move": "Move…"},
     "assembly/log.js": {"logs": "/logs/stream"},
-    "assembly/past.js": {"events": "/timeline", "history": "/history"},
     "assembly/policies.js": {"policy list": 'section("Policies"', "policy set": "Edit as text", "policy rm": "Remove…", "policy test": "Replay"},
     "assembly/schedules.js": {"schedules": "Run now"},
     "assembly/workflows.js": {"workflow": "Run…"},
@@ -63,7 +64,7 @@ PLACES = {
     },
     "views/catalogue.js": {
         "catalogue list": 'head("Catalogue"', "catalogue add": '"POST", "catalogue"', "catalogue launch, catalogue get": "Launch…",
-        "catalogue rm": "Remove…",
+        "catalogue rm": "Remove…", "catalogue update": "Update an application…",
     },
     "views/doors.js": {
         "routes list": 'section("Routes"', "routes add": "Add a route…", "routes remove": "Remove…", "routes release": "Release…",
@@ -125,11 +126,8 @@ LACKING = {
     "doctor": "it tries DNS, ports and certificates from this computer, which a browser cannot; the page shows the incidents of the cluster's own probes",
     "convert": "it writes a file for a repository; the page deploys a compose file as it is",
     "preview deploy": "it is for a CI's checkout; the page switches on the previews of pull requests",
-    "routes log": "not built yet: the graphs show a route's requests and errors, but not each request",
-    "catalogue update": "not built yet: Update takes the entry's present file if it is pasted",
     "network show, network private, network walls": "a created cluster has both on; switching them is a step in converting a cluster that was installed by hand",
-    "builder show, builder renew": "the cluster makes the builder by itself; not built yet is a way to renew it sooner",
-    "store join-url": "Add a server makes a worker's URL; a voter gets all keys, so it is added over SSH",
+    "store join-url": "Add a server makes a line that holds such a URL",
     "store authority": "it prints a command for megam login",
     "store rotate-authority, store rotate-sealing-key": "they follow a theft, with steps on the machines; a new authority would also end the browser's trust",
 }

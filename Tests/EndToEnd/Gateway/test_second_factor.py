@@ -52,11 +52,10 @@ def admin(platform: Platform) -> Client:
     return platform.admin
 
 
-def test_only_an_admin_raises_the_format_and_no_older_gateway_meets_it(platform: Platform, site: Site) -> None:
+def test_the_first_second_factor_raises_the_format_and_no_older_gateway_meets_it(platform: Platform, site: Site) -> None:
     with Platform(site, postgres=platform.postgres is not None) as fresh:
         email, person = add_person(fresh.admin)
         key = Client(fresh.url, person.ok("POST", "/v2/keys", json={"name": "ci"})["secret"])
-        assert outcome(person.post(FACTOR)) == "upgrade-needed"
         assert not fresh.admin.ok("GET", "/v2/sign-on/settings")["isSwitchedOn"]
         kv = site.store.members[0].kv
         # The engine would end an upgrade that has no machines.
@@ -66,13 +65,14 @@ def test_only_an_admin_raises_the_format_and_no_older_gateway_meets_it(platform:
             for records in (UNDER_WAY, STOPPED_MIDWAY):
                 for name, record in records.items():
                     kv.Put(rpc_pb2.PutRequest(key=name, value=json.dumps(record).encode()), timeout=60)
-                outcomes.append(outcome(fresh.admin.patch(POLICY, json={"secondFactor": "optional"})))
+                outcomes += [outcome(fresh.admin.patch(POLICY, json={"secondFactor": "optional"})), outcome(person.post(FACTOR))]
                 for name in records:
                     kv.DeleteRange(rpc_pb2.DeleteRangeRequest(key=name), timeout=60)
         finally:
             site.engines[0].thaw()
-        assert outcomes == ["upgrade-needed"] * 2
-        assert fresh.admin.ok("PATCH", POLICY, json={"secondFactor": "optional"})["isSwitchedOn"]
+        assert outcomes == ["upgrade-needed"] * 4
+        assert person.post(FACTOR).status_code == 201
+        assert fresh.admin.ok("GET", "/v2/sign-on/settings")["isSwitchedOn"]
         older = {"name": "gulpd_0.4.0_amd64.deb", "sha256": "0" * 64, "bundle": {"digest": "0" * 64, "bytes": 1}}
         assert "nobody could log in" in fresh.admin.post("/v2/upgrade", json={"files": [older]}).text
         fresh.gateway.kill().start()

@@ -10,7 +10,7 @@ extension CloudStore {
     /// The line has a join URL for one use, so it is a secret until then.
     ///
     /// - Parameter address: the others reach the server there; nil lets the server choose.
-    package func joinLine(for name: String, at address: String?, by boot: MachineBoot) async throws -> (
+    package func joinLine(for name: String, at address: String?, asVoter: Bool, by boot: MachineBoot) async throws -> (
         line: String, expiresAt: Timestamp
     ) {
         try requireName(name, of: "node")
@@ -31,8 +31,8 @@ extension CloudStore {
         // The URL is made later, so it lasts at least as long as this says.
         let expiresAt = Timestamp(milliseconds: Timestamp.now.milliseconds + StoreErrand.briefSeconds * 1_000)
         do {
-            let line = try await boot.joinLine(for: name, at: address, by: client) { [self] in
-                try await self.briefJoinURL()
+            let line = try await boot.joinLine(for: name, at: address, asVoter: asVoter, by: client) { [self] in
+                try await self.joinURL(by: asVoter ? .briefVoterURL : .briefWorkerURL)
             }
             return (line, expiresAt)
         } catch let error as CloudError {
@@ -41,8 +41,8 @@ extension CloudStore {
         }
     }
 
-    private func briefJoinURL() async throws -> JoinURL {
-        let words = try await run(StoreErrand.briefWorkerURL).output.split(whereSeparator: \.isWhitespace)
+    private func joinURL(by errand: StoreErrand) async throws -> JoinURL {
+        let words = try await run(errand).output.split(whereSeparator: \.isWhitespace)
         for word in words {
             if let url = try? JoinURL(String(word)) { return url }
         }

@@ -194,7 +194,7 @@ final class FileReader {
             guard let text = own ?? declaration.defaultValue else {
                 throw complaint(
                     at: value.mark, value.path, "has no default; give it at the launch: --input \(name)=VALUE"
-                ).forLackOfValue
+                ).lacking(MissingValue(name: name))
             }
             inputs[name] = text
             declaredSecrets[name] = declaration.isSecret

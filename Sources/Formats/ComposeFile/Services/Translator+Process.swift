@@ -132,7 +132,8 @@ extension Translator {
             return (cleaned, entries ?? [])
         }
         guard try truth(keys["required"]) == false || toleratesMissing(cleaned, of: service) else {
-            throw item.error("there is no file \(path); \(around.advice.toImport(cleaned))").forLackOfValue
+            throw item.error("there is no file \(path); \(around.advice.toImport(cleaned))").lacking(
+                MissingValue(file: cleaned))
         }
         if cleaned != ".env", settingsStandIn(for: cleaned) { use.lackingFile.insert(service.component) }
         return (cleaned, [])

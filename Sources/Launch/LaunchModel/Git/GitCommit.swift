@@ -6,6 +6,8 @@ public struct GitCommit: Record {
     public var ref: String
     /// The start of its message, printable and at most 100 characters long; nil until it is fetched.
     public var subject: String?
+    /// The name of its author, as the commit gives it; nil until it is fetched. Nobody has verified it.
+    public var author: String?
     /// The branch of a pull request, whose ``ref`` has only its number; nil for any other commit.
     public var branch: String?
 

@@ -76,6 +76,8 @@ public struct GitStatus: Record {
     /// An open pull request, or a closed one whose comment does not say so yet.
     public struct Pull: Record {
         public var number: Int
+        /// It is printable, and at most 100 characters long.
+        public var title: String?
         /// nil while it waits for a free place.
         public var attempt: Attempt?
         /// The generation of the previews' settings with which that was made.

@@ -61,7 +61,7 @@ struct CommitFetch: Sendable {
             part.remote.directory = "\(done).git"
             do {
                 if part.depth == 0 {
-                    commit.subject = try await download(part, fallback: commit.ref)
+                    (commit.subject, commit.author) = try await download(part, fallback: commit.ref)
                 } else {
                     part.remote = try await reach(part.remote)
                     _ = try await download(part, fallback: "")
@@ -112,10 +112,10 @@ struct CommitFetch: Sendable {
         return GitFault(ofPart: fault, line: "the submodule \(part.root) cannot be fetched: \(fault.text)")
     }
 
-    /// Returns the commit's subject.
+    /// Returns the commit's subject, and the name of its author.
     ///
     /// - Parameter fallback: the ref to fetch if the host refuses the id.
-    private func download(_ part: Part, fallback: String) async throws -> String {
+    private func download(_ part: Part, fallback: String) async throws -> (subject: String, author: String?) {
         let remote = part.remote
         let lacking = GitFault(
             .other, "\(remote.url.host) does not have the commit \(part.id.prefix(8))",
@@ -128,9 +128,11 @@ struct CommitFetch: Sendable {
         guard isFetched else { throw lacking }
         do {
             let output = try await folder.run(
-                ["git", "log", "-1", "--format=%s", "\(part.id)^{commit}", "--"], on: remote)
-            let line = output.prefix(400).prefix { $0 != UInt8(ascii: "\n") }
-            return String(decoding: line, as: UTF8.self).printable(limit: 100)
+                ["git", "log", "-1", "--format=%<(100,trunc)%an%n%s", "\(part.id)^{commit}", "--"], on: remote)
+            let lines = String(decoding: output.prefix(2_000), as: UTF8.self)
+                .split(separator: "\n", omittingEmptySubsequences: false)
+            let author: String = (lines.first ?? "").split(separator: " ").joined(separator: " ").printable(limit: 100)
+            return (String(lines.dropFirst().first ?? "").printable(limit: 100), author.isEmpty ? nil : author)
         } catch is GitFailure {
             // The ref has moved on.
             throw lacking

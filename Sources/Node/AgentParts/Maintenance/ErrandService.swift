@@ -43,8 +43,11 @@ final class ErrandService: RPCLoopService {
         switch errand {
         case .workerURL, .voterURL:
             return [["join-url", errand == .workerURL ? "worker" : "voter", "--new", "--once", "--expire", "24h"]]
-        case .briefWorkerURL:
-            return [["join-url", "worker", "--new", "--once", "--expire", "\(StoreErrand.briefSeconds / 3_600)h"]]
+        case .briefWorkerURL, .briefVoterURL:
+            let role: String = errand == .briefWorkerURL ? "worker" : "voter"
+            return [["join-url", role, "--new", "--once", "--expire", "\(StoreErrand.briefSeconds / 3_600)h"]]
+        case .threeVoters: return [["member", "voters", "3"]]
+        case .fiveVoters: return [["member", "voters", "5"]]
         case .rotateAuthority: return [["authority", "rotate"]]
         case .rotateSealingKey: return [["sealing-key", "rotate"]]
         case .reclaim:

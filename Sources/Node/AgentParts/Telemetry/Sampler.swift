@@ -19,7 +19,7 @@ struct Sampler {
     private var turns = 1
     private var ticks = 0
     private var last = Change(start: 0, end: 0)
-    /// The time of the last tick; nil while the node has no runs.
+    /// The time of the last tick; nil before the first.
     private(set) var sampledAt: Int64?
 
     init(_ context: NodeContext, sockets: MetricSockets) {
@@ -28,9 +28,9 @@ struct Sampler {
         node = NodeMeter(dataDirectory: context.data.path)
     }
 
-    var hasWork: Bool { !context.liveRuns.isEmpty || !context.routeTraffic.isEmpty }
+    var hasWork: Bool { !meters.isEmpty || !context.liveRuns.isEmpty || !context.routeTraffic.isEmpty }
 
-    /// Returns the change since the last tick. The first tick after a time without runs only sets the marks.
+    /// Returns the change since the last tick. The first tick only sets the marks.
     mutating func tick(at now: Int64) -> Change? {
         var change = Change(start: sampledAt ?? now, end: now, ended: followRuns())
         let seconds = Double(max(1, now - change.start)) / 1_000
@@ -42,7 +42,7 @@ struct Sampler {
         change.reserveRoom(like: last)
         node.addSample(to: &change, files, seconds: seconds)
         let traffic = context.routeTraffic
-        defer { sampledAt = meters.isEmpty && traffic.isEmpty ? nil : now }
+        defer { sampledAt = now }
         guard sampledAt != nil else { return nil }
         routes.addSamples(of: traffic, to: &change)
         var values: [Double] = []

@@ -13,10 +13,12 @@ import Synchronization
 ///   "NAME VALUE" ──▶ MetricSocket ──▶ Receiver ──┘
 /// ```
 ///
-/// One thread, `feedback`, samples once a second while the node has runs or its door has servers, and sleeps otherwise. The
-/// history is kept in memory and has a fixed limit. Nothing is written to the store, and no failure here keeps a run from starting.
+/// One thread, `feedback`, samples once a second while the node has runs or its door has servers, and less often otherwise.
+/// The history is kept in memory and has a fixed limit. Nothing is written to the store, and no failure here keeps a run from starting.
 package final class Telemetry: AgentPart {
     private static let tickMilliseconds: Int64 = 1_000
+    /// Readers take a frame of the last five seconds for the present.
+    private static let idleTickMilliseconds: Int64 = 3_000
 
     private let context: NodeContext
     private let sockets: MetricSockets
@@ -73,6 +75,10 @@ package final class Telemetry: AgentPart {
 
     private func wake() { _ = write(bell[1], "!", 1) }
 
+    private static func nextTick(of sampler: Sampler) -> Int64 {
+        sampler.sampledAt.map { $0 + (sampler.hasWork ? tickMilliseconds : idleTickMilliseconds) } ?? 0
+    }
+
     private func sampleUntilStopped() {
         var sampler = Sampler(context, sockets: sockets)
         var receiver = Receiver(sockets, logger: context.logger)
@@ -80,13 +86,11 @@ package final class Telemetry: AgentPart {
         var rings = [UInt8](repeating: 0, count: 256)
         while !isStopped.load(ordering: .sequentiallyConsistent) {
             let now = uptimeMilliseconds()
-            let isDue = sampler.sampledAt.map { now >= $0 + Self.tickMilliseconds } ?? sampler.hasWork
+            let isDue = now >= Self.nextTick(of: sampler)
             if hasReports || receiver.pausesUntil.map({ isDue || now >= $0 }) == true { receiver.receive(at: now) }
             if isDue, let change = sampler.tick(at: now) { feed.publish(change) }
 
-            let deadlines = [
-                sampler.sampledAt.map { $0 + Self.tickMilliseconds }, sockets.expire(at: now), receiver.pausesUntil,
-            ]
+            let deadlines = [Self.nextTick(of: sampler), sockets.expire(at: now), receiver.pausesUntil]
             let timeout = deadlines.compactMap { $0 }.min().map { max(0, $0 - uptimeMilliseconds()) } ?? -1
             var watched = [bell[0], receiver.pausesUntil == nil ? sockets.poller : -1].map {
                 pollfd(fd: $0, events: Int16(POLLIN), revents: 0)

@@ -35,6 +35,7 @@ extension ForgeAPI {
         }
 
         var number: Int
+        var title: String?
         var state: String?
         var head: Branch?
         var base: Branch?
@@ -43,13 +44,14 @@ extension ForgeAPI {
 
     private struct LabPull: Decodable {
         enum CodingKeys: String, CodingKey {
-            case iid, state, sha, author
+            case iid, title, state, sha, author
             case branch = "source_branch"
             case source = "source_project_id"
             case target = "target_project_id"
         }
 
         var iid: Int
+        var title: String?
         var state: String?
         var sha: String?
         var source: Int64?
@@ -141,7 +143,8 @@ extension ForgeAPI {
         return PullRequest(
             number: found.number, head: Self.commit(found.head?.sha, at: ref, of: found.head?.ref),
             isFork: !isSameRepository || lacksBranch,
-            isClosed: found.state == "closed", isOfBot: Self.isBot(found.user, branch: found.head?.ref))
+            isClosed: found.state == "closed", isOfBot: Self.isBot(found.user, branch: found.head?.ref),
+            title: found.title?.printable(limit: 100))
     }
 
     private func pull(fromLab found: LabPull) -> PullRequest {
@@ -150,7 +153,7 @@ extension ForgeAPI {
         let head = Self.commit(found.sha, at: "refs/merge-requests/\(found.iid)/head", of: found.branch)
         return PullRequest(
             number: found.iid, head: head, isFork: !isSameRepository, isClosed: isClosed,
-            isOfBot: Self.isBot(found.author, branch: found.branch))
+            isOfBot: Self.isBot(found.author, branch: found.branch), title: found.title?.printable(limit: 100))
     }
 
     /// A bot that a team runs itself has an ordinary account, and is known by its branches.

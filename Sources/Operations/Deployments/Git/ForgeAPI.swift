@@ -23,6 +23,7 @@ package struct PullRequest: Hashable, Sendable {
     package var isClosed: Bool
     /// A program such as Dependabot or Renovate has opened it.
     package var isOfBot = false
+    package var title: String?
 }
 
 /// Makes the requests to the API of GitHub, GitLab or Gitea. It sends nothing.

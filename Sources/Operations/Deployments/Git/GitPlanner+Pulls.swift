@@ -69,6 +69,11 @@ extension GitPlanner {
                 unfollowed += 1
             }
         }
+        for (index, pull) in status.pulls.enumerated() {
+            if let title = listing.open.first(where: { $0.number == pull.number })?.title {
+                status.pulls[index].title = title
+            }
+        }
     }
 
     /// Marks the requests that have no preview for lack of a place.

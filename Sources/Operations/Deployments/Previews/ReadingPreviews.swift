@@ -62,10 +62,11 @@ extension LaunchStore {
         }
         var overview = PreviewOverview(rules: found.rules, variables: names, previews: summaries)
         overview.values = rows
-        guard found.rules.pullRequests else { return overview }
-        let status = try await gitRecords(GitSourceID(organisation: found.organisation, assembly: name))?.status
-        let waiting: [Int] = (status?.pulls ?? []).filter { $0.isWaiting == true }.map(\.number).sorted()
-        overview.waiting = waiting.isEmpty ? nil : waiting
+        let id = GitSourceID(organisation: found.organisation, assembly: name)
+        guard found.rules.pullRequests, let records = try await gitRecords(id) else { return overview }
+        let pulls = KnownPulls(records.source.value, records.status)
+        overview.previews = summaries.map(pulls.describing)
+        overview.waiting = pulls.waiting
         return overview
     }
 

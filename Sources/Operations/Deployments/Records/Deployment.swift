@@ -1,3 +1,4 @@
+import AssemblyFile
 import AssemblySources
 import LaunchModel
 import Operations
@@ -131,6 +132,8 @@ public struct Deployment: Record {
         public var text: String
         public var refusal: RefusalCause?
         public var cause: Cause?
+        /// The values that the source lacks; nil for none.
+        public var missing: [MissingValue]?
 
         public init(_ kind: Kind, _ text: String, refusal: RefusalCause? = nil, cause: Cause? = nil) {
             self.kind = kind

@@ -22,7 +22,7 @@ public struct Survey: Sendable {
 
     /// Returns the assembly's row of `megam list`.
     public func summary(of assembly: Assembly) -> AssemblySummary {
-        AssemblySummary(assembly, census, doors: inventory)
+        AssemblySummary(assembly, census, doors: inventory, live: inventory.liveRelease(of: assembly))
     }
 
     /// Returns an organisation's permissions, quota and usage.

@@ -39,6 +39,8 @@ public struct AssemblyDetail: Codable, Sendable {
     public var instances: [Instance]
     /// The URLs of its routes; nil without any.
     public var addresses: [String]?
+    /// The release that was last seen to run whole; nil before the first.
+    public var live: Release?
     /// The outputs of a TOSCA template that are known now.
     public var outputs: [String: String]?
     /// The revision that a plain rollback would restore. Only a gateway says so.
@@ -58,6 +60,7 @@ public struct AssemblyDetail: Codable, Sendable {
         wanted = assembly.wanted
         state = assembly.record
         addresses = inventory.addresses(of: assembly.specification)
+        live = inventory.liveRelease(of: assembly)
         let slots = Dictionary(grouping: inventory.slots(of: name), by: \.instance)
         instances = Set(slots.keys).union(assembly.steered.instances).sorted().flatMap { instance in
             slots[instance]?.map { Instance($0, inventory) } ?? [Instance(instance: instance, state: "unplaced")]
@@ -99,6 +102,7 @@ extension LaunchStore {
         let (assembly, inventory) = try await read(
             name, with: Inventory.doorRanges + [.prefix(Keys.agents), .prefix(Keys.reports)])
         var detail = AssemblyDetail(assembly, inventory)
+        detail.live = try await self.inventory(revisionsFor: [assembly]).liveRelease(of: assembly)
         detail.outputs = try await outputs(of: assembly)
         return detail
     }

@@ -47,11 +47,14 @@ public struct AssemblySummary: Codable, Hashable, Sendable {
     public var instances: Int
     /// The URLs of its routes; nil without any.
     public var addresses: [String]?
+    /// The release that was last seen to run whole; nil before the first.
+    public var live: Release?
 
     /// The number of instances that should be running, which leaves out completed jobs.
     public var expected: Int { instances - (completed ?? 0) }
 
-    init(_ assembly: Assembly, _ census: Census, doors: Inventory?) {
+    init(_ assembly: Assembly, _ census: Census, doors: Inventory?, live: Release?) {
+        self.live = live
         addresses = doors?.addresses(of: assembly.specification)
         let all = assembly.steered.instances
         name = assembly.name
@@ -77,7 +80,7 @@ extension LaunchStore {
         var hasAssignments = false
         var doors: Inventory?
         var rows: [AssemblySummary] = []
-        // A transaction has at most 128 operations. Events and revisions, which are many, are not read.
+        // A transaction has at most 128 operations. Events, which are many, are not read.
         for start in stride(from: 0, to: names.count, by: 24) {
             let some = names[start...].prefix(24)
             let inventory = try await inventory(some.flatMap(Assembly.ranges))
@@ -91,7 +94,8 @@ extension LaunchStore {
             if doors == nil, assemblies.contains(where: { !$0.specification.routes.isEmpty }) {
                 doors = try await self.inventory(Inventory.doorRanges)
             }
-            rows += assemblies.map { AssemblySummary($0, census, doors: doors) }
+            let histories = try await self.inventory(revisionsFor: assemblies)
+            rows += assemblies.map { AssemblySummary($0, census, doors: doors, live: histories.liveRelease(of: $0)) }
         }
         return rows
     }

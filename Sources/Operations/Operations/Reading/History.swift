@@ -44,13 +44,21 @@ public struct History: Sendable {
         }
     }
 
+    /// Returns the origin of a revision's files.
+    public func release(of revision: Int) -> Release {
+        var number = revision
+        while revisions[number]?.value.revision?.inheritsFiles == true, revisions[number - 1] != nil { number -= 1 }
+        let note: RevisionNote? = revisions[number]?.value.revision
+        return Release(
+            revision: number, cause: note?.cause ?? .launch, time: note?.time, by: note?.by, verified: note?.verified,
+            commit: commit(of: number))
+    }
+
     /// A rollback has the commit of the revision that it restores. A revision without a new file has that of the last.
     private func commit(of revision: Int) -> GitCommit? {
         var number = revision
         while let note = revisions[number]?.value.revision {
-            if let commit = note.commit { return commit }
-            let isCommand: Bool = note.cause == .scale || note.cause == .policy || note.restarts != nil
-            guard isCommand || note.keepsFile == true || note.restores != nil else { return nil }
+            guard note.commit == nil, note.inheritsFiles || note.restores != nil else { return note.commit }
             number = min(note.restores ?? number, number - 1)
         }
         return nil

@@ -43,14 +43,9 @@ extension DeferredStep {
 extension Accounts {
     private static let firstWithSignOn = OldestRelease("0.5")
 
-    /// Adds the tables unless they exist. That ends the way back to release 0.4, so it takes an admin.
+    /// Adds the tables unless they exist. A gateway of release 0.4 refuses the database from then on.
     func addSignOnTables(for caller: Caller) async throws {
         if try await database.read({ try $0.hasSignOnTables() }) { return }
-        guard caller.isAdmin else {
-            throw Problem.conflict(
-                "second factors are not switched on yet; an admin does that by megam sign-on policy --totp optional",
-                cause: .init(.upgradeNeeded))
-        }
         do {
             try await requireNoUpgrade()
             try await requireNoOlderGateway()

@@ -1,4 +1,5 @@
 import CloudModel
+import Deployments
 import EtcdClient
 import HostModel
 import IncidentOperations
@@ -45,6 +46,11 @@ public struct ClusterSnapshot: Sendable {
     private(set) var incidents = IncidentBook()
     private(set) var drills = DrillBook()
     private(set) var offsite: OffsiteStatus?
+    private(set) var activityBook = ActivityBook()
+    /// For results that depend only on that book, on revisions and on secrets.
+    private(set) var activityMemo = Memo(capacity: 1_024)
+    /// Counts the replacements of that memo.
+    private(set) var activityRevision = 0
 
     /// Returns the records that say where an assembly's instances are and were. A stream can hold them cheaply.
     public func places(of name: String) -> Inventory {
@@ -85,6 +91,11 @@ public struct ClusterSnapshot: Sendable {
         }
     }
 
+    private mutating func forgetActivities() {
+        activityMemo = Memo(capacity: 1_024)
+        activityRevision += 1
+    }
+
     private mutating func forgetResults(of names: [String]) {
         for name in names { entries[name]?.memo = Memo() }
         memo = Memo(capacity: 1_024)
@@ -98,6 +109,7 @@ public struct ClusterSnapshot: Sendable {
             applySecret(kv, at: text)
             incidents.apply(text, kv?.value, created: kv?.createRevision ?? 0, modified: kv?.modRevision ?? 0)
             if kind == .drill || kind == .trial { drills.apply(text, kv?.value) }
+            if activityBook.apply(text, kv?.value) { forgetActivities() }
             if kind == .offsite { offsite = kv.flatMap { try? OffsiteStatus(json: $0.value) } }
         }
         guard parsed.isShown else { return nil }
@@ -117,7 +129,9 @@ public struct ClusterSnapshot: Sendable {
             records.organisations[owned] = ""
         }
         switch parsed {
-        case .specification(let name), .revision(let name, _): entries[name]?.revisionsMemo = Memo()
+        case .specification(let name), .revision(let name, _), .ownership(let name):
+            entries[name]?.revisionsMemo = Memo()
+            forgetActivities()
         case .assignment(let node, let instance): tenants.set(node, instance, isPresent: kv != nil)
         case .state(let name):
             let record = records.states[name]?.value
@@ -147,6 +161,7 @@ public struct ClusterSnapshot: Sendable {
         entries[name]?.revisionsMemo = Memo()
         entries[name]?.memo = Memo()
         memo = Memo(capacity: 1_024)
+        forgetActivities()
     }
 
     private func assemblies(concernedBy key: StoreKey) -> [String] {

@@ -1,4 +1,5 @@
 import AssemblySources
+import Deployments
 import LaunchModel
 import Operations
 
@@ -25,6 +26,8 @@ public struct Overview: Codable, Sendable {
     public var nodes: [NodeList.Node]
     /// The newest first.
     public var recent: [TimelineEntry]
+    /// nil from release 0.5.
+    public var activities: [Activity]?
 }
 
 extension Overview.Row: Codable {
@@ -51,6 +54,12 @@ extension ClusterSnapshot {
 
     /// Returns the overview of a scope. Only assemblies that have changed are looked at again.
     public func overview(of scope: Scope) -> Overview {
+        var overview = overviewOfRecords(in: scope)
+        overview.activities = activities(in: scope)
+        return overview
+    }
+
+    private func overviewOfRecords(in scope: Scope) -> Overview {
         memo.value("\(scope)") {
             let listed = names(in: scope).compactMap { name in entries[name]?.memo.value { standing(of: name) } }
             // A trial copy has a row and counts nowhere, because its failure is the result of a drill or a rehearsal.

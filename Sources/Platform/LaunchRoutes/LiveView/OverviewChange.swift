@@ -1,3 +1,4 @@
+import Deployments
 import Operations
 
 /// The difference between two overviews. Parts that are the same are nil.
@@ -11,12 +12,15 @@ public struct OverviewChange: Codable, Hashable, Sendable {
     public var problems: [ClusterProblem]?
     public var counts: Overview.Counts?
     public var recent: [TimelineEntry]?
+    public var activities: [Activity]?
+    /// Each is named `ORGANISATION/ASSEMBLY`.
+    public var removedActivities: [String]?
 }
 
 extension ClusterSnapshot {
     /// Returns what has changed within a scope since an earlier snapshot; nil if nothing has.
     public func change(of scope: Scope, since earlier: ClusterSnapshot) -> OverviewChange? {
-        guard memo !== earlier.memo else { return nil }
+        guard memo !== earlier.memo || activityMemo !== earlier.activityMemo else { return nil }
         let (old, new) = (earlier.overview(of: scope), overview(of: scope))
         var change = OverviewChange()
         let touched = Set(
@@ -29,6 +33,11 @@ extension ClusterSnapshot {
         if old.problems != new.problems { change.problems = new.problems }
         if old.counts != new.counts { change.counts = new.counts }
         if old.recent != new.recent { change.recent = new.recent }
+        if activityMemo !== earlier.activityMemo {
+            (change.activities, change.removedActivities) = difference(old.activities ?? [], new.activities ?? []) {
+                "\($0.organisation)/\($0.assembly)"
+            }
+        }
         return change == OverviewChange() ? nil : change
     }
 

@@ -30,7 +30,10 @@ extension Launches {
         let cancelling = Route.json(
             .post, "\(one)/cancel", "Cancels a deployment.", access: .role(.operator), parameters: naming,
             handler: cancelDeployment)
-        return deployingRoutes + [listing, showing.sharing(Self.followers), cancelling]
+        let activities = Route.json(
+            .get, "/v2/activities", "Lists each application's open or failed deployment, repository and previews.",
+            parameters: [Parameters.assembly] + Paging.parameters, handler: listActivities)
+        return deployingRoutes + [listing, showing.sharing(Self.followers), cancelling, activities]
     }
 
     /// Deletes the deployments and the waiting settings of an organisation that was removed.
@@ -65,6 +68,18 @@ extension Launches {
         let snapshot = try await snapshot()
         page.items = try page.items.map { try snapshot.redaction(ofDeployment: $0.id).hide(in: $0) }
         return page
+    }
+
+    private func listActivities(_ call: Call) async throws -> Listing<Activity> {
+        let (caller, name) = (call.caller, call[Parameters.assembly])
+        var found: [Activity] = try await snapshot().activities(in: caller.personScope).filter {
+            (name == nil || $0.assembly == name) && caller.sees($0.assembly, in: $0.organisation)
+        }
+        // A limited key cannot read git sources.
+        for index in found.indices where caller.limits != nil { found[index].repository = nil }
+        return try call.page(found.filter { !$0.isEmpty }) { (activity: Activity) -> String in
+            "\(activity.assembly) \(activity.organisation)"
+        }
     }
 
     private func followDeployment(_ call: Call) async throws -> DeploymentProgress {
@@ -143,9 +158,7 @@ extension Caller {
 }
 
 extension ClusterSnapshot {
-    /// The engine has hidden the secrets that it knew. This hides those that were marked since.
     fileprivate func redaction(ofDeployment id: DeploymentID) -> Redaction {
-        guard organisation(of: id.assembly) == id.organisation else { return redaction(ofFile: [], named: id.assembly) }
-        return redaction(of: id.assembly)
+        redaction(ofDeployed: id.assembly, in: id.organisation)
     }
 }

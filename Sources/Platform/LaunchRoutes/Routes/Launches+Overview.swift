@@ -32,6 +32,6 @@ extension Launches {
 
 extension ClusterSnapshot {
     func encodedOverview(of scope: Scope) throws -> Encoded<Overview> {
-        try memo.value("\(scope)") { try Encoded(overview(of: scope)) }
+        try memo.value("\(scope) \(activityRevision)") { try Encoded(overview(of: scope)) }
     }
 }

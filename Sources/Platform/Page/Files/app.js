@@ -10,19 +10,12 @@ import { drawSecondFactorStep } from "./accounts/second-factor.js";
 import { address } from "./base/address.js";
 import { h, mount, redraw } from "./base/draw.js";
 import { followCluster, live } from "./base/live.js";
-import { isAdmin, session } from "./base/session.js";
+import { session } from "./base/session.js";
 import { closeDialog, drawDialog, drawNotice } from "./parts/dialog.js";
 import { button } from "./parts/forms.js";
 import { loaded, tabs } from "./parts/layout.js";
 import { drawOutages } from "./parts/outages.js";
-import { closeView, openView } from "./routes.js";
-
-const menu = () => [
-  ["#/", "Assemblies"], ["#/incidents", "Incidents"], ["#/routes", "Routes"], ["#/nodes", "Nodes"],
-  ...isAdmin() ? [["#/machines", "Machines"]] : [],
-  ["#/logs", "Logs"], ["#/data", "Data"], ["#/catalogue", "Catalogue"], ["#/history", "History"], ["#/people", "People"],
-  ["#/manual", "Manual"],
-];
+import { closeView, menuOf, openView } from "./routes.js";
 
 /** @type {ReturnType<typeof openView> | undefined} */
 let view;
@@ -71,12 +64,14 @@ function drawPage() {
   if (admitted !== reader) changeReader(admitted);
   const step = drawCodeQuestion() || person && drawSecondFactorStep(person);
   const isStale = live.parts.gateway === "away" || live.parts.store === "away";
+  const menu = view && menuOf(view.place);
   return [
     h("header", {},
       button("Skip to the content", () => document.querySelector("main")?.focus(), { class: "skip" }),
       h("div.bar", {},
         h("a.brand", { href: "#/" }, h("img", { src: "icon.svg", alt: "" }), "megam"),
-        view && [tabs("Main", menu(), view.menu), h("a.quiet.small.reader", { href: "#/account", title: "Your account" }, reader)]),
+        menu && [tabs("Main", menu.groups, menu.group), h("a.quiet.small.reader", { href: "#/account", title: "Your account" }, reader)]),
+      view && menu && menu.places.length > 1 && h("div.section-bar", {}, tabs("Section", menu.places, view.place)),
       person && drawPasswordOffer(person)),
     drawOutages(),
     h("main", { key: view?.key ?? String(person), class: isStale && "stale", tabindex: -1, created: enter },

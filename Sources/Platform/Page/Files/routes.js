@@ -4,10 +4,11 @@ import { organisationView } from "./accounts/organisations.js";
 import { peopleView, personView } from "./accounts/people.js";
 import { approvalView } from "./accounts/sessions.js";
 import { signOnView } from "./accounts/sign-on.js";
+import { overviewView } from "./applications/overview.js";
 import { assemblyFrame } from "./assembly/assembly.js";
 import { address } from "./base/address.js";
+import { isAdmin } from "./base/session.js";
 import { deploymentView } from "./deployments/deployment.js";
-import { deploymentsView } from "./deployments/list.js";
 import { sourceView, sourcesView } from "./git/source.js";
 import { incidentView, incidentsView } from "./incidents/incidents.js";
 import { cloudsView } from "./machines/clouds.js";
@@ -17,16 +18,47 @@ import { poolView, poolsView } from "./machines/pools.js";
 import { manualView } from "./manual/manual.js";
 import { empty, head, link } from "./parts/layout.js";
 import { catalogueView } from "./views/catalogue.js";
+import { clusterView } from "./views/cluster.js";
 import { dataView } from "./views/data.js";
 import { routesView } from "./views/doors.js";
 import { auditView, historyView, requestsView } from "./views/history.js";
 import { launchView, updateView } from "./views/launch.js";
 import { nodeView, nodesView } from "./views/nodes.js";
-import { overviewView } from "./views/overview.js";
 import { searchView } from "./views/search.js";
 
 /**
- * Each pattern has its entry of the menu, and its view.
+ * The menu's groups, each with its places. A group's link leads to its first place.
+ * @returns {[string, string[][]][]}
+ */
+const menu = () => [
+  ["Applications", [["#/", "Applications"]]],
+  ["Activity", [["#/history", "History"], ["#/logs", "Logs"], ["#/audit", "Who did what"], ["#/requests", "Requests"]]],
+  ["Cluster", [
+    ["#/cluster", "Status"], ["#/incidents", "Incidents"], ["#/nodes", "Nodes"], ...isAdmin() ? [["#/machines", "Machines"]] : [],
+    ["#/routes", "Routes"], ["#/data", "Data"],
+  ]],
+  ["People", [["#/people", "People"]]],
+  ["Manual", [["#/manual", "Manual"]]],
+];
+
+/** @param {string} place */
+export function menuOf(place) {
+  const places = menu().find(([, own]) => own.some(([href]) => href === place))?.[1] ?? [];
+  return { groups: menu().map(([title, [[href]]]) => [href, title]), group: places[0]?.[0] ?? "", places };
+}
+
+/**
+ * The addresses that earlier releases had, each with the one that shows the same now.
+ * @type {[RegExp, string][]}
+ */
+const moved = [
+  [/^#\/deployments\/?(\?.*)?$/, "#/history?show=releases"],
+  [/^(#\/assemblies\/[^/?]+)\/(deployments|revisions)\b.*/, "$1/history"],
+  [/^(#\/assemblies\/[^/?]+)\/timeline\b.*/, "$1/history?show=everything"],
+];
+
+/**
+ * Each pattern has its place in the menu, and its view.
  * @type {[string, string, (visit: Visit) => Draw][]}
  */
 const routes = [
@@ -35,8 +67,8 @@ const routes = [
   ["launch", "#/", launchView],
   ["git", "#/", sourcesView],
   ["git/*", "#/", sourceView],
-  ["deployments", "#/history", deploymentsView],
-  ["deployments/*/*", "#/history", deploymentView],
+  ["deployments/*/*", "#/", deploymentView],
+  ["cluster", "#/cluster", clusterView],
   ["incidents", "#/incidents", incidentsView],
   ["incidents/*", "#/incidents", incidentView],
   ["routes", "#/routes", routesView],
@@ -50,10 +82,10 @@ const routes = [
   ["clusters", "#/machines", clustersView],
   ["logs", "#/logs", searchView],
   ["data", "#/data", dataView],
-  ["catalogue", "#/catalogue", catalogueView],
+  ["catalogue", "#/", catalogueView],
   ["history", "#/history", historyView],
-  ["audit", "#/history", auditView],
-  ["requests", "#/history", requestsView],
+  ["audit", "#/audit", auditView],
+  ["requests", "#/requests", requestsView],
   ["people", "#/people", peopleView],
   ["people/*", "#/people", personView],
   ["organisations/*", "#/people", organisationView],
@@ -64,7 +96,7 @@ const routes = [
   ["manual/*", "#/manual", manualView],
 ];
 
-const drawUnknown = () => [head("Not found"), empty("This address leads nowhere. ", link("#/", "Show the assemblies"))];
+const drawUnknown = () => [head("Not found"), empty("This address leads nowhere. ", link("#/", "Show the applications"))];
 
 let visiting = new AbortController();
 /** @type {{name: string, staying: AbortController, open: (visit: Visit) => Draw} | undefined} */
@@ -79,9 +111,11 @@ export function closeView() {
 
 /**
  * Views with the same key share their elements.
- * @returns {{key: string, menu: string, draw: Draw}}
+ * @returns {{key: string, place: string, draw: Draw}}
  */
 export function openView() {
+  const [old, present] = moved.find(([pattern]) => pattern.test(location.hash)) ?? [];
+  if (old && present) history.replaceState(null, "", location.hash.replace(old, present));
   const { section, name, part, query } = address();
   const fitting = [part, part && "*"].map(last => [section, name && "*", last].filter(Boolean).join("/"));
   const route = routes.find(([pattern]) => fitting.includes(pattern));
@@ -90,10 +124,10 @@ export function openView() {
   else closeView();
   visiting = new AbortController();
   const visit = { signal: visiting.signal, name, part, query };
-  if (!isTab) return { key: location.hash, menu: route?.[1] ?? "", draw: route?.[2](visit) ?? drawUnknown };
+  if (!isTab) return { key: location.hash, place: route?.[1] ?? "", draw: route?.[2](visit) ?? drawUnknown };
   if (!frame) {
     const staying = new AbortController();
     frame = { name, staying, open: assemblyFrame({ ...visit, signal: staying.signal }) };
   }
-  return { key: `assembly ${name}`, menu: "#/", draw: frame.open(visit) };
+  return { key: `assembly ${name}`, place: "#/", draw: frame.open(visit) };
 }

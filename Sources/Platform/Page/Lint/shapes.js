@@ -23,7 +23,7 @@
  * @typedef {{name: string, type?: string, description?: string, missing: boolean, secret?: boolean, default?: string}} Input
  * @typedef {{file: string, line?: number, element: string, text: string}} Remark
  * @typedef {{file: string, form?: string, name?: string, valid: boolean, inputs: Input[], errors: Remark[], leftOut?: string,
- *   lacksOnlyValues?: boolean}} Check
+ *   nodes: {name: string}[], lacksOnlyValues?: boolean}} Check
  * @typedef {{field: string, old?: string, new?: string}} Change
  * @typedef {{instance: string, action: string, from?: string, to?: string, reason?: string}} Step
  * @typedef {{name: string, revision?: number, changed: boolean, changes: Change[], instances: Step[], warnings: string[],
@@ -33,7 +33,7 @@
  *
  * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean, cause?: {kind: string}}} Progress
  * @typedef {{cause: string, time: string, by?: string, verified?: boolean, restores?: number, reason?: string,
- *   restarts?: string[]}} Note
+ *   restarts?: string[], commit?: GitCommit}} Note
  * @typedef {{revision: number, status: string, note?: Note, commit?: GitCommit, changes: Change[]}} Revision
  * @typedef {{since: string, startedAt?: string, restarts: number, reason?: string, unhealthy?: string, outputs: Values,
  *   lastEnd?: {time: string, text: string}}} Run
@@ -51,7 +51,7 @@
  * @typedef {{components: Component[], policies?: Policy[], revision?: Note, inputs: Values,
  *   givenInputs?: string[], settings?: TrialSettings}} Specification
  * @typedef {{name: string, organisation: string, launch: number, revision: number, wanted?: {state: string}, state?: Progress,
- *   addresses?: string[], copyOf?: string}} Summary
+ *   addresses?: string[], copyOf?: string, live?: Release}} Summary
  * @typedef {Summary & {specification: Specification, counts: Record<string, number>, outputs?: Values, instances: Instance[],
  *   rollbackTo?: number, canCancel?: boolean}} Assembly
  * @typedef {Summary & {running: number, completed?: number, instances: number, tone: string, latest?: TimelineEntry}} Row
@@ -64,8 +64,9 @@
  * @typedef {{record: {name: string, address: string, zone?: string, labels: Values, capacity: Room, version: string,
  *   fullDisk?: {path: string, lacksInodes: boolean}, system?: {build: string, needsReboot?: boolean}}, up: boolean,
  *   drain?: {since: string, by?: string}, used: Room, instances: number}} Machine
- * @typedef {{problems: ClusterProblem[], assemblies: Row[], nodes: Machine[], recent: TimelineEntry[]}} Overview
- * @typedef {Partial<Overview> & {touched: string[], removed?: string[], removedNodes?: string[]}} News
+ * @typedef {{problems: ClusterProblem[], assemblies: Row[], nodes: Machine[], recent: TimelineEntry[],
+ *   activities?: Activity[]}} Overview
+ * @typedef {Partial<Overview> & {touched: string[], removed?: string[], removedNodes?: string[], removedActivities?: string[]}} News
  *
  * @typedef {{id?: string | number, instance: string, node: string, time: string, stream: string, level?: string, text: string,
  *   unfinished?: boolean}} Line

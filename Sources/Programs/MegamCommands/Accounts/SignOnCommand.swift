@@ -180,7 +180,7 @@ extension SignOnSettings {
     }
 
     fileprivate var text: String {
-        let secondFactor: String = isSwitchedOn ? policy.secondFactor.rawValue : "not switched on"
+        let secondFactor: String = policy.secondFactor.rawValue
         var lines: [String] = [
             "second factor  \(secondFactor)",
             "passwords      \(policy.passwords.rawValue)",

@@ -6,6 +6,8 @@ import LaunchModel
 ///
 /// An `organisation` of nil means the assembly's own. For a name that is not launched, it means the one that a launch would get.
 public protocol DeploymentAccess: Sendable {
+    /// - Parameter name: nil for all applications.
+    func activities(of name: String?) async throws -> [Activity]
     /// Foresees a deployment, and throws what would refuse it. It sends no bundles, and writes nothing.
     func planDeployment(_ order: DeploymentOrder, of name: String, organisation: String?) async throws -> DeploymentPlan
 

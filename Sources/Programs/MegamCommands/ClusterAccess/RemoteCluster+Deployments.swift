@@ -8,6 +8,15 @@ import Operations
 
 /// Deployments through a gateway.
 extension RemoteCluster {
+    /// A gateway of release 0.5 has none to list.
+    func activities(of name: String?) async throws -> [Activity] {
+        do { return try await gateway.list(["activities"], query: ["assembly": name]) } catch let error as GatewayError
+            where error.status == 404 && error.cause?.subject == .path
+        {
+            return []
+        }
+    }
+
     func planDeployment(_ order: DeploymentOrder, of name: String, organisation: String?) async throws -> DeploymentPlan
     {
         try await sending(order.revision.excerpt) { excerpt in

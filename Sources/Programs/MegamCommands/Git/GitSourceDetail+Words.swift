@@ -2,6 +2,9 @@ import Deployments
 import LaunchModel
 
 extension GitCommit {
+    /// `1a2b3c4d (main) Fix the cart, by Ada`
+    var summaryWithAuthor: String { summary + (author.map { ", by \(printable($0))" } ?? "") }
+
     /// `1a2b3c4d (main) Fix the cart`
     var summary: String {
         let ending: String = subject.map { " \($0)" } ?? ""

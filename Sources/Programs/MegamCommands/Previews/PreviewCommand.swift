@@ -120,13 +120,17 @@ struct PreviewCommand: ParsableCommand {
                 let hasEnded = row.state == .removing || row.state == .removed
                 let expiry: String = hasEnded ? "-" : "in \(Words.age(since: .now, now: row.expiresAt))"
                 var notes: [String] = Array(row.addresses.dropFirst())
+                if let title = row.title { notes.append("title: \(title)") }
                 // A removal or a closed pull request is the ordinary end, and needs no reason.
                 if let reason = row.reason, row.ending != .cancelled { notes.append("reason: \(reason)") }
                 let commit: String = row.commit?.shortID ?? "-"
                 let address: String = row.addresses.first ?? "-"
                 table.add(row.key, row.state.rawValue, commit, address, expiry, row.copy, notes: notes)
             }
-            for number in overview.waiting ?? [] { table.add("\(number)", "waiting", "-", "-", "-", "-") }
+            for pull in overview.waiting ?? [] {
+                table.add(
+                    "\(pull.number)", "waiting", "-", "-", "-", "-", notes: pull.title.map { ["title: \($0)"] } ?? [])
+            }
             // An address that is cut would be useless, so the table may be wider than the terminal.
             let text: String =
                 overview.previews.isEmpty && overview.waiting == nil ? "\(name) has no previews\n" : table.text()

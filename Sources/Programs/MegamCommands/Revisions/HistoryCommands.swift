@@ -26,7 +26,7 @@ struct HistoryCommand: StoreCommand {
                 shown = entry.images ?? [:]
                 let note = entry.note
                 var lines: [String] = []
-                if let commit = entry.commit { lines.append("commit: \(commit.summary)") }
+                if let commit = entry.commit { lines.append("commit: \(commit.summaryWithAuthor)") }
                 if let reason = note?.reason { lines.append("reason: \(reason)") }
                 lines += entry.changes.map(\.line)
                 lines += images.map { "image of \($0.key): \($0.value)" }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Deployments
 import LaunchModel
 import Operations
 
@@ -7,7 +8,8 @@ struct ListCommand: StoreCommand {
         commandName: "list", abstract: "List the assemblies.",
         discussion: """
             AGE is for how long the assembly has been in its state. REVISION appears once any assembly was changed, \
-            and ORGANISATION once any belongs to another than "default".
+            and ORGANISATION once any belongs to another than "default". Below an assembly stand its live commit, a deployment that is \
+            under way or has failed, and its previews.
 
             \(CommandStatus.help)
             """)
@@ -18,10 +20,20 @@ struct ListCommand: StoreCommand {
 
     static func list(in session: Session) async throws {
         let rows = try await session.cluster.list()
-        try session.print(rows) {
+        let activities = Dictionary(grouping: try await session.cluster.activities(of: nil), by: \.assembly)
+        func activity(of name: String, in organisation: String?) -> Activity? {
+            activities[name]?.activity(of: name, in: organisation)
+        }
+        let answers = rows.map { WithActivity(base: $0, activity: activity(of: $0.name, in: $0.organisation)) }
+        try session.print(answers) {
             var table = Table("NAME", "STATE", "RUNNING", "AGE", "REVISION", "ORGANISATION", "REASON")
             for row in rows {
-                let origin: String? = row.copyOf.map { "copy of \($0)" }
+                let origin: String? = row.copyOf.map { original in
+                    let preview = activity(of: original, in: row.organisation)?.previews?.first { $0.copy == row.name }
+                    return preview.map { "preview of \(original): \($0.heading)" } ?? "copy of \(original)"
+                }
+                var notes: [String] = row.live.flatMap { $0.commit == nil ? nil : ["live: \($0.summary)"] } ?? []
+                notes += (activity(of: row.name, in: row.organisation)?.facts ?? []).map { "\($0.label): \($0.text)" }
                 let reasons: [String?] = [
                     origin,
                     row.unhealthy > 0 ? "\(row.unhealthy) unhealthy" : nil, row.state?.reason, row.state?.rollout,
@@ -31,14 +43,24 @@ struct ListCommand: StoreCommand {
                     row.name, row.state?.state.rawValue ?? "accepted", "\(row.running)/\(row.expected)",
                     row.state.map { Words.age(since: $0.since) } ?? "-", "\(row.revision)",
                     row.organisation ?? Ownership.standard,
-                    Words.shortened(reasons.compactMap(\.self).joined(separator: "; "), to: 60))
+                    Words.shortened(reasons.compactMap(\.self).joined(separator: "; "), to: 60), notes: notes)
             }
             // Scripts of the first release count on its columns.
             if rows.allSatisfy({ $0.revision == 1 }) { table.remove(column: "REVISION") }
             if rows.allSatisfy({ [nil, Ownership.standard].contains($0.organisation) }) {
                 table.remove(column: "ORGANISATION")
             }
-            return table.text(within: session.console.width)
+            return table.text(within: session.console.width) + unlaunched(activities.values.joined(), beside: rows)
         }
+    }
+
+    /// Describes the repositories whose first deployment has launched nothing yet.
+    private static func unlaunched(_ activities: some Sequence<Activity>, beside rows: [AssemblySummary]) -> String {
+        let launched = Set(rows.map(\.name))
+        let waiting = activities.filter { $0.repository != nil && !launched.contains($0.assembly) }
+        return waiting.sorted { $0.assembly < $1.assembly }.map { activity in
+            "\n\(printable(activity.assembly)) is not launched yet\n"
+                + activity.facts.map { "  \($0.label): \($0.text)\n" }.joined()
+        }.joined()
     }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Deployments
 import LaunchModel
 import Operations
 
@@ -23,12 +24,15 @@ struct ShowCommand: StoreCommand {
             return try session.print(kept) { kept.text }
         }
         let detail = try await session.cluster.show(name)
-        try session.print(detail) { detail.text(within: session.console.width) }
+        let activity = try await session.cluster.activities(of: name).activity(of: name, in: detail.organisation)
+        try session.print(WithActivity(base: detail, activity: activity)) {
+            detail.text(with: activity, within: session.console.width)
+        }
     }
 }
 
 extension AssemblyDetail {
-    fileprivate func text(within width: Int?) -> String {
+    fileprivate func text(with activity: Activity?, within width: Int?) -> String {
         var lines = ["name      \(name)"]
         lines += Words.addresses(addresses)
         if let organisation, organisation != Ownership.standard { lines.append("owner     \(printable(organisation))") }
@@ -43,6 +47,10 @@ extension AssemblyDetail {
         let origin = specification.revision.map { ", \($0.summary), \(Words.age(since: $0.time)) ago" } ?? ""
         lines.append("revision  \(revision)\(origin)")
         if let rollout = state?.rollout { lines.append("rollout   \(printable(rollout))") }
+        if let live { lines.append("live      \(live.summary)") }
+        for (label, text) in activity?.facts ?? [] {
+            lines.append(label + String(repeating: " ", count: max(1, 10 - label.count)) + text)
+        }
         if !specification.inputs.isEmpty {
             let inputs = specification.inputs.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
             lines.append("inputs    \(printable(inputs.joined(separator: ", ")))")

@@ -70,7 +70,7 @@ extension SettingsProject {
         }
         #expect(
             error.errors.contains {
-                $0.text.hasSuffix("megam env import FILE --env-file db.env") && $0.lacksValue == true
+                $0.text.hasSuffix("megam env import FILE --env-file db.env") && $0.missing?.file == "db.env"
             })
     }
 

@@ -1,3 +1,4 @@
+import AssemblyFile
 import AssemblySources
 import LaunchModel
 import SeededRandom
@@ -182,7 +183,7 @@ final class SimulatedGit: GitWorld {
         guard let content = contents[commit.id] else { throw SourceError(file: "megam.yaml", "line 1 is broken") }
         if content == "needs a value", facts?.waitingRevision == 0 {
             var lack = SourceError(file: "compose.yaml", "KEY needs a value")
-            lack.errors[0].lacksValue = true
+            lack.errors[0].missing = MissingValue(name: "KEY")
             throw lack
         }
         var reading = GitReading(commit, .order(DeploymentOrder(RevisionOrder())))

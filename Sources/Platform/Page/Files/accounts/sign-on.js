@@ -99,7 +99,7 @@ export function signOnView({ signal }) {
     head("Sign-on", help("sign-on", "", "Second factor and single sign-on")),
     loaded(resource, "the settings", settings => [
       section("Rules", h("div.sheet.padded", {},
-        h("div", {}, "Second factor: ", settings.isSwitchedOn ? secondFactors[settings.policy.secondFactor] : "Not switched on"),
+        h("div", {}, "Second factor: ", secondFactors[settings.policy.secondFactor]),
         h("div", {}, "Passwords: ", passwords[settings.policy.passwords])), button("Change the rules…", () => askPolicy(settings), slim)),
       section("Provider", settings.provider ? drawProvider(settings.provider) : empty("No provider. People log in by passwords and links."),
         row(button("Set the provider…", () => askProvider(settings), slim), settings.provider && button("Remove…", askRemoval, slim))),

@@ -1,16 +1,17 @@
 // The buttons of an assembly, and their questions.
 
 import { assemblyLink } from "../base/address.js";
-import { Problem, change, get, path, withQuery } from "../base/api.js";
+import { Problem, change, get, getList, path, withQuery } from "../base/api.js";
 import { h } from "../base/draw.js";
-import { nodes } from "../base/live.js";
+import { activityOf, nodes } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { may } from "../base/session.js";
 import { shortName } from "../base/words.js";
+import { commitLabel } from "../git/words.js";
+import { drawChanges } from "../parts/changes.js";
 import { ask, report, tell } from "../parts/dialog.js";
 import { button, checkbox, choice, field } from "../parts/forms.js";
 import { aside, loaded, section, warning } from "../parts/layout.js";
-import { differences } from "../parts/plan.js";
 
 /**
  * A change with this ETag fails unless the assembly is still the one that the person saw.
@@ -34,7 +35,7 @@ export function actionButtons(assembly) {
   return mayChange(assembly) && [
     h("a.button.main", { href: assemblyLink(name, "update") }, "Update…"),
     canCancel && button("Cancel update", () => report(order(assembly, "cancel"), "The update is cancelled.")),
-    !canCancel && rollbackTo && button(`Roll back to ${rollbackTo}…`, () => askRollback(assembly, rollbackTo), { key: "back" }),
+    !canCancel && rollbackTo && button("Roll back…", () => askRollback(assembly, rollbackTo), { key: "back" }),
     !isStopped && !canCancel && restartable(assembly).length > 0 && button("Restart…", () => askRestart(assembly)),
     assembly.specification.components.some(each => !each.schedule) && button("Scale…", () => askScale(assembly)),
     !isStopped && assembly.instances.some(each => each.state === "failed") && button("Try again", start),
@@ -75,20 +76,33 @@ function askRestart(assembly) {
   });
 }
 
+/** @param {string} label @param {Revision} [revision] */
+const drawCode = (label, revision) => h("div", {}, h("span.quiet", {}, `${label}: `), revision?.commit
+  ? [h("b", {}, revision.commit.subject), aside(commitLabel(revision.commit), revision.commit.author && ` · ${revision.commit.author}`)]
+  : "an upload");
+
 /** @param {Assembly} assembly @param {number} to */
 export function askRollback(assembly, to) {
+  const { name, organisation } = assembly;
   const life = new AbortController();
-  /** @type {Loaded<{changes: Change[], warnings: string[]}>} */
-  const preview = new Resource(life.signal, () => get(path`assemblies/${assembly.name}/rollback-preview`, { to }), 0);
+  /** @type {Loaded<[{revision: number, changes: Change[], warnings: string[]}, List<Revision>]>} */
+  const preview = new Resource(life.signal,
+    () => Promise.all([get(path`assemblies/${name}/rollback-preview`, { to }), getList(path`assemblies/${name}/history`)]), 0);
   ask({
-    title: `Roll ${assembly.name} back to revision ${to}?`,
+    title: `Roll ${name} back to revision ${to}?`,
     life,
     body: () => [
-      h("p", {}, `This rolls out a new revision with the content of revision ${to}. Volumes and stored secrets stay as they are.`),
-      loaded(preview, "the difference", ({ changes, warnings }) => [
-        warnings.map(warning),
-        section("What changes", changes.length ? h("div.sheet.padded", {}, differences(changes)) : aside("No field differs.")),
-      ]),
+      loaded(preview, "the difference", ([{ revision, changes, warnings }, { items }]) => {
+        const [now, then] = [revision, to].map(number => items.find(each => each.revision === number));
+        const code = now?.commit?.id !== then?.commit?.id && [drawCode("Now", now), drawCode("Afterwards", then)];
+        return [
+          warnings.map(warning),
+          section("What changes",
+            changes.length || code ? h("div.sheet.padded", {}, drawChanges(changes, code)) : aside("Nothing differs.")),
+        ];
+      }),
+      aside("Volumes and stored secrets stay as they are.",
+        activityOf(name, organisation)?.repository && " The next push is deployed as usual."),
     ],
     verb: "Roll back",
     async submit() {

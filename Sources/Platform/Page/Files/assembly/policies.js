@@ -8,7 +8,7 @@ import { ask, confirmLoss, tell } from "../parts/dialog.js";
 import { editor, mistakeList } from "../parts/editor.js";
 import { bind, button, choice, rowButton } from "../parts/forms.js";
 import { aside, help, loaded, row, section, table, warning } from "../parts/layout.js";
-import { timeline } from "../parts/timeline.js";
+import { momentItem, timeline } from "../parts/timeline.js";
 import { mayChange } from "./actions.js";
 import { spans } from "./graphs.js";
 import { PolicyForm } from "./policy-form.js";
@@ -33,7 +33,7 @@ function drawReplay({ from, until, decisions, warnings, gaps }, assembly) {
     h("p", { role: "status" }, `From ${when(from)} until ${when(until)} it would ${acted}. Nothing was changed.`),
     [...warnings, ...gaps].map(warning),
     decisions.length > 0
-      && timeline(decisions.map((each, index) => ({ ...each, id: `${index}`, assembly, kind: "decision", tone: "act" }))),
+      && timeline(decisions.map((each, index) => momentItem({ ...each, id: `${index}`, assembly, kind: "decision", tone: "act" }))),
   ];
 }
 

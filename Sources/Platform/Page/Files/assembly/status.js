@@ -1,14 +1,14 @@
 // An assembly at a glance.
 
+import { drawPreviews } from "../applications/release.js";
 import { assemblyLink } from "../base/address.js";
 import { get, path } from "../base/api.js";
 import { h } from "../base/draw.js";
-import { watched } from "../base/live.js";
+import { activityOf, watched } from "../base/live.js";
 import { Resource } from "../base/resource.js";
-import { deploymentNews } from "../deployments/list.js";
 import { graph, metricsOf } from "../parts/graph.js";
 import { aside, link, loaded, section, table, webLink } from "../parts/layout.js";
-import { timeline, withoutRepeats } from "../parts/timeline.js";
+import { momentItem, timeline, withoutRepeats } from "../parts/timeline.js";
 import { recentFeedback } from "./graphs.js";
 import { instanceTable } from "./instances.js";
 import { LiveLog } from "./log.js";
@@ -20,10 +20,11 @@ export function statusTab(visit) {
   const moments = watched(signal, name, () => get(path`assemblies/${name}/timeline`, { limit: 30 }));
   const feedback = new Resource(signal, () => recentFeedback(name, "5m"), 5);
   const log = new LiveLog(visit, 100);
-  const drawNews = deploymentNews(signal, name);
   return assembly => {
     const outputs = Object.entries(assembly.outputs ?? {});
-    return [drawNews(), h("div.two", {},
+    const previews = drawPreviews(activityOf(name, assembly.organisation));
+    const settings = link(assemblyLink(name, "git"), "Their settings and password");
+    return [previews && section("Previews", h("div.sheet.padded", {}, previews), settings), h("div.two", {},
       h("div.column", {},
         section("Instances", instanceTable(assembly, feedback.problem ? {} : feedback.value?.latest),
           aside("Open one to see why it is there")),
@@ -32,7 +33,8 @@ export function statusTab(visit) {
         section("Log", log.draw(assembly), link(assemblyLink(name, "log"), "Search and download"))),
       h("div.column", {},
         loaded(feedback, "the graphs", value => metricsOf(value.series).slice(0, 1).map(metric => graph(value, metric, assembly))),
-        section("What happened", loaded(moments, "the timeline", list => timeline(withoutRepeats(list.items).slice(0, 8))),
-          link(assemblyLink(name, "timeline"), "Whole timeline"))))];
+        section("What happened",
+          loaded(moments, "the timeline", list => timeline(withoutRepeats(list.items).slice(0, 8).map(moment => momentItem(moment)))),
+          link(assemblyLink(name, "history", { show: "everything" }), "Whole history"))))];
   };
 }

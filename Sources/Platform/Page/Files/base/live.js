@@ -38,8 +38,10 @@ function apply(news, old) {
     recent: news.recent ?? old.recent,
     assemblies: merge(old.assemblies, row => row.name, news.assemblies, news.removed),
     nodes: merge(old.nodes, node => node.record.name, news.nodes, news.removedNodes),
+    activities: merge(old.activities ?? [], each => `${each.organisation}/${each.assembly}`, news.activities, news.removedActivities),
   };
-  for (const name of new Set([...news.touched, ...news.removed ?? [], "*"])) touches.dispatchEvent(new Event(name));
+  const active = (news.activities ?? []).map(each => each.assembly).concat((news.removedActivities ?? []).map(key => key.split("/")[1]));
+  for (const name of new Set([...news.touched, ...news.removed ?? [], ...active, "*"])) touches.dispatchEvent(new Event(name));
 }
 
 /** @template T @param {T[]} old @param {(item: T) => string} nameOf @param {T[]} changed @param {string[]} removed */
@@ -49,13 +51,38 @@ function merge(old, nameOf, changed = [], removed = []) {
   return [...items.values()];
 }
 
-const { compare } = new Intl.Collator("en", { numeric: true });
+export const { compare } = new Intl.Collator("en", { numeric: true });
 
 export const assemblies = () => live.overview?.assemblies.sort((a, b) => compare(a.name, b.name)) ?? [];
 export const nodes = () => live.overview?.nodes.sort((a, b) => compare(a.record.name, b.record.name)) ?? [];
 
 /** @param {string} name */
 export const rowOf = name => live.overview?.assemblies.find(row => row.name === name);
+
+export const activities = () => live.overview?.activities ?? [];
+
+/** @param {string} name @param {string} organisation */
+export const activityOf = (name, organisation) => activities().find(each => each.assembly === name && each.organisation === organisation);
+
+/**
+ * Finds the preview that runs under a copy's name, with the activity of its application.
+ * @param {string} copy
+ */
+export function previewOf(copy) {
+  if (!copy.includes("--")) return undefined;
+  const activity = activities().find(each => each.previews?.some(preview => preview.copy === copy));
+  const preview = activity?.previews?.find(each => each.copy === copy);
+  return activity && preview && { activity, preview };
+}
+
+/**
+ * Names a preview by its application and its pull request, such as "shop #12". Any other assembly keeps its name.
+ * @param {string} name
+ */
+export function displayName(name) {
+  const found = previewOf(name);
+  return found ? `${found.activity.assembly} ${found.preview.pullRequest ? "#" : "preview "}${found.preview.key}` : name;
+}
 
 /**
  * Makes a resource that loads again when an assembly changes; "*" stands for any assembly or node.

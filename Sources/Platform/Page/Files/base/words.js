@@ -89,3 +89,6 @@ export function condition({ state }) {
   if (state.cause?.kind === "waits-for-machine") return "waits for a machine";
   return state.rollout && state.state === "running" ? "updating" : stateWords[state.state] ?? state.state;
 }
+
+/** @param {Row} row */
+export const instanceWords = ({ running, instances, completed = 0 }) => `${running} of ${count(instances - completed, "instance")}`;

@@ -1,6 +1,7 @@
 // Reads a program's output as the terminal type "xterm" describes it (ECMA-48), and changes a screen.
 // Other sequences have no effect, so a program can reach neither the title nor the clipboard, and can make no link.
 
+import { nextPen } from "../parts/colours.js";
 import { Screen } from "./screen.js";
 
 export const terminalType = "xterm";
@@ -13,21 +14,6 @@ const sequence = new RegExp([controlSequence, controlString, escapeSequence].map
 const beginning = /\x1b(?:\[[ -?]{0,205}|[\]PX^_][^\x07\x1b]{0,8000}\x1b?|[ -/]{0,4})$/y;
 /* eslint-enable no-control-regex */
 const lineDrawing = new Map([..."`afgjklmnqtuvwxyz{|}~"].map((letter, index) => [letter, "◆▒°±┘┐┌└┼─├┤┴┬│≤≥π≠£·"[index]]));
-/** @type {Record<number, string>} */
-const styles = { 1: "bold", 2: "faint", 3: "italic", 4: "underlined", 7: "inverse", 8: "concealed", 9: "struck" };
-
-/**
- * Returns the nearest of the eight colours for the parameters after 38 or 48, and takes them from the list.
- * @param {number[]} codes
- */
-function nearestColour(codes) {
-  const isIndexed = codes.shift() === 5;
-  const [index = 0, ...rest] = codes.splice(0, isIndexed ? 1 : 3);
-  if (isIndexed && (index < 16 || index > 231)) return index < 16 ? index % 8 : index < 244 ? 0 : 7;
-  const parts = isIndexed ? [36, 6, 1].map(unit => 51 * (Math.floor((index - 16) / unit) % 6)) : [index, ...rest];
-  const half = Math.max(64, ...parts) / 2;
-  return parts.reduce((colour, part, bit) => colour + (part > half ? 1 << bit : 0), 0);
-}
 
 export class Terminal {
   /** @param {number} rows @param {number} columns @param {(text: string) => void} answer Takes the replies to a program's questions. */
@@ -148,16 +134,7 @@ export class Terminal {
 
   /** @param {number[]} codes */
   setLook(codes) {
-    let pen = { ...this.pen };
-    for (let code = codes.shift(); code !== undefined; code = codes.shift()) {
-      const [tens, digit] = [Math.floor(code / 10), code % 10];
-      const layer = tens === 3 || tens === 9 ? "ink" : tens === 4 || tens === 10 ? "paper" : "";
-      if (code === 0) pen = {};
-      else if (layer) pen[layer] = digit === 9 ? "" : `${layer}${digit === 8 ? nearestColour(codes) : digit}`;
-      else if (code === 22) pen.bold = pen.faint = "";
-      else if (tens <= 2 && styles[digit]) pen[styles[digit]] = tens ? "" : styles[digit];
-    }
-    this.usePen(pen);
+    this.usePen(nextPen(this.pen, codes));
   }
 
   /** @param {Values} pen */

@@ -1,22 +1,29 @@
 // One deployment, with its steps and its log. The cluster drives it, so the reader may leave.
 
+import { dotted } from "../applications/release.js";
 import { assemblyLink } from "../base/address.js";
 import { change, get, path, save, withQuery } from "../base/api.js";
 import { h } from "../base/draw.js";
-import { rowOf } from "../base/live.js";
+import { activityOf, displayName, previewOf, rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { may } from "../base/session.js";
-import { plain, when, who } from "../base/words.js";
+import { clock, plain, span, when } from "../base/words.js";
 import { gitLink } from "../git/calls.js";
+import { askDeploy } from "../git/dialogs.js";
+import { commitLabel } from "../git/words.js";
+import { drawChanges } from "../parts/changes.js";
 import { confirmLoss } from "../parts/dialog.js";
 import { button } from "../parts/forms.js";
-import { aside, head, link, loaded, section, warning, webLink } from "../parts/layout.js";
-import { differences, drawNotes } from "../parts/plan.js";
+import { aside, head, link, loaded, section, state as drawTone, warning, webLink } from "../parts/layout.js";
+import { lastLinesOf } from "../parts/lines.js";
+import { drawNotes } from "../parts/plan.js";
+import { sentence } from "../parts/sentences.js";
 import { deploymentLink, onNewGateway } from "./calls.js";
 import { Following } from "./progress.js";
 import { restoreDraft } from "./proposal.js";
 import { drawRehearsal } from "./rehearsal.js";
-import { drawState, drawStep, sourceOf, timeTaken } from "./words.js";
+import { ValueForm, takesValues } from "./values.js";
+import { authorOf, drawState, lackWords, stepTitles, timeTaken, titleOf, tones } from "./words.js";
 
 /** @param {Deployment} deployment */
 function askCancel({ organisation, assembly, number }) {
@@ -32,11 +39,14 @@ function buttons(deployment) {
   const copy = deployment.rehearsal?.keptCopy;
   const form = isLaunched ? assemblyLink(assembly, source.kind === "settings" ? "variables" : "update") : "#/launch";
   return [
-    isLaunched && h("a.button.main", { href: assemblyLink(assembly) }, "Show assembly"),
+    isLaunched && h("a.button", { class: state !== "failed" && "main", href: assemblyLink(assembly) },
+      source.preview ? "Show preview" : "Show application"),
     source.kind === "git" && !source.preview && h("a.button", { href: gitLink(deployment) }, "Show repository"),
     copy && rowOf(copy) && h("a.button", { href: assemblyLink(copy) }, "Show the copy"),
     may("operator", organisation) && [
       !endedAt && !cancellation && button("Cancel deployment…", () => askCancel(deployment)),
+      state === "failed" && source.kind === "git" && activityOf(assembly, organisation)?.deployment?.number === deployment.number
+        && button("Deploy again…", () => askDeploy(deployment)),
       state === "failed" && source.kind !== "git" && !source.preview
         && h("a.button", { href: form, onclick: () => restoreDraft(deployment) }, "Deploy again…"),
     ],
@@ -45,22 +55,30 @@ function buttons(deployment) {
 
 /** @param {Deployment} deployment */
 function subtitle(deployment) {
-  const { organisation, revision, time, endedAt } = deployment;
+  const { organisation, assembly, revision, time, endedAt, source: { commit } } = deployment;
+  const activity = previewOf(assembly)?.activity ?? activityOf(assembly, organisation);
   return [
-    drawState(deployment), revision !== undefined && ` · revision ${revision}`,
-    ` · ${sourceOf(deployment)} · by ${who(deployment)}, ${when(time)}`, endedAt && ` · took ${timeTaken(deployment)}`,
-    organisation !== "default" && ` · ${organisation}`,
+    h("div.release", {}, titleOf(deployment)),
+    dotted(drawState(deployment), commit && commitLabel(commit, activity), revision !== undefined && `revision ${revision}`,
+      authorOf(deployment), when(time), endedAt && `took ${timeTaken(deployment)}`, organisation !== "default" && organisation),
   ];
+}
+
+/** @param {DeploymentStep} step */
+function drawStep({ kind, state, startedAt, endedAt }) {
+  const took = span((endedAt ? Date.parse(endedAt) : Date.now()) - Date.parse(startedAt));
+  return h("li", {}, drawTone(tones[state] ?? "idle", `${stepTitles[kind] ?? kind}: ${state}`),
+    aside(`${clock(startedAt)}, ${endedAt ? "took" : "for"} ${took}`));
 }
 
 /** @param {DeploymentProgress} progress @param {string} [engineWarning] */
 function drawOutcome({ deployment, waitsFor }, engineWarning) {
   const { assembly, state, reason, endedAt, changed, addresses = [], warnings = [] } = deployment;
-  const [sentence, ...lines] = plain(reason?.text ?? "", assembly).split("\n");
+  const [first, ...lines] = plain(reason?.text ?? "", assembly).split("\n");
   const hasFailed = state === "failed";
   return [
     reason && h("div.need", { class: hasFailed && "bad", role: hasFailed ? "alert" : "status" },
-      h("div", {}, sentence, lines.length > 0 && h("pre", {}, lines.join("\n")))),
+      h("div", {}, lackWords(reason) ?? sentence(first), lastLinesOf(lines))),
     !endedAt && engineWarning && warning(engineWarning),
     waitsFor && warning(["It waits for ", link(deploymentLink({ ...deployment, number: waitsFor }), `deployment ${waitsFor}`), "."]),
     warnings.map(warning),
@@ -76,22 +94,25 @@ export function deploymentView({ signal, name, part, query }) {
   const following = new Following(signal, path`deployments/${name}/${part}`, query.get("organisation") ?? undefined);
   /** @type {Loaded<{warning?: string}>} */
   const engine = new Resource(signal, async () => following.value?.isComplete ? {} : get("engine"), 10);
+  const values = new ValueForm();
   const download = () => save(new Blob([following.log]), `${name}-deployment-${part}.log`);
   return () => {
     const shown = following.value?.deployment;
     return [
-      head(`Deployment ${part} of ${name}`, shown && subtitle(shown), shown && buttons(shown)),
+      head(`Deployment ${part} of ${displayName(name)}`, shown && subtitle(shown), shown && buttons(shown)),
       loaded(following, "this deployment", progress => {
         const { steps, notes = [], changes = [] } = progress.deployment;
         return [
           h("div.stack", {}, drawOutcome(progress, engine.value?.warning),
-            steps.length > 0 && h("ol.steps", { "aria-label": "Steps" }, steps.map(step => h("li", {}, drawStep(step))))),
+            takesValues(progress.deployment) && values.draw(progress.deployment),
+            steps.length > 0 && h("ol.steps.sheet.padded", { "aria-label": "Steps" }, steps.map(drawStep))),
           drawRehearsal(progress.deployment),
           section("Log",
-            h("div.log.latest.deployed", { role: "region", "aria-label": "Deployment log", tabindex: 0 }, h("pre", {}, following.log)),
+            h("div.log.latest.deployed", { role: "region", "aria-label": "Deployment log", tabindex: 0 },
+              h("pre", {}, following.pieces)),
             following.log && button("Download", download, { class: "slim" })),
           notes.length + changes.length > 0
-            && section("Changes", [drawNotes(notes), changes.length > 0 && h("div.sheet.padded", {}, differences(changes))]),
+            && section("Changes", [drawNotes(notes), changes.length > 0 && h("div.sheet.padded", {}, drawChanges(changes))]),
         ];
       }),
     ];

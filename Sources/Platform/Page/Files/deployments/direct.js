@@ -3,6 +3,7 @@
 import { Problem } from "../base/api.js";
 import { h, redraw } from "../base/draw.js";
 import { aside, warning } from "../parts/layout.js";
+import { lastLinesOf } from "../parts/lines.js";
 import { isUnknownRoute } from "./calls.js";
 
 const mostBuildLines = 5000;
@@ -55,9 +56,9 @@ export class DirectChange {
   draw() {
     const { refusal, progress, log } = this;
     return [
-      refusal && warning(["This goes without a stored deployment, as megam launch and megam update do. Check its plan.", aside(refusal)]),
+      refusal && warning(["This goes without a stored deployment. Check its plan.", aside(refusal)]),
       progress && h("p.need.busy", { role: "status" }, h("span", {}, progress, aside("Stay here until it ends."))),
-      log.length > 0 && h("div.log.latest", { role: "region", "aria-label": "Build log", tabindex: 0 }, h("pre", {}, log.join("\n"))),
+      log.length > 0 && h("div.log.latest", { role: "region", "aria-label": "Build log", tabindex: 0 }, lastLinesOf(log)),
     ];
   }
 }

@@ -1,8 +1,8 @@
 // Follows one deployment and its log. Each call waits at the gateway until there is news.
 
 import { Problem, noAnswer, request, withQuery } from "../base/api.js";
-import { redraw } from "../base/draw.js";
-import { terminalCodes } from "../parts/lines.js";
+import { h, redraw } from "../base/draw.js";
+import { coloured, withoutColours } from "../parts/colours.js";
 import { onNewGateway } from "./calls.js";
 
 // The gateway answers within 20 seconds.
@@ -16,8 +16,10 @@ export class Following {
     this.value = undefined;
     /** @type {Failure | undefined} */
     this.problem = undefined;
-    /** The log so far. */
+    /** The log so far, as plain text. */
     this.log = "";
+    /** @type {Sketch[]} The same in its colours, with one piece for each answer. */
+    this.pieces = [];
     this.lineCount = 0;
     this.signal = signal;
     this.address = address;
@@ -58,9 +60,10 @@ export class Following {
   /** @param {DeploymentProgress} progress */
   add(progress) {
     const { offset, lines } = progress;
-    if (offset > this.lineCount) this.log += `(${offset - this.lineCount} lines are left out)\n`;
-    this.log += lines.map(({ component, text }) => component ? `${component} | ${text}\n` : `${text}\n`).join("")
-      .replace(terminalCodes, "");
+    const texts = lines.map(({ component, text }) => component ? `${component} | ${text}\n` : `${text}\n`);
+    if (offset > this.lineCount) texts.unshift(`(${offset - this.lineCount} lines are left out)\n`);
+    if (texts.length) this.pieces.push(h("span", {}, texts.map(text => coloured(text))));
+    this.log += withoutColours(texts.join(""));
     this.lineCount = offset + lines.length;
     this.value = progress;
     this.problem = undefined;

@@ -1,6 +1,6 @@
 // The form of a launch or an update: a source, its values, then the plan, and only then the deployment.
 
-import { assemblyLink } from "../base/address.js";
+import { address, assemblyLink } from "../base/address.js";
 import { Problem, call, change, newToken, path } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { rowOf } from "../base/live.js";
@@ -45,7 +45,7 @@ export class Proposal {
     this.file = file;
     this.isWritten = isWritten;
     this.organisations = organisations;
-    this.key = JSON.stringify([session.value?.email, current?.launch ?? [file, organisations]]);
+    this.key = JSON.stringify([session.value?.email, current ? [current.launch, address().query.get("entry")] : [file, organisations]]);
     /**
      * The fields of the file and of the form. An input is kept as `input:NAME`.
      * @type {Values}
@@ -76,11 +76,11 @@ export class Proposal {
     return { ...source.request, inputs, ...own };
   }
 
-  /** @param {typeof call} send @param {string} address @param {string} [token] */
-  async order(send, address, token) {
+  /** @param {typeof call} send @param {string} route @param {string} [token] */
+  async order(send, route, token) {
     const envFile = await envFileOf(this.draft);
     const own = { settings: envFile && { envFile }, token, ...rehearsalFields(this.draft, this.current) };
-    return this.source.sending(() => onNewGateway(() => send("POST", address, { ...this.body, ...own })));
+    return this.source.sending(() => onNewGateway(() => send("POST", route, { ...this.body, ...own })));
   }
 
   /**

@@ -1,13 +1,12 @@
 // A deployment's state, source and steps in words.
 
-import { span } from "../base/words.js";
-import { commitWords } from "../git/words.js";
+import { span, who } from "../base/words.js";
 import { state } from "../parts/layout.js";
 
 /** @type {Values} */
-const tones = { queued: "busy", running: "busy", succeeded: "good", done: "good", failed: "bad", unknown: "warn" };
+export const tones = { queued: "busy", running: "busy", succeeded: "good", done: "good", failed: "bad", unknown: "warn" };
 /** @type {Values} */
-const stepTitles = {
+export const stepTitles = {
   read: "Read", build: "Build", copy: "Copy", rehearsal: "Rehearse", "rollback-test": "Test the rollback", rollout: "Roll out",
   check: "Check",
 };
@@ -18,23 +17,33 @@ const activities = {
 };
 
 /** @param {Deployment} deployment */
-export function drawState({ state: name, steps, cancellation, endedAt }) {
+export function stateWords({ state: name, steps, cancellation, endedAt }) {
   const activity = name === "running" ? activities[steps.at(-1)?.kind ?? ""] : undefined;
-  return state(tones[name] ?? "idle", cancellation && !endedAt ? "being cancelled" : activity ?? name);
-}
-
-/** @param {DeploymentStep} step */
-export function drawStep({ kind, state: name, startedAt, endedAt }) {
-  const took = endedAt ? `, ${span(Date.parse(endedAt) - Date.parse(startedAt))}` : "";
-  return state(tones[name] ?? "idle", `${stepTitles[kind] ?? kind}: ${name}${took}`);
+  return cancellation && !endedAt ? "being cancelled" : activity ?? name;
 }
 
 /** @param {Deployment} deployment */
-export function sourceOf({ source: { kind, fileName, settings = [], commit, preview } }) {
-  if (preview) return `preview ${preview}${commit ? `, ${commitWords(commit)}` : ""}`;
-  if (commit) return commitWords(commit);
-  if (kind === "settings") return settings.length ? `settings: ${settings.join(", ")}` : "settings";
-  return kind === "folder" ? `megam deploy${fileName ? ` of ${fileName}` : ""}` : fileName ?? "a pasted file";
+export const activityWords = deployment => `is under way: ${stateWords(deployment)}`;
+
+/** @param {Deployment} deployment */
+export const drawState = deployment => state(tones[deployment.state] ?? "idle", stateWords(deployment));
+
+/** @param {Deployment} deployment */
+export function titleOf({ source: { kind, fileName, settings = [], commit } }) {
+  if (commit) return commit.subject || commit.id.slice(0, 8);
+  if (kind === "settings") return settings.length ? `Settings: ${settings.join(", ")}` : "Settings";
+  return fileName ?? (kind === "folder" ? "A folder" : "A pasted file");
+}
+
+/**
+ * The cluster itself orders the deployment of a push, so its commit names the person.
+ * @param {Deployment} deployment
+ */
+export const authorOf = deployment => deployment.source.kind === "git" ? deployment.source.commit?.author : who(deployment);
+
+/** @param {NonNullable<Deployment["reason"]>} reason */
+export function lackWords({ missing = [] }) {
+  return missing.length ? `It needs ${missing.map(each => each.name ?? `the file ${each.file}`).join(", ")}.` : undefined;
 }
 
 /** @param {Deployment} deployment */

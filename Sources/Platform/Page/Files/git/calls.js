@@ -6,10 +6,11 @@ import { onNewGateway } from "../deployments/calls.js";
 /** @typedef {{assembly: string, organisation?: string}} SourceName */
 
 /**
- * With `follow`, the view waits for the deployment that was just ordered, and then opens it.
- * @param {SourceName} source
+ * With `after`, the view waits for the deployment that was just ordered, and then opens it.
+ * @param {SourceName} source @param {number} [after] That deployment's number is higher than this.
  */
-export const gitLink = ({ assembly, organisation }, follow = false) => withQuery(path`#/git/${assembly}`, { organisation, follow });
+export const gitLink = ({ assembly, organisation }, after) =>
+  withQuery(path`#/git/${assembly}`, { organisation, follow: after !== undefined, after });
 
 /** @param {SourceName} source */
 export const gitAddress = ({ assembly, organisation }, part = "") => withQuery(path`git/${assembly}` + part, { organisation });

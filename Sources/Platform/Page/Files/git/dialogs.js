@@ -18,11 +18,12 @@ export function copyField(label, value, hint) {
 export function askSettings(source) {
   const { branch = "", tags = "", folder = "", file = "", pollSeconds = 30 } = source;
   /** @type {Values} */
-  const before = { follows: tags ? "tags" : "branch", branch, tags, folder, file, pollSeconds: String(pollSeconds) };
+  const before = { url: source.url, follows: tags ? "tags" : "branch", branch, tags, folder, file, pollSeconds: String(pollSeconds) };
   const draft = { ...before };
   ask({
     title: `The source of ${source.assembly}`,
     body: () => [
+      field("Repository URL", "url", { required: true, ...bind(draft, "url") }, "It can move only within its host."),
       placeFields(draft),
       field("Seconds between polls", "pollSeconds", { type: "number", min: 2, max: 3600, required: true, ...bind(draft, "pollSeconds") }),
       h("p", {}, "Another commit, folder or file is deployed at once."),
@@ -33,7 +34,7 @@ export function askSettings(source) {
       // An empty text resets the field that was set, which leaves the default branch.
       const followed = draft[draft.follows].trim() ? { [draft.follows]: edited(draft.follows) } : { [before.follows]: "" };
       const seconds = Number(edited("pollSeconds")) || undefined;
-      const fields = { ...followed, folder: edited("folder"), file: edited("file"), pollSeconds: seconds };
+      const fields = { ...followed, url: edited("url"), folder: edited("folder"), file: edited("file"), pollSeconds: seconds };
       tell("The source is changed.", await changeSource(source, fields));
     },
   });
@@ -76,7 +77,7 @@ export async function showHook(source) {
   });
 }
 
-/** @param {GitSource} source */
+/** @param {import("./calls.js").SourceName} source */
 export function askDeploy(source) {
   ask({
     title: `Deploy ${source.assembly} again?`,
@@ -84,7 +85,7 @@ export function askDeploy(source) {
     verb: "Deploy",
     async submit() {
       await changeSource(source, { deploys: true });
-      location.hash = gitLink(source, true);
+      location.hash = gitLink(source, 0);
     },
   });
 }

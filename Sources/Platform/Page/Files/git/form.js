@@ -60,7 +60,7 @@ export class RepositoryForm {
     const assembly = current ?? (draft.name.trim() || usualName(draft));
     if (!assembly) throw new Problem({ detail: "Give the assembly a name." });
     if (!current && rowOf(assembly)) {
-      throw new Problem({ detail: `${assembly} exists already. Give this one another name, or open ${assembly} and its tab Git.` });
+      throw new Problem({ detail: `${assembly} exists already. Give this one another name, or open ${assembly} and its settings.` });
     }
     const lines = !current && await envFileOf(draft);
     if (lines) {
@@ -71,7 +71,7 @@ export class RepositoryForm {
     const fields = Object.fromEntries(given.map(name => [name, draft[name].trim()]));
     const detail = await changeSource({ assembly, organisation: draft.organisation }, { ...fields, deploys: true });
     if (detail.warnings.length) tell(`${assembly} follows the repository.`, detail);
-    if (!this.signal.aborted) location.hash = gitLink(detail.source, true);
+    if (!this.signal.aborted) location.hash = gitLink(detail.source, 0);
   }
 
   drawRest() {
@@ -80,7 +80,7 @@ export class RepositoryForm {
       placeFields(draft), tokenField(draft),
       !current && field("Name", "title", { placeholder: usualName(draft), ...bind(draft, "name") }),
       organisations.length > 1 && choice("Organisation", "organisation", organisations, bind(draft, "organisation")),
-      !current && envFileField(draft, () => {}, "The values that the project needs, if any. A commit has no .env."),
+      !current && envFileField(draft, () => {}, "Optional. If the project lacks a value, the next page asks for it."),
       !current && hasEnvFile(draft) && envPathField(draft, () => {}),
       h("details", {}, h("summary", {}, "The forge"), h("div.stack", {},
         choice("Kind", "forge", forges, bind(draft, "forge")),

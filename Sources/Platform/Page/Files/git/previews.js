@@ -6,19 +6,19 @@ import { h } from "../base/draw.js";
 import { rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { count, figure, plain, span, when } from "../base/words.js";
+import { previewTitle, previewTones, pullLink } from "../applications/release.js";
 import { mayChange } from "../assembly/actions.js";
 import { deploymentLink } from "../deployments/calls.js";
 import { ask, confirmLoss, report, tell } from "../parts/dialog.js";
 import { button, checkbox, field, labelled, rowButton } from "../parts/forms.js";
 import { aside, help, link, loaded, row, section, state, table, webLink } from "../parts/layout.js";
+import { clausesOf } from "../parts/sentences.js";
 import { envFileField, envFileOf, envPathField } from "../variables/env-file.js";
 import { onGitGateway } from "./calls.js";
 import { copyField } from "./dialogs.js";
 import { commitWords } from "./words.js";
 
 const daySeconds = 86400;
-/** @type {Values} */
-const tones = { deploying: "busy", running: "good", failed: "bad", removing: "busy" };
 
 /** @param {string} name @param {object} fields @param {string} outcome */
 const changePreviews = async (name, fields, outcome) => tell(outcome, await change("PATCH", path`assemblies/${name}/previews`, fields));
@@ -133,11 +133,13 @@ function previewTable(assembly, previews) {
   const isOpen = (/** @type {Preview} */ preview) => !["removing", "removed"].includes(preview.state);
   return table(previews, each => each.copy, {
     "Preview.roomy": each => [
-      rowOf(each.copy) ? link(assemblyLink(each.copy), each.key) : each.key, each.commit && aside(commitWords(each.commit)),
+      rowOf(each.copy) ? link(assemblyLink(each.copy), previewTitle(each)) : previewTitle(each), aside(pullLink(each.link)),
+      each.commit && aside(commitWords(each.commit)),
       isOpen(each) && each.addresses.map(address => h("div", {}, webLink(address))),
     ],
     State: ({ state: word, copy, deployment: number, reason, ending }) => [
-      state(tones[word] ?? "idle", word), reason && ending !== "cancelled" && h("div.quiet.small.brief", {}, plain(reason, copy)),
+      state(previewTones[word] ?? "idle", word),
+      reason && ending !== "cancelled" && h("div.quiet.small.brief", {}, clausesOf(plain(reason, copy)).words),
       number && word !== "removed" && aside(link(deploymentLink({ organisation, assembly: copy, number }), `Deployment ${number}`)),
     ],
     "Expires.wide": each => isOpen(each) && when(each.expiresAt),
@@ -154,7 +156,7 @@ export function previewSections({ signal, name }) {
   return assembly => loaded(overview, "the previews", ({ rules, variables, values, previews, waiting }) => [
     section("Previews", [
       aside(rulesInWords(rules), " ", help("previews", "", "About previews")), previewTable(assembly, previews),
-      waiting && aside(`These pull requests wait for a free place: ${waiting.join(", ")}.`),
+      waiting && aside(`These pull requests wait for a free place: ${waiting.map(each => `#${each.number}`).join(", ")}.`),
     ],
       mayChange(assembly) && row(
         button("Set up previews…", () => askRules(name, rules), { class: "slim" }),

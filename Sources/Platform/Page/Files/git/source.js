@@ -11,7 +11,8 @@ import { mayChange } from "../assembly/actions.js";
 import { deploymentLink } from "../deployments/calls.js";
 import { report } from "../parts/dialog.js";
 import { button } from "../parts/forms.js";
-import { aside, empty, facts, head, help, link, loaded, row, section, table, warning } from "../parts/layout.js";
+import { aside, empty, facts, head, help, link, loaded, row, section, table } from "../parts/layout.js";
+import { sentence } from "../parts/sentences.js";
 import { gitAddress, gitLink, onGitGateway } from "./calls.js";
 import { askDeploy, askDisconnect, askHostKey, askSettings, askToken, copyField, showHook } from "./dialogs.js";
 import { RepositoryForm } from "./form.js";
@@ -49,12 +50,15 @@ function drawCommit(detail) {
 /** @param {GitDetail} detail */
 function drawFaults(detail) {
   const { source, fault, forgeFault, publicKey = "" } = detail;
-  const mayAccept = fault?.kind === "host-key" && may("operator", source.organisation);
+  /** @param {GitFault} found */
+  const remedy = ({ kind }) => may("operator", source.organisation) && (
+    kind === "host-key" ? button("Accept the new key…", () => askHostKey(source))
+      : kind === "denied" ? button("Give a token…", () => askToken(source))
+        : kind !== "busy" && button("Check the source…", () => askSettings(source)));
   return [
-    fault && h("div.need.bad", { role: "alert" }, h("div", {}, fault.text),
-      mayAccept && button("Accept the new key…", () => askHostKey(source))),
+    fault && h("div.need.bad", { role: "alert" }, h("div", {}, sentence(fault.text)), !lacksDeployKey(detail) && remedy(fault)),
     lacksDeployKey(detail) && copyField("Deploy key", publicKey, "Add this deploy key to the repository. It needs only to read."),
-    forgeFault && warning(`Statuses and previews wait: ${forgeFault.text}`),
+    forgeFault && h("div.need", {}, h("div", {}, sentence(`Statuses and previews wait: ${forgeFault.text}`)), remedy(forgeFault)),
   ];
 }
 
@@ -66,7 +70,8 @@ function drawSource(detail) {
     drawFaults(detail),
     facts({
       Repository: source.url, Follows: followedWords(source), Folder: source.folder, File: source.file, State: drawSourceState(detail),
-      Commit: drawCommit(detail), Reason: detail.reason, Token: hasToken ? "set" : "none", Forge: source.forge?.kind,
+      Commit: drawCommit(detail), Reason: detail.reason && sentence(detail.reason.split("\n")[0]),
+      Token: hasToken ? "set" : "none", Forge: source.forge?.kind,
       "Deploy key": publicKey && !lacksDeployKey(detail) && h("code", {}, publicKey), "Host key": knownHosts && h("pre", {}, knownHosts),
       Forks: forks && `${count(forks, "pull request")} without a preview, because forks are not built`,
     }),
@@ -83,7 +88,8 @@ export function sourceView({ signal, name, query }) {
   /** @param {GitDetail} detail */
   const follow = async detail => {
     const { source, isDeployed, deployment: number } = detail;
-    if (isDeployed && number && !signal.aborted) location.replace(deploymentLink({ ...source, number }));
+    const isNew = isDeployed && number && number > Number(query.get("after"));
+    if (isNew && !signal.aborted) location.replace(deploymentLink({ ...source, number }));
     if (!lacksDeployKey(detail) || !may("operator", source.organisation) || Date.now() - nudgedAt < nudgeMilliseconds) return;
     nudgedAt = Date.now();
     await call("POST", gitAddress(source, "/look"));
@@ -95,7 +101,7 @@ export function sourceView({ signal, name, query }) {
   }, follows ? 1 : 5);
   return () => [
     head(`Repository of ${name}`, link("#/git", "All repositories"),
-      rowOf(name) && h("a.button", { href: assemblyLink(name, "git") }, "Show assembly")),
+      rowOf(name) && h("a.button", { href: assemblyLink(name) }, "Show application")),
     loaded(found, "the repository", detail => !detail ? empty(`${name} follows no repository, or you may not see it.`) : [
       follows && h("p.need.busy", { role: "status" }, detail.fault
         ? "The deployment begins when the repository can be read." : "The cluster fetches the commit. You can leave this page."),
@@ -111,10 +117,10 @@ export function sourcesView({ signal }) {
   return () => [
     head("Repositories", ["Each push to one of these is deployed. ", help("git", "", "About deploying from git")]),
     loaded(list, "the repositories", ({ items }) => table(items, each => gitLink(each.source), {
-      "Assembly.roomy": ({ source }) => [link(gitLink(source), source.assembly), aside(source.url), aside(followedWords(source))],
+      "Application.roomy": ({ source }) => [link(gitLink(source), source.assembly), aside(source.url), aside(followedWords(source))],
       "Commit.wide": drawCommit,
       State: drawSourceState,
-    }, ["No assembly follows a repository. ", link("#/launch", "Launch from one")])),
+    }, ["No application follows a repository. ", link("#/launch", "Launch from one")])),
   ];
 }
 

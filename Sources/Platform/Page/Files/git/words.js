@@ -1,10 +1,21 @@
 // Commits and sources in words.
 
-import { state } from "../parts/layout.js";
+import { h } from "../base/draw.js";
+import { state, webLink } from "../parts/layout.js";
 
 /** @param {GitCommit} commit */
-export function commitWords({ id, ref, subject }) {
-  return `${id.slice(0, 8)} of ${ref.replace(/^refs\/(heads|tags)\//, "")}${subject ? `: ${subject}` : ""}`;
+const branchOf = ({ ref, branch }) => branch ?? ref.replace(/^refs\/(heads|tags)\//, "");
+
+/** @param {GitCommit} commit */
+export const commitWords = commit => `${commit.id.slice(0, 8)} of ${branchOf(commit)}${commit.subject ? `: ${commit.subject}` : ""}`;
+
+/**
+ * The commit's first digits and its branch. They lead to the forge if the application follows a repository there.
+ * @param {GitCommit} commit @param {Activity} [activity]
+ */
+export function commitLabel(commit, activity) {
+  const [digits, prefix] = [h("code", {}, commit.id.slice(0, 8)), activity?.repository?.commitLinkPrefix];
+  return [prefix ? webLink(prefix + commit.id, digits) : digits, ` of ${branchOf(commit)}`];
 }
 
 /** @param {GitSource} source */

@@ -3,15 +3,18 @@
 import { assemblyLink } from "../base/address.js";
 import { change, get, getList, path } from "../base/api.js";
 import { h } from "../base/draw.js";
-import { rowOf } from "../base/live.js";
+import { activityOf, rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { isAdmin, may } from "../base/session.js";
 import { ago, count, plain, span, when } from "../base/words.js";
+import { deploymentLink } from "../deployments/calls.js";
 import { gitLink } from "../git/calls.js";
 import { adviceFor } from "../parts/advice.js";
 import { ask, report, tell } from "../parts/dialog.js";
 import { button, choice } from "../parts/forms.js";
 import { aside, empty, head, help, link, loaded, row, section, table } from "../parts/layout.js";
+import { lastLinesOf } from "../parts/lines.js";
+import { sentence } from "../parts/sentences.js";
 import { channelSection } from "./channels.js";
 
 /** @param {number} id @param {number} seconds */
@@ -38,7 +41,9 @@ function subjectButton({ kind, name = "", organisation }) {
   if (kind === "certificate") return h("a.button", { href: "#/routes" }, "Show routes");
   if (kind === "drill-failed") return h("a.button", { href: organisation ? assemblyLink(name, "data") : "#/data" }, "Show the drill");
   if (kind === "git-failed") return h("a.button", { href: gitLink({ assembly: name, organisation }) }, "Show repository");
-  if (organisation) return rowOf(name) && h("a.button", { href: assemblyLink(name) }, "Show assembly");
+  const failed = kind === "push-failed" && organisation && activityOf(name, organisation)?.deployment;
+  if (failed) return h("a.button", { href: deploymentLink(failed) }, "Show why");
+  if (organisation) return rowOf(name) && h("a.button", { href: assemblyLink(name) }, "Show application");
   if (["node-lost", "disk-filling", "door-failed"].includes(kind)) return h("a.button", { href: "#/nodes" }, "Show nodes");
   return kind === "pool-blocked" && h("a.button", { href: path`#/pools/${name}` }, "Show pool");
 }
@@ -49,15 +54,14 @@ function card(incident) {
     closedAt, relapses, silencedUntil, silencedBy, organisation } = incident;
   // A certificate's incident is named after its host, and the cluster's own ones after a node or a pool.
   const about = { assembly: organisation && incident.kind !== "certificate" ? incident.name : undefined };
-  const { buttons, isSufficient } = adviceFor(closedAt || recoveredAt ? [] : incident.steps, about, subjectButton(incident));
+  const { buttons, drawAdvice } = adviceFor(closedAt || recoveredAt ? [] : incident.steps, about, subjectButton(incident));
   const maySilence = !closedAt && (organisation ? may("operator", organisation) : isAdmin());
   return h("div.need", { key: id, class: closedAt || recoveredAt || silencedUntil ? "busy" : "bad" },
     h("div", {},
-      link(path`#/incidents/${id}`, title), h("div", {}, plain(text)),
-      lastLines.length > 0 && h("pre", {}, lastLines.join("\n")),
-      next && !isSufficient && aside(`Next: ${next}`),
+      link(path`#/incidents/${id}`, title), h("div", {}, sentence(plain(text))), lastLinesOf(lastLines),
+      drawAdvice(next, "Next: "),
       affected.map(each =>
-        h("div", { key: each.assembly }, link(assemblyLink(each.assembly), each.assembly), ` · ${each.text}`, aside(`Next: ${each.next}`))),
+        h("div", { key: each.assembly }, link(assemblyLink(each.assembly), each.assembly), " · ", sentence(each.text))),
       aside(`Incident ${id}, opened ${when(openedAt)}`, relapses > 0 && `, came back ${count(relapses, "time")}`, 
         recoveredAt && `, recovered ${when(recoveredAt)}`, closedAt && `, closed ${when(closedAt)}`,
         silencedUntil && `, silenced until ${when(silencedUntil)} by ${silencedBy ?? "somebody"}`)),

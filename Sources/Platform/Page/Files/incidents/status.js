@@ -1,11 +1,13 @@
-// The cluster in a few facts at the top of the first view, and the forecast for the loss of one node.
+// The cluster in one line and in a few facts, and the forecast for the loss of one node.
 
 import { get, path } from "../base/api.js";
 import { h } from "../base/draw.js";
+import { live, nodes, rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { ago, count } from "../base/words.js";
 import { drillLines } from "../parts/drills.js";
 import { aside, link, loaded, section, state } from "../parts/layout.js";
+import { drawTroubles } from "../parts/troubles.js";
 
 const shownRows = 3;
 
@@ -24,7 +26,7 @@ function drawBackup({ instance, time, hasFailed, isOwn, isBehind }) {
 }
 
 /** @param {ClusterStatus} status */
-function drawStatus(status) {
+export function drawStatus(status) {
   const { incidents, channels, failingChannels, addresses, addressProblems, domain, backups, withoutBackup = [], outlook } = status;
   const fact = (/** @type {string} */ title, /** @type {Content} */ content) => h("div", {}, h("dt", {}, title), h("dd", {}, content));
   const open = incidents.map(each =>
@@ -45,12 +47,48 @@ function drawStatus(status) {
       outlook ? state(outlook.risks.length ? "warn" : "good", `The cluster ${outlook.summary}.`) : "Being computed…"));
 }
 
-/** @param {AbortSignal} signal @returns {Draw} */
-export function statusStrip(signal) {
-  /** @type {Loaded<ClusterStatus>} */
-  const status = new Resource(signal, () => get("status"), 10);
-  // The banner of an outage says why it is missing.
-  return () => status.value && drawStatus(status.value);
+/** @param {AbortSignal} signal @returns {Loaded<ClusterStatus>} */
+export const clusterStatus = signal => new Resource(signal, () => get("status"), 10);
+
+/** The problems that no application's row shows. */
+export const clusterTroubles = () => (live.overview?.problems ?? []).filter(each => !each.assembly || !rowOf(each.assembly));
+
+/**
+ * Lists the faults that need a person. An application's row shows its failed push.
+ * @param {ClusterStatus} status @returns {Content[]}
+ */
+function faultsOf({ incidents, failingChannels, addressProblems = [], backups }) {
+  const open = incidents.filter(each => !each.silencedUntil && !each.recoveredAt && each.kind !== "push-failed");
+  const failing = backups.filter(each => each.hasFailed || each.isBehind).length;
+  return [
+    ...open.map(each => link(path`#/incidents/${each.id}`, each.title)), ...addressProblems,
+    ...failing ? [link("#/cluster", `${count(failing, "backup has", "backups have")} failed or fallen behind`)] : [],
+    ...failingChannels.length ? [link("#/incidents", `${count(failingChannels.length, "channel")} failing`)] : [],
+  ];
+}
+
+/**
+ * The cluster is one line until something needs a person.
+ * @param {AbortSignal} signal @returns {Draw}
+ */
+export function clusterLine(signal) {
+  const status = clusterStatus(signal);
+  return () => {
+    const [known, troubles] = [status.problem ? undefined : status.value, clusterTroubles()];
+    const faults = known ? faultsOf(known) : [];
+    const words = [
+      `${nodes().filter(node => node.up).length} of ${count(nodes().length, "node")} up`,
+      known && (known.incidents.length ? count(known.incidents.length, "open incident") : "no open incidents"),
+      known?.withoutBackup?.length && `${known.withoutBackup.length} without a backup`, status.problem && "its incidents are not known",
+    ];
+    const tone = faults.length + troubles.length > 0 ? "bad" : !known ? "idle" : known.withoutBackup?.length ? "warn" : "good";
+    return live.overview && [
+      h("p.cluster-line.quiet", {}, h("span.state", { class: tone }), link("#/cluster", "Cluster"),
+        `: ${words.filter(Boolean).join(", ")}`),
+      drawTroubles(troubles),
+      faults.length > 0 && h("div.need.bad", {}, h("div", {}, first(faults, ""))),
+    ];
+  };
 }
 
 /** @param {LossForecast} forecast */

@@ -10,7 +10,7 @@ export const refreshSeconds = 3;
 
 /** @param {string} current @param {Content[]} buttons */
 export function machinesTop(current, ...buttons) {
-  return [head(links.find(([href]) => href === current)?.[1] ?? "", "", buttons), tabs("Machines", links, current)];
+  return [head(links.find(([href]) => href === current)?.[1] ?? "", "", buttons), tabs("Machines", links, current, "minor")];
 }
 
 /** @param {Values} values */

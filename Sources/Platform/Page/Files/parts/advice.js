@@ -11,6 +11,8 @@ import { backUpCluster } from "../views/offsite.js";
 import { askServer } from "../views/servers.js";
 import { confirmLoss, report } from "./dialog.js";
 import { button } from "./forms.js";
+import { aside } from "./layout.js";
+import { clausesOf, foldedCommands } from "./sentences.js";
 
 /**
  * A step with the assembly that it is about. `mine` is that assembly if the reader may change it.
@@ -61,8 +63,8 @@ const sufficient = {
   "cancel-update": order("Cancel update", "cancel", "The update is cancelled."),
   "read-logs": ({ instance, assembly }) =>
     instance ? go("Show log", instanceLink(instance, "log")) : assembly && go("Show log", assemblyLink(assembly, "log")),
-  "follow-events": tab("Show timeline", "timeline"),
-  explain: tab("Show assembly", ""),
+  "follow-events": ({ assembly }) => assembly && go("Show history", assemblyLink(assembly, "history", { show: "everything" })),
+  explain: tab("Show application", ""),
   "restore-backup": tab("Show backups", "data"),
   "back-up": tab("Show backups", "data"),
   "repair-backups": tab("Show backups", "data"),
@@ -91,7 +93,7 @@ const each = (actions, offer) => Object.fromEntries(actions.split(" ").map(actio
 const leading = {
   ...each("correct-file use-bridge declare-resource change-route limit-revisions listen listen-for-route", update),
   ...each("change-zone change-labels change-user lower-cpu lower-memory use-route use-automatic-port", update),
-  ...each("destroy relaunch set-wanted", tab("Show assembly", "")),
+  ...each("destroy relaunch set-wanted", tab("Show application", "")),
   ...each("forget-node adopt-node restore-node end-drain upgrade-agent upgrade-engine free-disk", showNodes),
   ...each("grant-permission free-quota raise-quota reset-rules", showOrganisation),
   ...each("release-host point-host set-dns use-own-domain change-wildcard-service", showRoutes),
@@ -106,7 +108,25 @@ const leading = {
 };
 
 /**
- * Returns the buttons for some steps, and whether they make the sentence needless, which names commands of megam.
+ * The page's words for the steps that the gateway describes by a command of megam.
+ * @type {Values}
+ */
+const hints = {
+  "correct-file": "read the log, and correct the file", "forget-node": "forget the node if it is gone for good",
+  "adopt-node": "stop its agent, or adopt it", "end-drain": "end the drain", "free-disk": "free some disk space",
+  "grant-permission": "an admin grants the permission", "free-quota": "scale down or destroy something",
+  "raise-quota": "an admin raises the quota", "reset-rules": "an admin sets the organisation's rules again",
+  "release-host": "its owner or an admin releases an unused host name", "set-dns": "give the name only the domain's DNS records",
+  "use-own-domain": "an admin sets a domain of your own", "change-wildcard-service": "an admin can choose another wildcard service",
+  "set-up-acme": "an admin chooses an ACME service", "add-certificate": "add a valid certificate",
+  "await-rate-limit": "wait for the next try, or add a certificate of your own", "export-volume": "export the volumes, then delete them",
+  "drill-again": "fix the cause, make a new backup, and drill again", "await-own-machine": "let a pool make a large enough machine",
+  "back-up": "fix the cause, and back up again", "back-up-cluster": "fix the cause, and back up again",
+  "repair-backups": "repair the backups", "note-loss": "silence this incident to say that you have seen it, which ends it",
+};
+
+/**
+ * Returns the buttons for some steps, and a function that draws the gateway's advice without the commands that they replace.
  * @param {NextStep[]} steps @param {{assembly?: string, instance?: string, node?: string}} about Fills in what a step leaves out.
  * @param {(Sketch | false | "" | undefined)[]} others They follow the steps' own buttons.
  */
@@ -121,8 +141,14 @@ export function adviceFor(steps, about, ...others) {
   const byText = new Map();
   for (const sketch of [...offered, ...others]) if (sketch && byText.size < mostButtons) byText.set(sketch.children[0], sketch);
   const isShown = (/** @type {ReturnType<Offer>} */ sketch) => sketch && byText.has(sketch.children[0]);
-  return {
-    buttons: [...byText.values()],
-    isSufficient: steps.length > 0 && steps.every((step, index) => sufficient[step.action] && isShown(offered[index])),
+  const hasAllButtons = steps.length > 0 && steps.every((step, index) => isShown(offered[index]) || step.action === "note-loss");
+  /** @param {string} next */
+  const drawAdvice = (next, start = "") => {
+    const { words, commands } = clausesOf(next, false);
+    const own = steps.map(step => commands && hints[step.action]);
+    const isNeedless = hasAllButtons && steps.every(step => sufficient[step.action]);
+    const text = [...new Set([!isNeedless && words, ...own])].filter(Boolean).join("; ");
+    return [text && aside(start, text), !hasAllButtons && foldedCommands(commands)];
   };
+  return { buttons: [...byText.values()], drawAdvice };
 }

@@ -4,6 +4,7 @@ import { Problem } from "../base/api.js";
 import { h, redraw } from "../base/draw.js";
 import { Task, button, field } from "./forms.js";
 import { row } from "./layout.js";
+import { sentence } from "./sentences.js";
 
 /**
  * @typedef {object} Question
@@ -79,7 +80,8 @@ export function report(action, success) {
 
 export function drawNotice() {
   return h("div.notices", { role: "status" }, notice && h("div.sheet.notice", {},
-    h("div", {}, notice.text, notice.warnings.map(text => h("div.warned", {}, text))), button("Dismiss", dismiss, { class: "slim" })));
+    h("div", {}, notice.text, notice.warnings.map(text => h("div.warned", {}, sentence(text)))),
+    button("Dismiss", dismiss, { class: "slim" })));
 }
 
 export function drawDialog() {

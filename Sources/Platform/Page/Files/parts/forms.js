@@ -2,7 +2,9 @@
 
 import { Problem } from "../base/api.js";
 import { h, redraw } from "../base/draw.js";
+import { lastLinesOf } from "./lines.js";
 import { remedyFor } from "./refusals.js";
+import { sentence } from "./sentences.js";
 
 /** @param {Content} text @param {(event: Event) => unknown} onclick @param {Record<string, unknown>} props */
 export const button = (text, onclick, props = {}) => h("button", { type: "button", key: text, onclick, ...props }, text);
@@ -108,7 +110,7 @@ export class Task {
     const text = code === "changed" ? "Somebody has changed this assembly meanwhile. Nothing was done; look at it and try again." : message;
     // A failed build sends the end of its log after the reason.
     const [reason, ...lines] = text.split("\n");
-    return h("div.need.bad", { role: "alert" }, h("div", {}, reason, lines.length > 0 && h("pre", {}, lines.join("\n")), more),
+    return h("div.need.bad", { role: "alert" }, h("div", {}, sentence(reason), lastLinesOf(lines), more),
       remedyFor(this.problem));
   }
 }

@@ -47,18 +47,6 @@ function scale(points, leastTop, metric) {
 const box = { viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img" };
 
 /**
- * Draws the CPU use of all components together.
- * @param {Series[]} series
- */
-export function sparkline(series) {
-  const sums = new Map();
-  for (const [time, value] of series.flatMap(each => each.points)) sums.set(time, (sums.get(time) ?? 0) + value);
-  const points = [...sums].sort((a, b) => a[0] - b[0]);
-  return points.length > 1 && h("svg.spark", { ...box, "aria-label": `lately ${measure("cpu", points[points.length - 1][1])}` },
-    h("path.curve", { d: `M${points.map(scale(points, 0.05).place).join(" ")}` }));
-}
-
-/**
  * Splits points where samples are missing, so that a gap stays a gap.
  * @param {number[][]} points @param {number} step
  */

@@ -3,16 +3,17 @@
 import { manualLink } from "../base/address.js";
 import { path } from "../base/api.js";
 import { h } from "../base/draw.js";
+import { sentence } from "./sentences.js";
 
 /** @param {string} href @param {Content} text */
 export const link = (href, text) => h("a", { href }, text);
 
 /**
  * Makes a link of a web address, and of nothing else.
- * @param {string} value
+ * @param {string} value @param {Content} text
  */
-export const webLink = value =>
-  /^https?:\/\/\S+$/.test(value) ? h("a", { href: value, target: "_blank", rel: "noreferrer" }, value) : value;
+export const webLink = (value, text = value) =>
+  /^https?:\/\/\S+$/.test(value) ? h("a", { href: value, target: "_blank", rel: "noreferrer" }, text) : text;
 
 /**
  * A link into the manual. It opens another tab, so that a form keeps what was typed.
@@ -33,7 +34,7 @@ export const row = (...content) => h("div.row", {}, content);
 export const empty = (...content) => h("div.sheet.empty", { key: "empty" }, content);
 
 /** @param {Content} content */
-export const warning = content => h("p.need", {}, h("span", {}, content));
+export const warning = content => h("div.need", {}, h("div", {}, typeof content === "string" ? sentence(content) : content));
 
 /**
  * A dot in the colour of a state. The words beside it must tell the state too.
@@ -54,12 +55,12 @@ export function head(title, subtitle, ...buttons) {
 export const section = (title, content, extra) => h("section", {}, h("div.head", {}, h("h2", {}, title), extra), content);
 
 /** @param {string} label @param {string[][]} links Pairs of address and text. @param {string} current */
-export function tabs(label, links, current) {
+export function tabs(label, links, current, look = "") {
   // On a phone the row scrolls, and the current link must be in sight.
   const created = (/** @type {HTMLElement} */ text) => text.closest("nav")?.scrollTo(text.offsetLeft - 150, 0);
   const anchors = links.map(([href, text]) =>
     h("a", { key: href, href, "aria-current": href === current && "page" }, href === current ? h("span", { created }, text) : text));
-  return h("nav.tabs", { "aria-label": label }, anchors);
+  return h("nav.tabs", { "aria-label": label, class: look }, anchors);
 }
 
 /**

@@ -1,10 +1,8 @@
 // Lines of a log.
 
 import { h } from "../base/draw.js";
+import { coloured, withoutColours } from "./colours.js";
 
-// Programs colour their output for terminals.
-// eslint-disable-next-line no-control-regex
-export const terminalCodes = /\u001b\[[0-9;?]*[A-Za-z]/g;
 const longestLine = 4000;
 
 /**
@@ -12,10 +10,17 @@ const longestLine = 4000;
  * @param {Line} line @param {string[]} words
  */
 export function lineText({ text, stream, level = "" }, words) {
-  const whole = text.replace(terminalCodes, "");
-  const shown = whole.length > longestLine ? `${whole.slice(0, longestLine)}… (the download has the rest)` : whole;
+  const shown = text.length > longestLine && withoutColours(text).length > longestLine
+    ? `${withoutColours(text).slice(0, longestLine)}… (the download has the rest)` : text;
   const pattern = words.filter(Boolean).map(word => word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|");
-  const pieces = pattern ? shown.split(new RegExp(`(${pattern})`, "i")) : [shown];
+  const marked = (/** @type {string} */ piece) =>
+    pattern ? piece.split(new RegExp(`(${pattern})`, "i")).map((part, index) => index % 2 ? h("mark", {}, part) : part) : piece;
   const tone = ["error", "fatal"].includes(level) ? "failed" : level === "warn" ? "warned" : stream === "agent" && "quiet";
-  return h("span", { class: tone }, " ", pieces.map((piece, index) => index % 2 ? h("mark", {}, piece) : piece));
+  return h("span", { class: tone }, " ", coloured(shown, marked));
 }
+
+/**
+ * The last lines of a run or a build.
+ * @param {string[]} lines
+ */
+export const lastLinesOf = lines => lines.length > 0 && h("pre", {}, lines.map(line => coloured(`${line}\n`)));

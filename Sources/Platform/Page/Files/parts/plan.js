@@ -1,15 +1,10 @@
-// Differences between revisions, and the plan of a launch or an update.
+// The plan of a launch or an update.
 
 import { h } from "../base/draw.js";
 import { plain, shortName } from "../base/words.js";
+import { drawChanges } from "./changes.js";
 import { aside, section, state, table, warning } from "./layout.js";
-
-/** @param {Change[]} changes */
-export function differences(changes) {
-  return h("ul.changes", {}, changes.map(change => h("li", {}, change.field, " ",
-    change.old === undefined ? "added: " : h("del", {}, change.old),
-    change.new === undefined ? " removed" : [change.old !== undefined && " → ", h("ins", {}, change.new)])));
-}
+import { sentence } from "./sentences.js";
 
 /** @param {Step} step */
 function fate({ action, from = "no node", to = from }) {
@@ -29,7 +24,8 @@ function fate({ action, from = "no node", to = from }) {
 
 /** @param {SettingNote[]} notes */
 export function drawNotes(notes) {
-  return notes.length > 0 && h("ul.notes.sheet.padded", { "aria-label": "Settings" }, notes.map(note => h("li", {}, note.text)));
+  return notes.length > 0
+    && h("ul.notes.sheet.padded", { "aria-label": "Settings" }, notes.map(note => h("li", {}, sentence(note.text))));
 }
 
 /**
@@ -49,7 +45,7 @@ export function drawPlan(plan, notes = []) {
     plan.warnings.map(warning),
     (plan.builds ?? []).map(name => h("p", {}, `The image of ${name} will be built first.`)),
     drawNotes(notes),
-    plan.changes.length > 0 && h("div.sheet.padded", {}, differences(plan.changes)),
+    plan.changes.length > 0 && h("div.sheet.padded", {}, drawChanges(plan.changes)),
     table(plan.instances, step => step.instance, {
       "Instance.name": step => shortName(step.instance),
       Plan: step => [fate(step), step.reason && aside(plain(step.reason, plan.name))],

@@ -19,7 +19,7 @@ export function remedyFor({ code = "", subject, subjectName: name, organisation 
   }
   if (code === "upgrade-needed") return isAdmin() && go("Show nodes", "#/nodes");
   if (code === "store-full") return isAdmin() && go("Show incidents", "#/incidents");
-  if (code === "limit-reached" && subject === "deployment") return go("Show deployments", "#/deployments");
+  if (code === "limit-reached" && subject === "deployment") return go("Show deployments", "#/history?show=releases");
   if (code === "name-taken" && subject === "host") return go("Show routes", "#/routes");
-  return code === "name-taken" && subject === "assembly" && name && rowOf(name) && go("Show assembly", assemblyLink(name));
+  return code === "name-taken" && subject === "assembly" && name && rowOf(name) && go("Show application", assemblyLink(name));
 }

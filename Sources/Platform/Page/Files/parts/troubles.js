@@ -6,6 +6,8 @@ import { h } from "../base/draw.js";
 import { count, plain } from "../base/words.js";
 import { adviceFor } from "./advice.js";
 import { aside, link, row } from "./layout.js";
+import { lastLinesOf } from "./lines.js";
+import { sentence } from "./sentences.js";
 
 const shownAtFirst = 4;
 
@@ -17,7 +19,7 @@ const advice = {
   failing: "An update can fix it.",
   "not-healthy": "Look for the cause in its log. An update can also change the check.",
   policy: "The graphs show the figures that the policy sees.",
-  rollout: "The timeline has each step.",
+  rollout: "The history has each step.",
 };
 
 /**
@@ -30,22 +32,24 @@ function placeOf({ topic, node }, assembly) {
   return ["not-placed", "brake", "node"].includes(topic) && h("a.button", { href: "#/nodes" }, "Show nodes");
 }
 
+/** @param {ClusterProblem} trouble @param {string} [within] The assembly in whose view or row this is. */
+export function troubleCard(trouble, within) {
+  const { assembly, topic, instance, node, text, lastLines = [], more } = trouble;
+  const about = { assembly: assembly ?? within, instance, node };
+  const { buttons, drawAdvice } = adviceFor(trouble.steps ?? [], about, placeOf(trouble, about.assembly));
+  const obstacles = Object.entries(trouble.nodes ?? {});
+  return h("div.need", { key: assembly ?? [topic, instance, node].join(), class: trouble.severity },
+    h("div", {},
+      assembly && !within && [link(assemblyLink(assembly), h("b", {}, assembly)), " · "], sentence(plain(text, about.assembly)),
+      lastLinesOf(lastLines.slice(-2)),
+      advice[topic] ? aside(advice[topic]) : drawAdvice(trouble.next), more && aside(count(more, "more finding")),
+      obstacles.length > 0 && h("details", {}, h("summary", {}, "Each node's obstacle"), obstacles.map(pair => aside(pair.join(": "))))),
+    row(buttons));
+}
+
 /** @param {ClusterProblem[]} troubles @param {string} [within] The assembly whose view this is. */
 export function drawTroubles(troubles, within) {
-  const cards = troubles.map(trouble => {
-    const { assembly, topic, instance, node, text, lastLines = [], more } = trouble;
-    const about = { assembly: assembly ?? within, instance, node };
-    const { buttons, isSufficient } = adviceFor(trouble.steps ?? [], about, placeOf(trouble, about.assembly));
-    const sentence = advice[topic] ?? (!isSufficient && trouble.next);
-    const obstacles = Object.entries(trouble.nodes ?? {});
-    return h("div.need", { key: assembly ?? [topic, instance, node].join(), class: trouble.severity },
-      h("div", {},
-        assembly && [link(assemblyLink(assembly), h("b", {}, assembly)), " · "], plain(text, assembly ?? within),
-        lastLines.length > 0 && h("pre", {}, lastLines.slice(-2).join("\n")),
-        aside([sentence, more && count(more, "more finding")].filter(Boolean).join(" · ")),
-        obstacles.length > 0 && h("details", {}, h("summary", {}, "Each node's obstacle"), obstacles.map(pair => aside(pair.join(": "))))),
-      row(buttons));
-  });
+  const cards = troubles.map(trouble => troubleCard(trouble, within));
   const rest = cards.splice(shownAtFirst);
   return cards.length > 0 && h("section.needs", { "aria-label": "What needs you" }, cards,
     rest.length > 0 && h("details", {}, h("summary", {}, count(rest.length, "more problem")), h("div.needs", {}, rest)));

@@ -18,7 +18,7 @@ export async function envFileOf(draft) {
 }
 
 /** @param {Values} draft @param {() => void} edited @param {Content} hint */
-export function envFileField(draft, edited, hint) {
+export function envFileField(draft, edited, hint, label = ".env") {
   const keep = (/** @type {string} */ envName, /** @type {string} */ envBase64) => {
     Object.assign(draft, { envName, envBase64, envText: "" });
     edited();
@@ -32,8 +32,8 @@ export function envFileField(draft, edited, hint) {
   if (draft.envBase64) return row(h("b", {}, draft.envName), button("Remove the .env file", () => keep("", ""), { class: "slim" }));
   const props = { name: "env", rows: 4, wrap: "off", autocomplete: "off", spellcheck: "false", placeholder: "NAME=value" };
   return [
-    labelled(".env", h("textarea.env-lines", { ...props, ...bind(draft, "envText", edited) }), hint),
-    row(h("label.button.slim", {}, "Choose a .env file…", h("input.unseen", { type: "file", onchange }))),
+    labelled(label, h("textarea.env-lines", { ...props, ...bind(draft, "envText", edited) }), hint),
+    row(h("label.button.slim", {}, `Choose a ${label} file…`, h("input.unseen", { type: "file", onchange }))),
   ];
 }
 

@@ -5,7 +5,6 @@ import { h } from "../base/draw.js";
 import { watched } from "../base/live.js";
 import { mayChange } from "../assembly/actions.js";
 import { onNewGateway } from "../deployments/calls.js";
-import { deploymentNews } from "../deployments/list.js";
 import { button, rowButton } from "../parts/forms.js";
 import { aside, help, loaded, row, table } from "../parts/layout.js";
 import { askImport, askRemoval, askSecret, askSecretValue, askValue, askVariable } from "./dialogs.js";
@@ -51,9 +50,7 @@ function variableTable(assembly, all) {
 export function variablesTab({ signal, name }) {
   /** @type {Loaded<{variables: Variable[]}>} */
   const list = watched(signal, name, () => onNewGateway(() => get(path`settings/${name}`)));
-  const drawNews = deploymentNews(signal, name);
   return assembly => [
-    drawNews(),
     loaded(list, "the variables", ({ variables }) => [
       h("div.head", {},
         aside("A value that you set here stays, whichever file is deployed next. ", help("settings", "", "About settings")),

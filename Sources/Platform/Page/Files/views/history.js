@@ -1,27 +1,21 @@
 // The past, apart from the present: what happened, who did what, and what was asked of the engine.
 
+import { clusterHistory } from "../applications/history.js";
 import { getList } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { Resource } from "../base/resource.js";
 import { plain, when, who } from "../base/words.js";
 import { bind, button, choice, debounced, field } from "../parts/forms.js";
-import { aside, head, loaded, row, state, table, tabs } from "../parts/layout.js";
-import { withOverview } from "../parts/outages.js";
-import { timeline, withoutRepeats } from "../parts/timeline.js";
+import { aside, head, loaded, row, state, table } from "../parts/layout.js";
 
 /** @type {Values} */
 const tones = { done: "good", failed: "bad", refused: "warn", working: "busy" };
 
-/** @param {string} current */
-export const historyHead = current => [
-  head("History"),
-  tabs("History",
-    [["#/history", "What happened"], ["#/deployments", "Deployments"], ["#/audit", "Who did what"], ["#/requests", "Requests"]], current),
-];
-
-/** @returns {Draw} */
-export const historyView = () => () =>
-  [historyHead("#/history"), withOverview("the history", ({ recent }) => timeline(withoutRepeats(recent), true))];
+/** @param {Visit} visit @returns {Draw} */
+export function historyView(visit) {
+  const drawHistory = clusterHistory(visit);
+  return () => [head("History"), drawHistory()];
+}
 
 /** @param {Visit} visit @returns {Draw} */
 export function auditView({ signal }) {
@@ -34,7 +28,7 @@ export function auditView({ signal }) {
     wanted += 200;
     deeds.refresh();
   };
-  return () => [historyHead("#/audit"), h("section", {},
+  return () => [head("Who did what"), h("section", {},
     h("div.filters", {},
       field("Who", "by", { type: "search", placeholder: "a whole email address", ...bind(filter, "by", search) }),
       field("Subject", "subject", { type: "search", placeholder: "a whole name", ...bind(filter, "subject", search) }),
@@ -55,7 +49,7 @@ export function auditView({ signal }) {
 export function requestsView({ signal }) {
   /** @type {Loaded<List<Order>>} */
   const requests = new Resource(signal, () => getList("requests"), 5);
-  return () => [historyHead("#/requests"), loaded(requests, "the requests", ({ items }) => table([...items].reverse(), each => each.id, {
+  return () => [head("Requests"), loaded(requests, "the requests", ({ items }) => table([...items].reverse(), each => each.id, {
     Request: each => [`${each.action} ${each.subject}`, aside(`${who(each)}, ${when(each.time)}`), aside(plain(each.reason ?? ""))],
     "State.name": each => state(tones[each.state], each.state),
   }, "Nothing was asked of the engine yet."))];

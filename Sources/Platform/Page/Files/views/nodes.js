@@ -13,7 +13,7 @@ import { bind, button, checkbox, field, rowButton } from "../parts/forms.js";
 import { aside, head, link, loaded, nodeLink, section, state, table, warning } from "../parts/layout.js";
 import { withOverview } from "../parts/outages.js";
 import { rolloutParts } from "./rollout.js";
-import { askRetirement, askServer } from "./servers.js";
+import { askRetirement, askServer, drawSeats } from "./servers.js";
 import { nodeUsage, reservedCores } from "./usage.js";
 
 const noNodes = "No node has joined yet. Start gulpd with --agent on a machine.";
@@ -75,13 +75,14 @@ export function nodesView({ signal }) {
   const filter = { text: "" };
   const rollout = rolloutParts(signal);
   const usage = nodeUsage(signal);
-  /** @type {Loaded<{brake?: {reason: string}, refusals: Record<string, {reason: string}>}>} */
+  /** @type {Loaded<{brake?: {reason: string}, refusals: Record<string, {reason: string}>} & Parameters<typeof drawSeats>[0]>} */
   const cluster = watched(signal, "*", () => get("nodes", { limit: 1 }));
   const matches = (/** @type {Machine} */ node) => `${node.record.name} ${traits(node)}`.toLowerCase().includes(filter.text.toLowerCase());
   return () => [
     head("Nodes", nodes().length > 0 && `${nodes().filter(node => node.up).length} of ${nodes().length} up`, rollout.buttons(),
       isAdmin() && button("Add a server…", askServer)),
     rollout.news(),
+    isAdmin() && cluster.value && drawSeats(cluster.value),
     cluster.value?.brake && warning(`Nothing is moved: ${cluster.value.brake.reason}`),
     Object.entries(cluster.value?.refusals ?? {}).map(drawRefusal),
     withOverview("the nodes", () => h("section", {},

@@ -95,7 +95,7 @@ export function searchView({ signal, query }) {
       field(label, name, { type: "datetime-local", ...bind(filter, name) })),
     searching.submitButton("Search")));
   return () => [
-    head("Logs", ["The kept lines of all assemblies, also of those that are gone. ", help("logs-and-health", "search", "How to search")]),
+    head("Logs", ["The kept lines of all applications, also of destroyed ones. ", help("logs-and-health", "search", "How to search")]),
     live.parts.analytics === "none"
       ? empty(h("b", {}, "There is no analytics, so no logs are kept to search. "),
         "Each assembly still shows its live log. Start megam-analytics to keep them.")

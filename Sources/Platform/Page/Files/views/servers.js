@@ -5,8 +5,8 @@ import { h, redraw } from "../base/draw.js";
 import { nodes } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { count, when } from "../base/words.js";
-import { ask } from "../parts/dialog.js";
-import { button, checkbox, field, labelled } from "../parts/forms.js";
+import { ask, report } from "../parts/dialog.js";
+import { button, checkbox, choice, field, labelled } from "../parts/forms.js";
 import { aside, help, loaded, row, state } from "../parts/layout.js";
 
 /** @param {string} name @param {{line: string, expiresAt: string}} made */
@@ -35,17 +35,34 @@ export function askServer() {
   ask({
     title: "Add a server",
     body: () => [
-      h("p", {}, "You get a line to paste on a server with Debian 12 or 13. It installs gulpd, and joins the cluster as a worker."),
+      h("p", {}, "You get a line to paste on a server with Debian 12 or 13. It installs gulpd, and joins the cluster."),
       field("Name", "name", { required: true }, "The new node's name, in small letters, digits and hyphens."),
       field("Address", "address", { placeholder: "the server finds it" }, "Its IP address at which the other nodes reach it."),
+      choice("Role", "role", [["worker", "Worker: runs applications"], ["voter", "Voter: also holds the store, ingress and this page"]], {},
+        "Three voters survive the loss of one. A voter has all of the cluster's keys, and so has whoever uses its line."),
       aside("The nodes must reach each other at TCP 2379, 2380, 2390 and 2391, and at UDP 2390. ",
         help("servers", "add-a-server-on-the-page", "Read more")),
     ],
     verb: "Make the line",
-    async submit({ name, address }) {
-      showLine(name.trim(), await call("POST", "join-lines", { name: name.trim(), address: address.trim() || undefined }));
+    async submit({ name, address, role }) {
+      const order = { name: name.trim(), address: address.trim() || undefined, voter: role === "voter" || undefined };
+      showLine(order.name, await call("POST", "join-lines", order));
     },
   });
+}
+
+/**
+ * The store takes further voters only when it is told so. An even number would survive no more losses.
+ * @param {{store?: {wanted: number}, security?: {admitted: Values}}} cluster
+ */
+export function drawSeats({ store, security }) {
+  const eligible = nodes().filter(node => node.up && security?.admitted[node.record.name] === "voter").length;
+  const seats = eligible >= 5 ? 5 : eligible >= 3 ? 3 : 1;
+  const raise = () => report(change("POST", `errands/${seats === 5 ? "five" : "three"}-voters`), `The store takes ${seats} voters.`);
+  return store && seats > store.wanted && h("div.need", {},
+    h("div", {}, `${eligible} servers may vote, and the store has only ${count(store.wanted, "seat")}.`,
+      aside(`With ${seats} it survives the loss of ${count((seats - 1) / 2, "server")}.`)),
+    button(`Give it ${seats} seats`, raise));
 }
 
 /** @param {string} name @param {Retiring} retiring */

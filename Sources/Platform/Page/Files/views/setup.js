@@ -32,7 +32,7 @@ function stepsOf({ domain, offsite, channels }, { assemblies }) {
     // An organisation's channel hears nothing of the cluster, and a heartbeat tells of no incident.
     { title: "Notifications", isDone: channels.items.some(each => !each.organisation && each.kind !== "heartbeat"),
       reason: "Without a channel, nobody is told of an incident.", action: button("Set up notifications…", () => askChannel([]), slim) },
-    { title: "First application", isDone: assemblies.length > 0, reason: "Drop a project's folder, an archive or a compose file.",
+    { title: "First application", isDone: assemblies.length > 0, reason: "Paste a repository's URL, or drop a project's folder.",
       action: h("a.button.slim", { href: "#/launch" }, "Deploy an application…") },
   ];
 }

@@ -33,12 +33,11 @@ export function nodeUsage(signal) {
    * @param {Machine} node @returns {Record<string, number | undefined>}
    */
   const metricsOf = node => node.up && !top.problem && top.value?.get(node.record.name) || {};
-  // An agent measures only while it has runs.
-  const unknown = (/** @type {Machine} */ node) => aside(node.up && node.instances === 0 ? "idle, not measured" : "use unknown");
+  const unknown = aside("use unknown");
   /** @param {Machine} node @param {string} usedName @param {string} freeName */
   const space = (node, usedName, freeName) => {
     const { [usedName]: used, [freeName]: free } = metricsOf(node);
-    if (free === undefined) return unknown(node);
+    if (free === undefined) return unknown;
     // An agent of release 0.4 tells only the free space of its disk.
     if (used === undefined) return aside(`${bytes(free)} free`);
     return gauge(used / (used + free), `${bytes(used)} of ${bytes(used + free)} in use`);
@@ -46,7 +45,7 @@ export function nodeUsage(signal) {
   /** @param {Machine} node */
   const busyCores = node => {
     const { cpu } = metricsOf(node);
-    if (cpu === undefined) return unknown(node);
+    if (cpu === undefined) return unknown;
     return gauge(cpu * 1000 / node.record.capacity.millicores, `${count(Math.round(cpu * 100) / 100, "core")} in use`);
   };
   return {

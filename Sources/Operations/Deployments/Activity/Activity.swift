@@ -1,0 +1,44 @@
+import LaunchModel
+import Operations
+
+/// The things that happen around an application's live release: a deployment, its repository and its previews.
+///
+/// The application need not be launched.
+public struct Activity: Codable, Hashable, Sendable {
+    public struct Repository: Codable, Hashable, Sendable {
+        public var url: String
+        /// The start of a commit's address at the forge, which its id completes.
+        public var commitLinkPrefix: String?
+        /// Why it cannot be read, so that no push is deployed.
+        public var fault: GitFault?
+    }
+
+    public var organisation: String
+    public var assembly: String
+    /// The deployment that is under way, or else the failed one that nothing has replaced. Its lists of changes are left out.
+    public var deployment: Deployment?
+    public var repository: Repository?
+    /// The previews that have not ended, by key; nil for none.
+    public var previews: [PreviewSummary]?
+    public var waiting: [WaitingPull]?
+
+    package var isEmpty: Bool { deployment == nil && repository == nil && previews == nil }
+
+    /// Leaves out a failure that concerns a destroyed launch, or whose files a person has replaced without a deployment.
+    ///
+    /// - Parameter inventory: has the assembly with its revisions, if it is launched.
+    package func withoutOutdatedFailure(in inventory: Inventory) -> Activity {
+        guard let failed = deployment, let endedAt = failed.endedAt else { return self }
+        var isOutdated: Bool = failed.launch != nil
+        if let launched = Assembly(assembly, in: inventory),
+            (launched.organisation ?? Ownership.standard) == organisation
+        {
+            let newest = inventory.history(of: launched).release(of: launched.specification.revisionNumber)
+            let isReplaced: Bool = newest.cause != .failure && endedAt < newest.time ?? endedAt
+            isOutdated = isReplaced || (failed.launch ?? launched.launch) != launched.launch
+        }
+        var rest = self
+        if isOutdated { rest.deployment = nil }
+        return rest
+    }
+}
