@@ -57,7 +57,7 @@ class Journey:
     """A developer with a cluster of three machines, and the repository acme/shop."""
 
     def __init__(self, laptop: Laptop, internet: Internet, gitea: GiteaForge) -> None:
-        self.laptop, self.internet = laptop, internet
+        self.laptop, self.internet, self.gitea = laptop, internet, gitea
         made: Any = laptop.json(*laptop.create, "--machines", "3", "--domain", "example.test")
         (address,) = made["addresses"]
         self.link: str = made["link"]

@@ -9,22 +9,25 @@ from pathlib import Path
 
 import pytest
 from browser import Browser
+from gitea_forge import GiteaRepository
 from laptop import PATIENCE
 from test_git_journey import SITE, Journey, gitea, internet, journey, step  # noqa: F401
 from test_page_journey import Person
 
 pytestmark = pytest.mark.long("pushes")
 
-BROKEN_STEP = r"RUN printf '\033[31mcart.js: no such module\033[0m\n'; exit 3"
+BROKEN_STEP = r"RUN printf '\033[31mcart.js:%d: no such module\033[0m\n' $((6 * 7)); exit 3"
 
 
-def project(word: str, step: str = "") -> dict[str, str]:
+def project(word: str, build_step: str | None = "") -> dict[str, str]:
+    """With None it builds nothing. A preview's build would need BuildKit, which these machines cannot fetch."""
+    source = {"image": "busybox", "volumes": ["./site:/www:ro"]} if build_step is None else {"build": "."}
     web = {
-        "build": ".", "command": ["httpd", "-f", "-p", "8000", "-h", "/www"], "ports": ["8000"], "stop_signal": "SIGKILL",
+        **source, "command": ["httpd", "-f", "-p", "8000", "-h", "/www"], "ports": ["8000"], "stop_signal": "SIGKILL",
         "environment": {"PAYMENT_TOKEN": "${PAYMENT_TOKEN:?}"},
         "x-megam": {"routes": [{"log": True}], "ready-after": "100ms", "update": {"stable-for": "0s", "linger": "0s"}},
     }  # fmt: skip
-    return {"compose.yaml": json.dumps({"services": {"web": web}}), "Dockerfile": f"FROM busybox\n{step}\nCOPY site /www\n", "site/index.html": f"{word}\n"}
+    return {"compose.yaml": json.dumps({"services": {"web": web}}), "Dockerfile": f"FROM busybox\n{build_step or ''}\nCOPY site /www\n", "site/index.html": f"{word}\n"}
 
 
 def launch_by_url(person: Person, team: Journey) -> str:
@@ -56,8 +59,8 @@ def find_a_broken_push(person: Person, team: Journey) -> None:
     assert "Live Open the shop" in page.text(".application")
     person.look("failed-push")
     page.press("Show why")
-    page.see("cart.js: no such module", "[role=alert]")
-    page.see("cart.js: no such module", ".log .ink1")
+    page.see("the build of web has failed", "[role=alert]")
+    page.see("cart.js:42: no such module", ".log .ink1")
     person.look("cause")
     page.go("#/assemblies/shop")
     page.see("The push “Add the cart” has failed")
@@ -78,7 +81,7 @@ def preview_two_pull_requests(person: Person, team: Journey) -> None:
     page.fill("At most", "1")
     page.confirm("Save")
     for branch in ("new-logo", "dark-mode"):
-        team.repository.push(project(branch), f"Draw {branch}", branch)
+        team.repository.push(project(branch, None), f"Draw {branch}", branch)
         team.repository.open_pull(branch)
     page.press("Applications")
     person.await_text("failed", ".previews")
@@ -95,7 +98,9 @@ def preview_two_pull_requests(person: Person, team: Journey) -> None:
     assert f"{team.repository.url.removesuffix('.git')}/pulls/1" in links and f"https://preview-1--{SITE}/" in links
     person.look("previews")
     listed = team.laptop.megam("list").stdout
-    assert "preview: #1 new-logo, running" in listed and "preview: #2 dark-mode, waits" in listed
+    assert "preview of shop: #1 new-logo" in listed and "#2 waits for a preview" in listed
+    shown = team.laptop.megam("show", "shop").stdout
+    assert "preview   #1 new-logo, running" in shown and "preview   #2 dark-mode, waits" in shown
     assert team.laptop.megam("exec", "-n", "shop.web", "--", "sh", "-c", "echo $PAYMENT_TOKEN").stdout == "token-of-production\n"
     page.press("#1 new-logo")
     page.see("a preview of shop", ".head")
@@ -117,6 +122,20 @@ def roll_back(person: Person, team: Journey, first: str) -> None:
     assert f"live      {first[:8]} (main) Open the shop, by Ada, restored" in team.laptop.megam("show", "shop").stdout
 
 
+def show_three_applications(person: Person, team: Journey) -> None:
+    """The view that docs/reference/page.png shows."""
+    for name, message, files in [("blog", "Publish the January notes", None), ("docs", "Describe the returns policy", "services: 7\n")]:
+        repository = GiteaRepository(team.gitea, name, team.laptop.folder)
+        repository.push(project(name, None), message)
+        team.laptop.megam("env", "set", "PAYMENT_TOKEN=token-of-others", "--name", name)
+        team.laptop.megam("deploy", repository.url, "--token-file", str(team.laptop.folder / "token"), "--poll", "2s")
+        if files:
+            repository.push({"compose.yaml": files}, "Split the services")
+    person.page.press("Applications", "Hide this list")
+    person.await_text("The push “Split the services” has failed", ".application")
+    person.look("applications")
+
+
 def test_from_a_pasted_url_to_a_rollback(journey: Journey, tmp_path: Path) -> None:  # noqa: F811
     flags = [f"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE {journey.visitor.address}", "--ignore-certificate-errors"]
     with Browser(journey.internet.processes, flags) as page:
@@ -131,3 +150,5 @@ def test_from_a_pasted_url_to_a_rollback(journey: Journey, tmp_path: Path) -> No
             preview_two_pull_requests(person, journey)
         with step("a rollback"):
             roll_back(person, journey, first)
+        with step("the README's picture"):
+            show_three_applications(person, journey)

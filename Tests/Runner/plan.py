@@ -160,7 +160,7 @@ SHARDS = {
     "gateway": Shard(READY_FOR_LONG, [end_to_end("gateway", workers=3)], minutes=22),
     "clouds": Shard(READY_FOR_LONG, [end_to_end("clouds", workers=3)], minutes=13),
     "packages": Shard(READY_FOR_LONG, [packages("packages")], minutes=14),
-    "machines": Shard(READY_FOR_LONG, [packages("machines")], minutes=19),
+    "machines": Shard(READY_FOR_LONG, [packages("machines")], minutes=24),
     "clusters": Shard(READY_FOR_LONG, [packages("clusters")], minutes=17),
     "address": Shard(READY_FOR_LONG, [packages("address")], minutes=15),
     "rollouts": Shard(READY_FOR_LONG, [packages("rollouts")], minutes=16),
@@ -190,7 +190,7 @@ SHARDS = {
     "kernel": Shard(READY_FOR_LONG, [packages("kernel")], minutes=70, is_manual=True),
     "rehearsals": Shard(READY_FOR_LONG, [end_to_end("rehearsals", workers=1), packages("rehearsals")], minutes=45),
     "dist": Shard(READY_FOR_LONG, [packages("dist")], minutes=20),
-    "pushes": Shard(READY_FOR_LONG, [end_to_end("pushes", workers=2), packages("pushes")], minutes=22),
+    "pushes": Shard(READY_FOR_LONG, [end_to_end("pushes", workers=2), packages("pushes")], minutes=28),
     # The builder's image needs debootstrap.
     "previews": Shard([tools("packages"), *READY_FOR_LONG], [end_to_end("previews", workers=2)], minutes=18),
     "older": Shard([*READY_FOR_LONG, BUILD_OLDER], [end_to_end("older", workers=1)], minutes=25),

@@ -1,6 +1,7 @@
 """Git sources and the settings of previews on the page, in Chromium."""
 
 import json
+import re
 from collections.abc import Iterator
 
 import pytest
@@ -223,7 +224,8 @@ def test_the_page_and_megam_agree_on_a_failed_push_until_other_files_replace_it(
         for answer in (row, megam("show", "till", "--json").json):
             assert (answer["live"]["commit"]["id"], answer["live"]["commit"]["author"]) == (good, "Ada")
             assert answer["activity"]["deployment"]["source"]["commit"]["id"] == broken
-        assert f"live: {good[:8]} (main) Say two, by Ada" in megam("list").text
+        assert re.search(rf"(?m)^till .* {good[:8]} +{broken[:8]} has failed$", megam("list").out)
+        assert f"live      {good[:8]} (main) Say two, by Ada" in megam("show", "till").text
         assert f"failed    {broken[:8]}" in megam("show", "till").text
         assert f"commit: {good[:8]} (main) Say two, by Ada" in megam("history", "till").text
 
@@ -260,3 +262,25 @@ def test_a_repository_that_lacks_a_value_gets_a_form(page: Browser, scene: GitSi
     page.see("succeeded", ".head")
     assert scene.admin.ok("GET", "/v2/assemblies/needy")["specification"]["components"][0]["environment"]["WORD"] == "hello"
     scene.forget("needy")
+
+
+def test_a_launch_that_crashes_is_not_live_and_its_failure_ends_with_a_variable(page: Browser, scene: GitSite) -> None:
+    repository = scene.forge().repository("acme/picky")
+    file = json.loads(app("one", command=["sh", "-c", 'test -n "$MOOD" && exec sleep 9000'], ready_after="500ms")) | {"keep-revisions": 2}
+    commit = repository.commit(project("one") | {"megam.yaml": json.dumps(file)}, message="Want a mood")
+    scene.follow(repository, "picky", expect=None)
+    page.go("#/assemblies/picky")
+    page.see("The push “Want a mood” has failed")
+    page.see("Nothing is live yet", ".head")
+    scene.megam("env", "set", "MOOD=calm", "--name", "picky")
+    page.see_no("The push “Want a mood” has failed")
+
+    # The revision that has brought the commit is pruned.
+    for count in (2, 3, 1):
+        scene.megam("scale", "picky", f"web={count}", "--wait")
+    assert scene.megam("history", "picky", "--json").json[0]["revision"] > 1
+    page.see("revision 5", ".head")
+    page.see(f"Live Want a mood\n{commit[:8]}", ".head")
+    scene.megam("stop", "picky", "--wait")
+    page.see("Last ran Want a mood", ".head")
+    scene.forget("picky")

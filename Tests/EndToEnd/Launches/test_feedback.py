@@ -84,7 +84,7 @@ def test_a_whole_process_tree_is_counted_once_and_the_store_sees_nothing(site: S
     assert "no component" in site.megam("top", f"{name}.none", expect=1).err
 
 
-def test_reports_arrive_by_a_long_path_and_after_a_restart_and_then_the_sampler_sleeps(site: Site) -> None:
+def test_reports_arrive_by_a_long_path_and_after_a_restart_and_then_the_sampler_slows_down(site: Site) -> None:
     file, agent = site.processes.directory / "lines", site.agents[0]
     file.write_text("jobs 7\nnonsense\nrestarts 9")
     name = site.launch("long" * 12, reporter("name" * 12, file))
@@ -111,7 +111,7 @@ def test_reports_arrive_by_a_long_path_and_after_a_restart_and_then_the_sampler_
 
     wait_until(lambda: "(sleeping)" in (thread / "status").read_text(), "the last tick")
     before = sleeps()
-    holds_for(lambda: "it woke" * (sleeps() > before + 1), 2.5, "the sampler sleeps without runs")
+    holds_for(lambda: "it woke often" * (sleeps() > before + 3), 6, "the sampler to rest without runs")
 
 
 def test_a_flood_of_reports_is_read_to_its_end(site: Site) -> None:

@@ -28,6 +28,12 @@ extension CloudStore {
                 "an open cluster has no join URLs; install the package gulpd on the server, and run gulp-join there with a member's address"
             )
         }
+        if asVoter, try await client.get(.prefix(KeyKind.gateway.key())).kvs.isEmpty {
+            throw OperationError(
+                .refused,
+                "a voter's gateway joins those behind the cluster's ingress, and this cluster has none; add a worker, or install the voter by hand"
+            )
+        }
         // The URL is made later, so it lasts at least as long as this says.
         let expiresAt = Timestamp(milliseconds: Timestamp.now.milliseconds + StoreErrand.briefSeconds * 1_000)
         do {

@@ -36,6 +36,8 @@ public struct RevisionNote: Record {
     public var passwordRepair: PasswordRepair?
     /// The commit that was deployed; nil for a revision from anything else, such as a rollback.
     public var commit: GitCommit?
+    /// The commit of the files that it keeps or restores. The revision that has brought them may be pruned.
+    public var inheritedCommit: GitCommit?
 
     public init(
         number: Int, cause: Cause, time: Timestamp, by: String? = nil, restores: Int? = nil, reason: String? = nil
@@ -64,6 +66,15 @@ public struct PasswordRepair: Record {
 extension RevisionNote {
     /// Why the engine went back, whichever release wrote the note.
     public var failureCause: FailureCause? { FailureCause.of(reason, stored: failure) }
+
+    /// The commit whose files the revision has, as far as this note knows it.
+    package var commitOfFiles: GitCommit? { commit ?? inheritedCommit }
+
+    /// Whether the revision has the files of the one before it.
+    package var inheritsFiles: Bool {
+        commit == nil && restores == nil
+            && (cause == .scale || cause == .policy || restarts != nil || keepsFile == true)
+    }
 
     /// The cause of the event that announces this revision.
     package var announcement: FailureCause {

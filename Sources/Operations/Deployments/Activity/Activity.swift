@@ -24,7 +24,7 @@ public struct Activity: Codable, Hashable, Sendable {
 
     package var isEmpty: Bool { deployment == nil && repository == nil && previews == nil }
 
-    /// Leaves out a failure that concerns a destroyed launch, or whose files a person has replaced without a deployment.
+    /// Leaves out a failure that concerns a destroyed launch, whose files a person has replaced, or whose files have run since.
     ///
     /// - Parameter inventory: has the assembly with its revisions, if it is launched.
     package func withoutOutdatedFailure(in inventory: Inventory) -> Activity {
@@ -35,10 +35,23 @@ public struct Activity: Codable, Hashable, Sendable {
         {
             let newest = inventory.history(of: launched).release(of: launched.specification.revisionNumber)
             let isReplaced: Bool = newest.cause != .failure && endedAt < newest.time ?? endedAt
-            isOutdated = isReplaced || (failed.launch ?? launched.launch) != launched.launch
+            isOutdated =
+                isReplaced || failed.hasRunSince(as: launched, in: inventory)
+                || (failed.launch ?? launched.launch) != launched.launch
         }
         var rest = self
         if isOutdated { rest.deployment = nil }
         return rest
+    }
+}
+
+extension Deployment {
+    /// A launch that has crashed for lack of a variable runs once that is set, and a slow one may still become healthy.
+    fileprivate func hasRunSince(as assembly: Assembly, in inventory: Inventory) -> Bool {
+        guard let revision, let live = assembly.liveRevision, live >= revision else { return false }
+        // Its revision ran already when the visitors' way was found broken.
+        if reason?.kind == .unreachable, live == revision { return false }
+        let history = inventory.history(of: assembly)
+        return history.release(of: live).revision == history.release(of: revision).revision
     }
 }

@@ -157,6 +157,8 @@ extension LaunchStore {
             note.keepsFile = true
         }
         if draft.source.keepsChanges { note.keepsChanges = true }
+        if note.inheritsFiles { note.inheritedCommit = assembly.specification.revision?.commitOfFiles }
+        if note.restores != nil { note.inheritedCommit = draft.specification.revision?.commitOfFiles }
         var specification = draft.specification
         specification.revision = note
         let json = specification.json(keepingUnknownFieldsOf: draft.origin)

@@ -58,7 +58,9 @@ public struct History: Sendable {
     private func commit(of revision: Int) -> GitCommit? {
         var number = revision
         while let note = revisions[number]?.value.revision {
-            guard note.commit == nil, note.inheritsFiles || note.restores != nil else { return note.commit }
+            guard note.commitOfFiles == nil, note.inheritsFiles || note.restores != nil else {
+                return note.commitOfFiles
+            }
             number = min(note.restores ?? number, number - 1)
         }
         return nil

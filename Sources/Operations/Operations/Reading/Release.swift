@@ -14,17 +14,9 @@ public struct Release: Codable, Hashable, Sendable {
     public var commit: GitCommit?
 }
 
-extension RevisionNote {
-    /// Whether the revision has the files of the one before it.
-    var inheritsFiles: Bool {
-        commit == nil && restores == nil
-            && (cause == .scale || cause == .policy || restarts != nil || keepsFile == true)
-    }
-}
-
 extension Assembly {
     /// The last revision at which every instance ran; nil while the launch has not come that far.
-    var liveRevision: Int? {
+    package var liveRevision: Int? {
         guard let record, record.launch == launch else { return nil }
         // The first release wrote no settled revision, and had no updates.
         return record.settledRevision ?? (specification.revision == nil && record.state == .running ? 1 : nil)

@@ -16,7 +16,7 @@ package struct NodeHealth: Sendable {
     package init(_ record: NodeRecord, frame: Frame?, isReachable: Bool, now: Timestamp) {
         self.record = record
         let frameAge = frame.map { max(0, now.milliseconds - $0.time) / 1_000 }
-        // An agent without runs takes no samples, so its connection is its sign of life.
+        // An older agent without runs takes no samples, so its connection is its sign of life.
         isUp = isReachable
         ageSeconds = isReachable ? 0 : frameAge
         let samples = isUp && frameAge ?? .max <= Self.freshSeconds ? frame?.samples ?? [:] : [:]

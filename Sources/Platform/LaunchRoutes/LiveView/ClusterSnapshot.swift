@@ -121,7 +121,7 @@ public struct ClusterSnapshot: Sendable {
             entries[name] = kv.map { Entry(launch: $0.createRevision) }
         default: break
         }
-        let formerWays = ways(in: parsed)
+        let (formerWays, formerlySettled) = (ways(in: parsed), settledRevision(in: parsed))
         records.remove(key)
         if let kv { records.add([kv]) }
         // A damaged record must not hand the assembly to `default`. No organisation has the empty name.
@@ -139,10 +139,15 @@ public struct ClusterSnapshot: Sendable {
             if isSettled { unsettled.remove(name) } else { unsettled.insert(name) }
         default: break
         }
+        if settledRevision(in: parsed) != formerlySettled { forgetActivities() }
         // A broken way may concern the assemblies of any node.
         let concernsAll = ways(in: parsed) != formerWays || (formerWays != nil && parsed.isPresence)
         forgetResults(of: concernsAll ? Array(entries.keys) : assemblies(concernedBy: parsed))
         return records.complaints.popLast()
+    }
+
+    private func settledRevision(in key: StoreKey) -> Int? {
+        if case .state(let name) = key { records.states[name]?.value.settledRevision } else { nil }
     }
 
     /// Returns the report on broken ways of the node that a key is about.

@@ -72,12 +72,10 @@ extension Launches {
 
     private func listActivities(_ call: Call) async throws -> Listing<Activity> {
         let (caller, name) = (call.caller, call[Parameters.assembly])
-        var found: [Activity] = try await snapshot().activities(in: caller.personScope).filter {
+        let found: [Activity] = try await snapshot().activities(in: caller.personScope).filter {
             (name == nil || $0.assembly == name) && caller.sees($0.assembly, in: $0.organisation)
         }
-        // A limited key cannot read git sources.
-        for index in found.indices where caller.limits != nil { found[index].repository = nil }
-        return try call.page(found.filter { !$0.isEmpty }) { (activity: Activity) -> String in
+        return try call.page(found) { (activity: Activity) -> String in
             "\(activity.assembly) \(activity.organisation)"
         }
     }

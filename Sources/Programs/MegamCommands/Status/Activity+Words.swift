@@ -36,6 +36,17 @@ extension Release {
 }
 
 extension Activity {
+    /// `1a2b3c4d has failed; #12 waits for a preview`; nil without either.
+    var news: String? {
+        var parts: [String] = repository?.fault == nil ? [] : ["its repository cannot be read"]
+        if let deployment {
+            let subject: String = deployment.source.commit?.shortID ?? "deployment \(deployment.number)"
+            parts.append(subject + (deployment.hasEnded ? " has failed" : " is being deployed"))
+        }
+        parts += (waiting ?? []).map { "#\($0.number) waits for a preview" }
+        return parts.isEmpty ? nil : parts.joined(separator: "; ")
+    }
+
     /// Describes the deployment, the repository's fault and the previews, each under a label.
     var facts: [(label: String, text: String)] {
         var facts: [(label: String, text: String)] = []

@@ -8,8 +8,8 @@ struct ListCommand: StoreCommand {
         commandName: "list", abstract: "List the assemblies.",
         discussion: """
             AGE is for how long the assembly has been in its state. REVISION appears once any assembly was changed, \
-            and ORGANISATION once any belongs to another than "default". Below an assembly stand its live commit, a deployment that is \
-            under way or has failed, and its previews.
+            and ORGANISATION once any belongs to another than "default". COMMIT appears once any has a commit, \
+            and is the last one that ran; megam show has its message and author.
 
             \(CommandStatus.help)
             """)
@@ -26,41 +26,38 @@ struct ListCommand: StoreCommand {
         }
         let answers = rows.map { WithActivity(base: $0, activity: activity(of: $0.name, in: $0.organisation)) }
         try session.print(answers) {
-            var table = Table("NAME", "STATE", "RUNNING", "AGE", "REVISION", "ORGANISATION", "REASON")
+            var table = Table("NAME", "STATE", "RUNNING", "AGE", "REVISION", "ORGANISATION", "COMMIT", "REASON")
             for row in rows {
                 let origin: String? = row.copyOf.map { original in
                     let preview = activity(of: original, in: row.organisation)?.previews?.first { $0.copy == row.name }
                     return preview.map { "preview of \(original): \($0.heading)" } ?? "copy of \(original)"
                 }
-                var notes: [String] = row.live.flatMap { $0.commit == nil ? nil : ["live: \($0.summary)"] } ?? []
-                notes += (activity(of: row.name, in: row.organisation)?.facts ?? []).map { "\($0.label): \($0.text)" }
                 let reasons: [String?] = [
-                    origin,
+                    origin, activity(of: row.name, in: row.organisation)?.news,
                     row.unhealthy > 0 ? "\(row.unhealthy) unhealthy" : nil, row.state?.reason, row.state?.rollout,
                     row.completed.map { "\($0) completed" },
                 ]
                 table.add(
                     row.name, row.state?.state.rawValue ?? "accepted", "\(row.running)/\(row.expected)",
                     row.state.map { Words.age(since: $0.since) } ?? "-", "\(row.revision)",
-                    row.organisation ?? Ownership.standard,
-                    Words.shortened(reasons.compactMap(\.self).joined(separator: "; "), to: 60), notes: notes)
+                    row.organisation ?? Ownership.standard, row.live?.commit?.shortID ?? "-",
+                    Words.shortened(reasons.compactMap(\.self).joined(separator: "; "), to: 60))
             }
             // Scripts of the first release count on its columns.
             if rows.allSatisfy({ $0.revision == 1 }) { table.remove(column: "REVISION") }
             if rows.allSatisfy({ [nil, Ownership.standard].contains($0.organisation) }) {
                 table.remove(column: "ORGANISATION")
             }
-            return table.text(within: session.console.width) + unlaunched(activities.values.joined(), beside: rows)
+            if rows.allSatisfy({ $0.live?.commit == nil }) { table.remove(column: "COMMIT") }
+            return table.text(within: session.console.width)
         }
+        session.warn(unlaunched(activities.values.joined(), beside: rows))
     }
 
     /// Describes the repositories whose first deployment has launched nothing yet.
-    private static func unlaunched(_ activities: some Sequence<Activity>, beside rows: [AssemblySummary]) -> String {
+    private static func unlaunched(_ activities: some Sequence<Activity>, beside rows: [AssemblySummary]) -> [String] {
         let launched = Set(rows.map(\.name))
-        let waiting = activities.filter { $0.repository != nil && !launched.contains($0.assembly) }
-        return waiting.sorted { $0.assembly < $1.assembly }.map { activity in
-            "\n\(printable(activity.assembly)) is not launched yet\n"
-                + activity.facts.map { "  \($0.label): \($0.text)\n" }.joined()
-        }.joined()
+        let names = activities.filter { $0.repository != nil && !launched.contains($0.assembly) }.map(\.assembly)
+        return names.sorted().map { "\($0) is not launched yet; megam git show \($0) says why" }
     }
 }

@@ -47,7 +47,7 @@ extension AssemblyDetail {
         let origin = specification.revision.map { ", \($0.summary), \(Words.age(since: $0.time)) ago" } ?? ""
         lines.append("revision  \(revision)\(origin)")
         if let rollout = state?.rollout { lines.append("rollout   \(printable(rollout))") }
-        if let live { lines.append("live      \(live.summary)") }
+        if let live { lines.append((state?.state == .running ? "live      " : "last ran  ") + live.summary) }
         for (label, text) in activity?.facts ?? [] {
             lines.append(label + String(repeating: " ", count: max(1, 10 - label.count)) + text)
         }

@@ -32,6 +32,7 @@ extension AssemblyPlanning {
             number: goal.number + 1, cause: .failure, time: draft.now, by: draft.engine, restores: settled,
             reason: failure.fact.shortened)
         restored.revision?.failure = failure
+        restored.revision?.inheritedCommit = stored.value?.revision?.commitOfFiles
         let value = stored.rewritten(restored)
         var edit = Edit(nil)
         edit.puts = [Keys.revision(name, goal.number + 1), Keys.specification(name)].map {

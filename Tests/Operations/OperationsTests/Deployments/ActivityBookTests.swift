@@ -21,9 +21,10 @@ private func notable(among attempts: [Attempt]) -> Int? {
 }
 
 @Suite struct ActivityBookTests {
-    @Test func aFailedPushOutlastsChangesOfSettings() {
+    @Test func aFailedPushOutlastsWhatDeploysNoOtherFiles() {
         #expect(notable(among: [(.git, .succeeded), (.git, .failed), (.settings, .succeeded)]) == 2)
         #expect(notable(among: [(.git, .failed), (.settings, .failed), (.settings, .succeeded)]) == 1)
+        #expect(notable(among: [(.git, .failed), (.upload, .cancelled), (.git, .superseded)]) == 1)
         #expect(notable(among: [(.git, .failed), (.upload, .succeeded)]) == nil)
     }
 

@@ -14,7 +14,7 @@ import { aside, link, loaded, row } from "../parts/layout.js";
 import { withOverview } from "../parts/outages.js";
 import { clausesOf } from "../parts/sentences.js";
 import { foldedChanges, momentItem, timeItem, timeline, withoutRepeats } from "../parts/timeline.js";
-import { dotted } from "./release.js";
+import { dotted, liveTag } from "./release.js";
 
 /** @typedef {{time: string, sketch: Sketch}} Item */
 
@@ -50,8 +50,7 @@ function drawRelease(revision, assembly, title, details) {
   const isLive = number !== undefined && number === assembly?.live?.revision;
   const mayRestore = assembly && revision && revision.status !== "current" && !assembly.copyOf && mayChange(assembly);
   return h("div.head", {},
-    h("div", {}, title, isLive && [" ", h("span.tag.good", {}, assembly.wanted?.state === "stopped" ? "Last release" : "Live")], details,
-      foldedChanges(revision?.changes ?? [])),
+    h("div", {}, title, isLive && [" ", liveTag(assembly)], details, foldedChanges(revision?.changes ?? [])),
     mayRestore && rowButton("Roll back…", `to revision ${number}`, () => askRollback(assembly, revision.revision)));
 }
 

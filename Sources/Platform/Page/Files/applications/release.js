@@ -2,7 +2,7 @@
 
 import { assemblyLink } from "../base/address.js";
 import { h } from "../base/draw.js";
-import { rowOf } from "../base/live.js";
+import { live, rowOf } from "../base/live.js";
 import { ago, condition, plain, who } from "../base/words.js";
 import { deploymentLink } from "../deployments/calls.js";
 import { activityWords, authorOf, lackWords, titleOf } from "../deployments/words.js";
@@ -26,13 +26,17 @@ function originOf(release) {
   return [commit ? commit.author : by && who(release), age.trim()];
 }
 
+/** @param {Summary} assembly */
+export const liveTag = ({ state }) => state?.state === "running" ? h("span.tag.good", {}, "Live") : h("span.tag", {}, "Last ran");
+
 /** @param {Row | undefined} row @param {Activity} [activity] */
 export function drawLive(row, activity) {
+  // A gateway of release 0.5 does not say what is live.
+  if (!live.overview?.activities) return h("div");
   if (!row?.live) return h("div.release.quiet", {}, "Nothing is live yet");
   const { commit } = row.live;
   return h("div.release", {},
-    h("div.brief", {}, row.running > 0 ? h("span.tag.good", {}, "Live") : h("span.tag", {}, "Last release"), " ",
-      commit ? commit.subject : "An upload"),
+    h("div.brief", {}, liveTag(row), " ", commit ? commit.subject : "An upload"),
     aside(dotted(commit && commitLabel(commit, activity), ...originOf(row.live))));
 }
 

@@ -38,7 +38,8 @@ function apply(news, old) {
     recent: news.recent ?? old.recent,
     assemblies: merge(old.assemblies, row => row.name, news.assemblies, news.removed),
     nodes: merge(old.nodes, node => node.record.name, news.nodes, news.removedNodes),
-    activities: merge(old.activities ?? [], each => `${each.organisation}/${each.assembly}`, news.activities, news.removedActivities),
+    activities: old.activities
+      && merge(old.activities, each => `${each.organisation}/${each.assembly}`, news.activities, news.removedActivities),
   };
   const active = (news.activities ?? []).map(each => each.assembly).concat((news.removedActivities ?? []).map(key => key.split("/")[1]));
   for (const name of new Set([...news.touched, ...news.removed ?? [], ...active, "*"])) touches.dispatchEvent(new Event(name));

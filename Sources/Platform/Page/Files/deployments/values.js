@@ -16,7 +16,8 @@ import { envFileField, envFileOf } from "../variables/env-file.js";
  * @param {Deployment} deployment
  */
 export function takesValues({ organisation, assembly, number, state, source, reason }) {
-  const last = source.preview ? previewOf(assembly)?.preview.deployment : activityOf(assembly, organisation)?.deployment?.number;
+  const activity = activityOf(assembly, organisation);
+  const last = source.preview ? previewOf(assembly)?.preview.deployment : activity?.repository && activity.deployment?.number;
   const mayLackValues = Boolean(reason?.missing?.length) || reason?.kind === "build-failed";
   return state === "failed" && source.kind === "git" && mayLackValues && last === number && may("operator", organisation);
 }

@@ -1,9 +1,10 @@
 // The views of git sources: their list, one source, and an assembly's tab. A source may have no assembly yet.
 
+import { drawNotices } from "../applications/release.js";
 import { assemblyLink } from "../base/address.js";
 import { Problem, call, change, get, getList } from "../base/api.js";
 import { h } from "../base/draw.js";
-import { rowOf } from "../base/live.js";
+import { activityOf, rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { may } from "../base/session.js";
 import { count } from "../base/words.js";
@@ -81,6 +82,17 @@ function drawSource(detail) {
       button("Disconnect…", () => askDisconnect(source))));
 }
 
+/**
+ * New values first reach the release that is live. The commit is deployed again only if that succeeds.
+ * @param {GitDetail} detail @param {number} after
+ */
+function drawWait({ source, fault }, after) {
+  const activity = activityOf(source.assembly, source.organisation);
+  if (after && activity?.deployment && activity.deployment.number > after) return drawNotices(activity);
+  return h("p.need.busy", { role: "status" },
+    fault ? "The deployment begins when the repository can be read." : "The cluster fetches the commit. You can leave this page.");
+}
+
 /** @param {Visit} visit @returns {Draw} */
 export function sourceView({ signal, name, query }) {
   const follows = query.has("follow");
@@ -103,8 +115,7 @@ export function sourceView({ signal, name, query }) {
     head(`Repository of ${name}`, link("#/git", "All repositories"),
       rowOf(name) && h("a.button", { href: assemblyLink(name) }, "Show application")),
     loaded(found, "the repository", detail => !detail ? empty(`${name} follows no repository, or you may not see it.`) : [
-      follows && h("p.need.busy", { role: "status" }, detail.fault
-        ? "The deployment begins when the repository can be read." : "The cluster fetches the commit. You can leave this page."),
+      follows && drawWait(detail, Number(query.get("after"))),
       drawSource(detail),
     ]),
   ];

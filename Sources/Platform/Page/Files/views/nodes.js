@@ -16,7 +16,7 @@ import { rolloutParts } from "./rollout.js";
 import { askRetirement, askServer, drawSeats } from "./servers.js";
 import { nodeUsage, reservedCores } from "./usage.js";
 
-const noNodes = "No node has joined yet. Start gulpd with --agent on a machine.";
+const noNodes = "No node has joined yet. An admin can add a server under Nodes.";
 
 /** @param {Machine} node */
 const nodeState = ({ up, drain, record }) => !up ? state("warn", "lost") : drain ? state("idle", "drained")
