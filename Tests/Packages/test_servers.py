@@ -252,6 +252,7 @@ def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(l
     stale = record.read_text()
 
     one.kill()
+    wait_until(lambda: laptop.megam("list", code=None).returncode == 0, "megam to turn to another server", seconds=PATIENCE)
     wait_until(lambda: laptop.megam("clusters", "login", "shop", code=None).returncode == 0, "another server to let us in", seconds=PATIENCE)
     wait_until(lambda: laptop.megam("nodes", "forget", "one", code=None).returncode == 0, "one to be forgotten", seconds=PATIENCE)
     assert laptop.json("nodes")["store"]["voters"] == ["three", "two"] and laptop.json("clusters", "list")[0]["machines"] == 2

@@ -19,7 +19,16 @@ public struct GatewayAddress: Hashable, Sendable, CustomStringConvertible {
     /// Whether credentials would cross a network as plain text.
     public var isExposed: Bool {
         guard let parts = URLComponents(string: description), parts.scheme?.lowercased() == "http" else { return false }
-        return !HostAndPort.isLoopback(HostAndPort.Parts(parts.encodedHost ?? "").host)
+        return !HostAndPort.isLoopback(host)
+    }
+
+    /// The host's name or IP address, without brackets.
+    var host: String { HostAndPort.Parts(URLComponents(string: description)?.encodedHost ?? "").host }
+
+    func replacingHost(by other: String) -> GatewayAddress? {
+        guard other != host, var parts = URLComponents(string: description) else { return self }
+        parts.host = other.contains(":") ? "[\(other)]" : other
+        return parts.string.flatMap { GatewayAddress($0) }
     }
 
     func url(_ path: [String], _ query: GatewayClient.Query) throws -> WebURL {

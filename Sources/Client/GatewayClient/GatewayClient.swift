@@ -12,7 +12,8 @@ import WebClient
 /// its segments below `/v2`. Calls throw ``GatewayError`` or `CancellationError`.
 ///
 /// A call is tried again until its timeout, so that a restart of the gateway goes unnoticed. A change is sent again only
-/// if it has certainly not arrived. Redirects are not followed, because the credentials must go nowhere else.
+/// if it has certainly not arrived. With a ``GatewayRoster`` it goes to the cluster's next gateway. Redirects are not followed,
+/// because the credentials must go nowhere else.
 /// Calls go through the proxy that the process's environment names (`ProxyRules`).
 public struct GatewayClient: Sendable {
     public enum Method: String, Sendable {
@@ -36,17 +37,25 @@ public struct GatewayClient: Sendable {
     public var token: String?
     private let timeout: Duration
     private let web: WebClient
+    private var roster: GatewayRoster?
 
     /// - Parameters:
     ///   - authorities: a PEM file with the certificates to trust; nil for those of the system.
     ///   - timeout: how long the gateway may be unreachable. A gateway that has accepted a call gets 20 seconds more to
     ///     answer.
-    public init(_ address: GatewayAddress, token: String?, authorities: String? = nil, timeout: Duration) {
+    ///   - roster: counts only with `authorities`, and for HTTPS.
+    public init(
+        _ address: GatewayAddress, token: String?, authorities: String? = nil, timeout: Duration,
+        roster: GatewayRoster? = nil
+    ) {
         self.address = address
+        if authorities != nil, address.description.lowercased().hasPrefix("https:") { self.roster = roster }
         self.token = token
         self.timeout = min(timeout, .seconds(86_400))
         let proxies = ProxyRules(environment: ProcessInfo.processInfo.environment)
-        web = WebClient(proxies: proxies, connectTimeout: TimeAmount(self.timeout)) {
+        // A server that is switched off does not refuse a connection, and the next one needs time too.
+        let connecting: Duration = self.roster?.hasOthers == true ? self.timeout / 3 : self.timeout
+        web = WebClient(proxies: proxies, connectTimeout: TimeAmount(connecting)) {
             try TLSClient(authorities: authorities)
         }
     }
@@ -187,6 +196,7 @@ public struct GatewayClient: Sendable {
         if let token { headers.add(name: "Authorization", value: "Bearer \(token)") }
         if !request.body.isEmpty { headers.add(name: "Content-Type", value: "application/json") }
         var (isConnected, status, problem) = (false, 0, [UInt8]())
+        let address: GatewayAddress = roster?.present ?? self.address
         var location: String?
         var failure: GatewayError
         do {
@@ -196,7 +206,11 @@ public struct GatewayClient: Sendable {
                 onConnection: { isConnected = true },
                 receive: { piece in
                     switch piece {
-                    case .head(let code, let headers): (status, location) = (code, headers.first(name: "location"))
+                    case .head(let code, let headers):
+                        (status, location) = (code, headers.first(name: "location"))
+                        if let others = headers.first(name: GatewayRoster.header) {
+                            roster?.learn(others, from: address)
+                        }
                     case .body(let bytes) where status / 100 == 2: try await receive(Array(buffer: bytes))
                     case .body(let bytes): if problem.count < 1 << 20 { problem += Array(buffer: bytes) }
                     }
@@ -207,12 +221,16 @@ public struct GatewayClient: Sendable {
             failure = GatewayError(error, from: address)
         } catch let error as ProxyError {
             throw GatewayError("\(address): \(error); to use no proxy for this gateway, add its host to NO_PROXY")
+        } catch let error as TLSError where address != self.address {
+            // A remembered address may have gone to a stranger, who has got nothing of the call.
+            (failure, isConnected) = (GatewayError(.unreachable("\(error)"), from: address), false)
         } catch let error as TLSError {
             throw GatewayError(
                 "\(address): \(error); check the URL, and name a private authority by megam login --cacert or MEGAM_CACERT. "
                     + "After a rotation of the cluster's authority, run megam login \(address) --authority FINGERPRINT; an admin's megam store authority prints that"
             )
         }
+        if failure.isOutage { roster?.noteFailure(of: address) }
         if failure.isOutage, isConnected, !request.mayRepeat { failure.noteDoubt() }
         throw failure
     }

@@ -5,11 +5,20 @@ import REST
 package struct DoorPort: Sendable {
     let authorityFile: String
     private let nameForLinks: @Sendable () -> String?
+    /// Returns the IP addresses of the servers that have a gateway, so that a client can turn to another.
+    package var gatewayAddresses: @Sendable () -> [String] = { [] }
 
     /// - Parameter nameForLinks: returns the host that other people should use; nil for the one in the request.
     package init(authorityFile: String, nameForLinks: @escaping @Sendable () -> String?) {
         self.authorityFile = authorityFile
         self.nameForLinks = nameForLinks
+    }
+
+    /// Adds the header that `GatewayRoster` reads.
+    func amend(_ headers: inout [String: String], of reply: Reply, to head: CallHead) {
+        guard head.headers["authorization"] != nil, reply.status < 400 else { return }
+        let addresses = gatewayAddresses()
+        if !addresses.isEmpty { headers["megam-gateways"] = addresses.joined(separator: " ") }
     }
 
     /// Describes the call as the door has got it.

@@ -36,6 +36,7 @@ final class Responder: Sendable {
             "answered \(head.method) \(head.path)", metadata: ["status": "\(reply.status)", "peer": "\(head.peer)"])
 
         var headers = browsers.headers(of: reply, to: head)
+        configuration.doors?.amend(&headers, of: reply, to: head)
         // NIO reads no further request after the offer of an upgrade, even if the offer is ignored.
         let isLast =
             body.isWithheld || head.headers["connection"]?.lowercased() == "close" || head.headers["upgrade"] != nil

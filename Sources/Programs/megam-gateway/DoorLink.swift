@@ -23,6 +23,7 @@ final class DoorLink: Sendable {
     private let client: EtcdClient
     private let logger: Logger
     private let state = Mutex<(keys: GatewayKeys?, certifiedName: String?)>((nil, nil))
+    private let addresses = Mutex<[String]>([])
 
     init(_ store: StoreChoice, client: EtcdClient, logger: Logger) throws {
         guard let file = store.ownTLS?.certificateFile, store.stage.map({ $0 >= .closed }) == true,
@@ -39,6 +40,10 @@ final class DoorLink: Sendable {
 
     /// The page's host name, while it has a certificate that browsers trust.
     var certifiedName: String? { state.withLock { $0.certifiedName } }
+
+    /// The public addresses of a person's own servers that have a gateway. A worker's is never among them: it could show
+    /// a certificate of the cluster's authority for it, and would get the clients' tokens.
+    var gatewayAddresses: [String] { addresses.withLock { $0 } }
 
     /// Tries until the gateway is announced, and returns the address at which it must listen.
     ///
@@ -67,7 +72,9 @@ final class DoorLink: Sendable {
     func keepOpen(at address: HostAndPort, on controllers: ControllerBoard) async {
         await controllers.loop(.gatewayRecord).run {
             try await announce(address)
-            let hosts = try await read(.prefix(HostKeys.gateways), .key(HostKeys.domain))
+            let hosts = try await read(.prefix(HostKeys.gateways), .key(HostKeys.domain), .key(HostKeys.entrance))
+            let found = Set(hosts.gateways.values.compactMap { hosts.entrance?.servers?[$0.node] })
+            addresses.withLock { $0 = found.sorted() }
             try await findCertifiedName(hosts.pageName)
             try await removeGatewaysWithoutNodes(hosts.gateways)
             return .after(Self.checkInterval)

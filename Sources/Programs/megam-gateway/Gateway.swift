@@ -51,6 +51,7 @@ private func serveBehindDoors(_ settings: Settings, _ store: StoreChoice, _ clie
     secured.server.listen = address
     secured.server.identity = (link.folder.keyPairFile, link.folder.keyPairFile)
     secured.server.doors = .init(authorityFile: link.folder.authorityFile) { link.certifiedName }
+    secured.server.doors?.gatewayAddresses = { link.gatewayAddresses }
     var parts = try await assemble(secured, client, logger)
     let controllers = parts.controllers
     parts.tasks.append { await link.keepOpen(at: address, on: controllers) }

@@ -2,6 +2,7 @@ import CloudModel
 import ClusterBuilding
 import ClusterPlanning
 import Foundation
+import GatewayClient
 import Provisioners
 
 /// Creates clusters and keeps their records. It is this computer, or a platform.
@@ -99,6 +100,13 @@ struct ClusterDesk: Printing {
                 SavedLogin(gateway: visit.entry.url, token: session, isKey: false, cacert: authority)
             }
             isLoggedIn = true
+            if let address = GatewayAddress(visit.entry.url) {
+                // The answer names the other gateways, which the very next command may need.
+                let gateway = GatewayClient(
+                    address, token: session, authorities: authority, timeout: .seconds(3),
+                    roster: file.roster(of: address))
+                try? await gateway.perform(.get, ["session"])
+            }
         }
         var welcome = Welcome(entry, visit, authorityFile: authority, isLoggedIn: isLoggedIn)
         welcome.recoveryKey = recoveryKey

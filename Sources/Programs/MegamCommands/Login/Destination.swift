@@ -31,7 +31,7 @@ enum Destination {
             GatewayClient(
                 address, token: try Self.token(token),
                 authorities: environment.setting("MEGAM_CACERT") ?? saved?.cacert,
-                timeout: options.timeout))
+                timeout: options.timeout, roster: LoginFile(environment)?.roster(of: address)))
     }
 
     /// Returns a key without the white space that copying adds, or throws if no header can hold it.

@@ -72,7 +72,8 @@ struct LoginCommand: LoginChange {
         if let authority { cacert = try await file.keep(authority: fetchAuthority(authority, at: address)) }
         // After a rotation only the authority is new, and the person need not prove again who they are.
         let kept = authority == nil || namesItsWay ? nil : try? file.read()
-        var gateway = GatewayClient(address, token: nil, authorities: cacert, timeout: global.timeout)
+        var gateway = GatewayClient(
+            address, token: nil, authorities: cacert, timeout: global.timeout, roster: file.roster(of: address))
         try await file.replace {
             if var kept, kept.gateway == address.description {
                 (gateway.token, kept.cacert) = (kept.token, cacert)
@@ -175,7 +176,9 @@ struct LogoutCommand: LoginChange {
         let saved = try? file.read()
         try file.remove()
         if let saved, !saved.isKey, let address = GatewayAddress(saved.gateway) {
-            let gateway = GatewayClient(address, token: saved.token, authorities: saved.cacert, timeout: global.timeout)
+            let gateway = GatewayClient(
+                address, token: saved.token, authorities: saved.cacert, timeout: global.timeout,
+                roster: file.roster(of: address))
             do { try await gateway.perform(.delete, ["session"]) } catch let error as GatewayError {
                 if error.status != 401 { console.complain("warning: the session may last until it expires: \(error)") }
             }

@@ -74,6 +74,21 @@ struct LoginFile {
         try await replace { login }
     }
 
+    /// Returns the other gateways of a gateway's cluster, as far as earlier commands have learned them.
+    ///
+    /// They are kept apart from the login, so that a script with `MEGAM_KEY` has them too. A read-only home does without.
+    func roster(of gateway: GatewayAddress) -> GatewayRoster {
+        let path = "\(folder)/gateways-\(Digest.sha256(Array(gateway.description.utf8)).prefix(8).hexadecimal)"
+        let known = (try? String(contentsOfFile: path, encoding: .utf8))?.split(separator: "\n").map(String.init)
+        return GatewayRoster(of: gateway, known: known ?? []) { [folder] hosts in
+            try? FileManager.default.createDirectory(
+                atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+            let bytes = Array(hosts.map { $0 + "\n" }.joined().utf8)
+            try? AtomicFile.replace(
+                path, with: bytes, isDurable: false, draftSuffix: ".\(UInt64.random(in: 0 ... .max))")
+        }
+    }
+
     func remove() throws { try check(unlink(path) == 0) }
 
     private func check(_ hasWorked: Bool) throws {
