@@ -64,7 +64,7 @@ def compact(header: Claims, claims: Claims, sign: Callable[[bytes], bytes]) -> s
 
 
 class FakeProvider:
-    """For a `with`. `habits` is "keycloak", "google" or "entra"."""
+    """For a `with`. `habits` is "keycloak", "google", "entra", "authelia" or "authentik"."""
 
     def __init__(self, key: Key, habits: str = "keycloak") -> None:
         self.key, self.habits = key, habits
@@ -73,8 +73,15 @@ class FakeProvider:
         self.grants: dict[str, tuple[dict[str, str], str]] = {}
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), self.handler())
         self.url = f"http://127.0.0.1:{self.server.server_port}"
-        self.issuer = self.url + {"keycloak": "/realms/acme", "google": "", "entra": "/9f1c/v2.0"}[habits]
-        self.scopes = ["openid", "email", "profile"]
+        self.issuer = self.url + {"keycloak": "/realms/acme", "google": "", "entra": "/9f1c/v2.0"}.get(habits, "")
+        self.scopes = ["openid", "email", "profile"] + (["groups"] if habits == "authelia" else [])
+        #: Keycloak also lists the scopes that only other clients have.
+        self.foreign_scopes: list[str] = []
+        #: Authentik compares it before it looks at the code.
+        self.redirect_url: str | None = None
+        #: The answer of UserInfo for each access token, and what a faulty provider changes in it.
+        self.user_info: dict[str, Claims] = {}
+        self.false_user_info: Claims = {}
 
     def __enter__(self) -> Self:
         threading.Thread(target=self.server.serve_forever, args=(0.02,), daemon=True).start()
@@ -101,12 +108,19 @@ class FakeProvider:
             "keycloak": {"azp": CLIENT, "aud": [CLIENT], "typ": "ID"},
             "google": {"azp": CLIENT},
             "entra": {"nbf": now, "tid": "9f1c", "ver": "2.0"},
-        }[self.habits]
+        }.get(self.habits, {})
         code = f"4/{secrets.token_hex(8)}+="
+        self.user_info[f"access-{code}"] = {name: each for name, each in claims.items() if each is not None}
+        if self.habits == "authelia":
+            # By default the claims of scopes are only in UserInfo.
+            claims = {"sub": claims["sub"]}
         self.grants[code] = query, (make_token or self.key.token)({name: each for name, each in (usual | claims).items() if each is not None})
         return {"state": query["state"], "code": code}
 
-    def document(self, path: str) -> tuple[int, Claims]:
+    def document(self, path: str, authorization: str | None) -> tuple[int, Claims]:
+        if path == "/userinfo":
+            claims = self.user_info.get((authorization or "").removeprefix("Bearer "))
+            return (401, {}) if claims is None else (200, claims | self.false_user_info)
         if path == "/keys":
             for_encryption = {"kty": "RSA", "kid": "enc", "use": "enc", "alg": "RSA-OAEP", "n": "AQAB", "e": "AQAB"}
             # Entra's keys name no algorithm.
@@ -118,7 +132,10 @@ class FakeProvider:
             return 404, {}
         ways = ["client_secret_basic"] + ([] if self.habits == "keycloak" else ["client_secret_post"])
         endpoints = {"authorization_endpoint": f"{self.url}/authorize", "token_endpoint": f"{self.url}/token", "jwks_uri": f"{self.url}/keys"}
-        return 200, endpoints | {"issuer": issuer, "scopes_supported": self.scopes, "token_endpoint_auth_methods_supported": ways}
+        return 200, endpoints | {
+            "issuer": issuer, "userinfo_endpoint": f"{self.url}/userinfo", "scopes_supported": self.scopes + self.foreign_scopes,
+            "token_endpoint_auth_methods_supported": ways,
+        }  # fmt: skip
 
     def exchange(self, form: dict[str, str], authorization: str | None) -> tuple[int, Claims]:
         login = [form.get("client_id"), form.get("client_secret")]
@@ -126,19 +143,24 @@ class FakeProvider:
             login = [unquote_plus(part) for part in base64.b64decode(authorization.removeprefix("Basic ")).decode().split(":")]
         if login != [CLIENT, SECRET]:
             return 401, {"error": "unauthorized_client" if self.habits == "keycloak" else "invalid_client"}
+        # Authelia lists both methods, and enforces the client's, which is the header by default.
+        if self.habits == "authelia" and not authorization:
+            return 401, {"error": "invalid_client"}
+        if self.redirect_url and form["grant_type"] == "authorization_code" and form["redirect_uri"] != self.redirect_url:
+            return 400, {"error": "invalid_client"}
         code = form.get("code", "")
         grant = self.grants.pop(code, None) if self.forgets_codes else self.grants.get(code)
         challenge = base64url(hashlib.sha256(form.get("code_verifier", "").encode()).digest())
         if not grant or (challenge, form["redirect_uri"]) != (grant[0]["code_challenge"], grant[0]["redirect_uri"]):
             return 400, {"error": "invalid_grant"}
-        return 200, {"id_token": grant[1], "access_token": "unused", "token_type": "Bearer"}
+        return 200, {"id_token": grant[1], "access_token": f"access-{code}", "token_type": "Bearer"}
 
     def handler(self) -> type[BaseHTTPRequestHandler]:
         provider = self
 
         class Handler(BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                self.answer(*provider.document(self.path))
+                self.answer(*provider.document(self.path, self.headers["Authorization"]))
 
             def do_POST(self) -> None:
                 form = dict(parse_qsl(self.rfile.read(int(self.headers["Content-Length"])).decode()))

@@ -32,7 +32,7 @@ package struct IDToken: Sendable {
 
     /// With the issuer, it names the person for good.
     package let subject: String
-    private let claims: ClaimValue
+    private var claims: ClaimValue
 
     /// Verifies a token. Its claims are parsed only after its signature has proved right.
     package init(_ token: String, signedBy keys: KeySet, expecting expected: Expectation) throws {
@@ -99,6 +99,30 @@ package struct IDToken: Sendable {
         }
     }
 
+    var hasEmail: Bool { claims["email"] != nil }
+
+    /// Whether it has a claim, or says that the claim was left out for its size.
+    func mentions(_ claim: String) -> Bool {
+        value(of: claim) != nil || claims["_claim_names"]?[claim] != nil
+    }
+
+    /// Adds the claims of a UserInfo answer that the token lacks (OpenID Connect Core 1.0, section 5.3.2).
+    mutating func add(userInfo: ClaimValue) throws {
+        guard userInfo["sub"]?.asText == subject, case .object(var more) = userInfo, case .object(var own) = claims
+        else {
+            throw OpenIDError.refused("the provider's UserInfo describes another subject than the ID token")
+        }
+        // One source's proof says nothing about the other's email.
+        for name in ["email", "email_verified", "xms_edov"] {
+            if hasEmail { more[name] = nil } else { own[name] = nil }
+        }
+        claims = .object(own.merging(more) { fromToken, _ in fromToken })
+    }
+
+    private func value(of claim: String) -> ClaimValue? {
+        claims[claim] ?? claim.split(separator: ".").reduce(claims as ClaimValue?) { $0?[String($1)] }
+    }
+
     /// The person's full name.
     package var name: String? { claims["name"]?.asText }
 
@@ -115,10 +139,7 @@ package struct IDToken: Sendable {
     ///
     /// - Returns: nil if the provider has left the claim out for its size, as Entra does beyond 200 groups.
     package func groups(in claim: String) -> [String]? {
-        if let value = claims[claim] { return value.asTexts }
-        if claims["_claim_names"]?[claim] != nil { return nil }
-        var value: ClaimValue? = claims
-        for name in claim.split(separator: ".") { value = value?[String(name)] }
-        return value?.asTexts ?? []
+        if claims[claim] == nil, claims["_claim_names"]?[claim] != nil { return nil }
+        return value(of: claim)?.asTexts ?? []
     }
 }

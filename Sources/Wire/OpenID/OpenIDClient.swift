@@ -15,11 +15,18 @@ package struct OpenIDClient: Sendable {
     private struct TokenAnswer: Decodable {
         enum CodingKeys: String, CodingKey {
             case idToken = "id_token"
+            case accessToken = "access_token"
             case error
         }
 
         var idToken: String?
+        var accessToken: String?
         var error: String?
+    }
+
+    /// The provider has refused the client, with this error code.
+    private struct ClientRefusal: Error {
+        var code: String?
     }
 
     private static let wrongClient = OpenIDError.provider(
@@ -66,13 +73,33 @@ package struct OpenIDClient: Sendable {
             throw OpenIDError.provider("give certificates as PEM", field: "authority")
         }
         let document = try await fetch(ProviderMetadata.documentURL(of: issuer))
-        let metadata = try ProviderMetadata(json: document, of: issuer)
+        var metadata = try ProviderMetadata(json: document, of: issuer)
         _ = try await keys(at: metadata)
-        // A provider refuses these grants in any case, but says whether it knows the client. Gitea says it only for the second.
-        _ = try await askForToken(codeGrant("examination", verifier: String(repeating: "a", count: 43)), at: metadata)
+        if try await knowsClient(metadata) { return metadata }
+        metadata.takesSecretInBody.toggle()
+        if try await knowsClient(metadata) { return metadata }
+        throw Self.wrongClient
+    }
+
+    /// A provider refuses these grants in any case, but says whether it knows the client. Gitea says it only for the second.
+    private func knowsClient(_ provider: ProviderMetadata) async throws -> Bool {
+        var refusal: ClientRefusal?
+        do {
+            _ = try await askForToken(
+                codeGrant("examination", verifier: String(repeating: "a", count: 43)), at: provider)
+        } catch let found as ClientRefusal { refusal = found }
         let refresh: Form = [("grant_type", "refresh_token"), ("refresh_token", "examination")]
-        _ = try await askForToken(refresh, at: metadata, isAllowedGrant: false)
-        return metadata
+        let answer: TokenAnswer
+        do { answer = try await askForToken(refresh, at: provider, isAllowedGrant: false) } catch is ClientRefusal {
+            return false
+        }
+        // Authentik checks the redirect URL before the code, and blames the client.
+        if refusal?.code == "invalid_client", answer.error == "invalid_grant" {
+            throw OpenIDError.provider(
+                "the provider knows the client, but seems to refuse \(redirectURL.quotable); register exactly this redirect URL",
+                field: "redirectURL")
+        }
+        return refusal == nil
     }
 
     /// Returns the address to which the browser goes.
@@ -94,11 +121,19 @@ package struct OpenIDClient: Sendable {
 
     /// Exchanges a code for its ID token, and verifies that.
     ///
-    /// - Parameter audiences: those that the token may name beside this client.
+    /// - Parameters:
+    ///   - audiences: those that the token may name beside this client.
+    ///   - groupsClaim: UserInfo is asked if the token lacks this claim, or an email.
     package func redeem(
-        _ code: String, of request: SignOnRequest, at provider: ProviderMetadata, trusting audiences: [String]
+        _ code: String, of request: SignOnRequest, at provider: ProviderMetadata, trusting audiences: [String],
+        groupsClaim: String
     ) async throws -> IDToken {
-        let answer = try await askForToken(codeGrant(code, verifier: request.verifier), at: provider)
+        let answer: TokenAnswer
+        do {
+            answer = try await askForToken(codeGrant(code, verifier: request.verifier), at: provider)
+        } catch is ClientRefusal {
+            throw Self.wrongClient
+        }
         if let error = answer.error { throw OpenIDError.refused("the provider answers \(error.quotable) to the code") }
         guard let token = answer.idToken else {
             throw OpenIDError.provider("the provider sends no ID token; allow the client the scope openid")
@@ -108,7 +143,32 @@ package struct OpenIDClient: Sendable {
         let expected = IDToken.Expectation(
             issuer: provider.issuer, clientID: id, nonce: request.nonce, nowSeconds: Date().timeIntervalSince1970,
             audiences: audiences)
-        return try IDToken(token, signedBy: current, expecting: expected)
+        var verified = try IDToken(token, signedBy: current, expecting: expected)
+        guard !verified.mentions(groupsClaim) || !verified.hasEmail, let url = provider.userInfoURL,
+            let accessToken = answer.accessToken
+        else { return verified }
+        let claims: ClaimValue
+        do { claims = try await userInfo(at: url, by: accessToken) } catch is OpenIDError
+            where verified.mentions(groupsClaim)
+        {
+            // Only missing groups would take a person's roles away.
+            return verified
+        }
+        try verified.add(userInfo: claims)
+        return verified
+    }
+
+    private func userInfo(at url: String, by accessToken: String) async throws -> ClaimValue {
+        guard accessToken.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
+            throw OpenIDError.provider("the provider sends an access token that no header can hold")
+        }
+        let answer = try await send(.GET, to: url, headers: ["Authorization": "Bearer \(accessToken)"], body: "")
+        guard answer.status == 200, let claims = try? JSONDecoder().decode(ClaimValue.self, from: Data(answer.body))
+        else {
+            throw OpenIDError.provider(
+                "\(url.quotable) answers HTTP \(answer.status) without plain JSON; put the groups into the ID token")
+        }
+        return claims
     }
 
     private func keys(at provider: ProviderMetadata) async throws -> KeySet {
@@ -139,9 +199,9 @@ package struct OpenIDClient: Sendable {
         }
         let answer = try await send(.POST, to: provider.tokenEndpoint, headers: headers, body: Self.encoded(form))
         let content = try? JSONDecoder().decode(TokenAnswer.self, from: Data(answer.body))
-        if content?.error == "invalid_client" { throw Self.wrongClient }
-        if !isAllowedGrant { return TokenAnswer() }
-        if answer.status == 401 { throw Self.wrongClient }
+        if content?.error == "invalid_client" { throw ClientRefusal(code: content?.error) }
+        if !isAllowedGrant { return content ?? TokenAnswer() }
+        if answer.status == 401 { throw ClientRefusal(code: content?.error) }
         guard let content, answer.status == 200 || (answer.status / 100 == 4 && content.error != nil) else {
             throw OpenIDError.provider(
                 "\(provider.tokenEndpoint.quotable) answers HTTP \(answer.status) without a token")

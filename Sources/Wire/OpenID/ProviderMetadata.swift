@@ -10,6 +10,7 @@ package struct ProviderMetadata: Codable, Hashable, Sendable {
             case authorizationEndpoint = "authorization_endpoint"
             case tokenEndpoint = "token_endpoint"
             case keysURL = "jwks_uri"
+            case userInfoURL = "userinfo_endpoint"
             case scopes = "scopes_supported"
             case clientLogins = "token_endpoint_auth_methods_supported"
         }
@@ -18,6 +19,7 @@ package struct ProviderMetadata: Codable, Hashable, Sendable {
         var authorizationEndpoint: String
         var tokenEndpoint: String
         var keysURL: String
+        var userInfoURL: String?
         var scopes: [String]?
         var clientLogins: [String]?
     }
@@ -27,10 +29,12 @@ package struct ProviderMetadata: Codable, Hashable, Sendable {
     package let authorizationEndpoint: String
     let tokenEndpoint: String
     let keysURL: String
+    /// nil if it has none that is protected, or release 0.5 has stored this.
+    let userInfoURL: String?
     /// Whether the provider lists the scope `groups`.
     package let hasGroupsScope: Bool
-    /// Otherwise the client secret goes in a header.
-    let takesSecretInBody: Bool
+    /// Otherwise the client secret goes in a header. A provider lists its methods, but registers one for each client.
+    var takesSecretInBody: Bool
 
     /// Reads the document that was fetched for an issuer.
     package init(json: [UInt8], of expected: String) throws {
@@ -54,6 +58,7 @@ package struct ProviderMetadata: Codable, Hashable, Sendable {
         authorizationEndpoint = document.authorizationEndpoint
         tokenEndpoint = document.tokenEndpoint
         keysURL = document.keysURL
+        userInfoURL = document.userInfoURL.flatMap { Self.isProtected($0, allowsLoopback: allowsLoopback) ? $0 : nil }
         hasGroupsScope = (document.scopes ?? []).contains("groups")
         takesSecretInBody = (document.clientLogins ?? []).contains("client_secret_post")
     }

@@ -179,6 +179,42 @@ def test_entra_needs_a_tenant_and_its_emails_prove_nothing(platform: Platform, k
             assert person["email"].endswith("@sign-on.invalid") and (person["admin"], person["name"]) == (False, "Ada")
 
 
+def test_a_default_client_of_authelia_gets_its_groups_from_user_info(platform: Platform, key: Key) -> None:
+    with FakeProvider(key, "authelia") as provider:
+        scene = Scene(platform.admin, provider)
+        assert "copy both again" in platform.admin.put(PROVIDER, json=provider.settings(clientSecret="wrong")).json()["detail"]
+        scene.set_up()
+        ada = employee(groups=["/staff"])
+        session = scene.sign_on(ada)
+        assert (person_of(session)["email"], rights_of(session)) == (ada["email"], (False, {"default": "viewer"}))
+        provider.false_user_info = {"sub": "somebody-else", "groups": ["/platform"]}
+        assert scene.attempt(ada) == "sign-on-refused"
+
+
+def test_a_proof_in_user_info_is_none_for_the_tokens_email(scene: Scene) -> None:
+    scene.set_up(matchesEmails=True)
+    scene.provider.false_user_info = {"email": new_email(), "email_verified": True, "groups": ["/staff"]}
+    person = person_of(scene.sign_on(employee(email="admin@localhost", email_verified=None, groups=None)))
+    assert person["email"].endswith("@sign-on.invalid") and not person["admin"]
+
+
+def test_authentiks_refusal_of_a_redirect_url_is_named_as_such(platform: Platform, key: Key) -> None:
+    with FakeProvider(key, "authentik") as provider:
+        provider.redirect_url = platform.url
+        assert "register exactly this redirect URL" in platform.admin.put(PROVIDER, json=provider.settings(redirectURL=f"{platform.url}/")).text
+        assert platform.admin.put(PROVIDER, json=provider.settings(redirectURL=platform.url)).ok
+        provider.redirect_url = None
+        Scene(platform.admin, provider).set_up(redirectURL=f"{platform.url}/")
+
+
+def test_a_groups_scope_of_another_client_can_be_left_out(scene: Scene) -> None:
+    scene.provider.foreign_scopes = ["groups"]
+    scene.set_up()
+    assert "%20groups" in Client(scene.url).ok("POST", "/v2/sign-on/start")["url"]
+    scene.set_up(omitsGroupsScope=True)
+    assert scene.attempt(employee()) == "ok"
+
+
 def test_groups_give_and_take_roles_and_leave_those_set_by_hand(scene: Scene) -> None:
     ada, own = employee(), secrets.token_hex(4)
     assert scene.attempt(ada | {"groups": ["/guests"]}) == "not-admitted"

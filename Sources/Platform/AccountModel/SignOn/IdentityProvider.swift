@@ -26,6 +26,8 @@ public struct IdentityProvider: Record, Exemplified {
     public var groups: [GroupRule]?
     /// Scopes to ask for beside `openid`, `email` and `profile`.
     public var scopes: [String]?
+    /// Does not ask for the scope `groups`, although the provider lists it. Keycloak lists those of other clients too.
+    public var omitsGroupsScope: Bool?
     /// Audiences that an ID token may name beside the client.
     public var audiences: [String]?
     /// Allows a redirect URL with plain HTTP beyond loopback.

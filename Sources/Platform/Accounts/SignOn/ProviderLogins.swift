@@ -49,7 +49,9 @@ extension Accounts {
             random: Cryptography.randomText(bytes: 32), issuer: settings.issuer, nowSeconds: now / 1_000)
         var scopes = settings.scopes ?? []
         // Google and Entra refuse this scope, and do not list it.
-        if settings.groupsClaim == "groups", provider.metadata.hasGroupsScope { scopes.append("groups") }
+        if settings.groupsClaim == "groups", provider.metadata.hasGroupsScope, settings.omitsGroupsScope != true {
+            scopes.append("groups")
+        }
         let url = OpenIDClient(settings, secret: "").authorizationURL(
             for: request, scopes: scopes, at: provider.metadata)
         return SignOnStart(url: url, secret: request.secret)
@@ -138,7 +140,8 @@ extension Accounts {
         do {
             let client = OpenIDClient(settings, secret: secret)
             let token = try await client.redeem(
-                answer.code, of: request, at: provider.metadata, trusting: settings.audiences ?? [])
+                answer.code, of: request, at: provider.metadata, trusting: settings.audiences ?? [],
+                groupsClaim: settings.groupsClaim ?? "groups")
             return ConfirmedSignOn(request: request, token: token, provider: settings)
         } catch let error as OpenIDError {
             if error.kind == .refused { throw Problem.signOnRefused(error.description) }

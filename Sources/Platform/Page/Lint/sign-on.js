@@ -5,7 +5,7 @@
  *   client?: string}} ListedSession
  * @typedef {{group: string, organisation?: string, role?: string, admin?: boolean}} GroupRule
  * @typedef {{issuer: string, clientID: string, name?: string, groupsClaim?: string, groups?: GroupRule[], scopes?: string[],
- *   audiences?: string[], allowsHTTP?: boolean, authority?: string,
+ *   audiences?: string[], allowsHTTP?: boolean, authority?: string, omitsGroupsScope?: boolean,
  *   matchesEmails?: boolean, checksSecondFactor?: boolean}} IdentityProvider
  * @typedef {{isSwitchedOn: boolean, policy: {secondFactor: string, passwords: string}, provider?: IdentityProvider,
  *   redirectURL: string}} SignOnSettings

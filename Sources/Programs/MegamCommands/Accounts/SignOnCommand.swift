@@ -49,6 +49,10 @@ struct SignOnCommand: ParsableCommand {
         var redirectURL: String?
         @Option(name: .customLong("scope"), help: "A further scope to ask for; repeat it for each.")
         var scopes: [String] = []
+        @Flag(
+            name: .customLong("no-groups-scope"),
+            help: "Do not ask for the scope groups, although the provider lists it.")
+        var omitsGroupsScope = false
         @Option(name: .customLong("audience"), help: "A further audience that ID tokens may name; repeat it for each.")
         var audiences: [String] = []
         @Flag(name: .customLong("insecure-http"), help: "Allow a redirect URL with plain HTTP beyond loopback.")
@@ -69,6 +73,8 @@ struct SignOnCommand: ParsableCommand {
             provider.name = name
             provider.redirectURL = redirectURL
             provider.scopes = scopes
+            // A gateway of 0.5 refuses the field.
+            if omitsGroupsScope { provider.omitsGroupsScope = true }
             provider.audiences = audiences
             provider.allowsHTTP = allowsHTTP
             provider.matchesEmails = matchEmails
@@ -195,6 +201,7 @@ extension SignOnSettings {
             for scope in provider.scopes ?? [] { lines.append("scope          \(scope)") }
             if provider.authority != nil { lines.append("authority      private; -o json shows it") }
             for audience in provider.audiences ?? [] { lines.append("audience       \(audience)") }
+            if provider.omitsGroupsScope == true { lines.append("scope groups   not asked for") }
             if provider.allowsHTTP == true { lines.append("plain HTTP     allowed") }
             if provider.matchesEmails == true { lines.append("emails         match existing accounts") }
             if provider.checksSecondFactor == true { lines.append("codes          left to the provider") }

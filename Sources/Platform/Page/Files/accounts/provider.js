@@ -98,8 +98,10 @@ export function returnFromProvider(useLink) {
   // The code must stay neither in the address bar nor behind the Back button.
   history.replaceState(null, "", location.pathname + (hash || "#/"));
   const answer = { secret, state: query.get("state"), code: query.get("code") };
+  const advice = query.get("error") === "invalid_scope"
+    ? ". An admin can assign that scope to the client at the provider, or stop asking for it under People, Sign-on." : "";
   if (!secret) tellFailure("It has not begun in this tab. Begin it again.");
-  else if (!answer.code) tellFailure(`The provider answers: ${query.get("error_description") ?? query.get("error")}`);
+  else if (!answer.code) tellFailure(`The provider answers: ${query.get("error_description") ?? query.get("error")}${advice}`);
   else if (connects) persevere(() => change("POST", "session/identity", answer).then(() => tell("Your account is connected.")));
   else persevere(async () => useLink((await call("POST", "sign-on/finish", answer)).token));
 }

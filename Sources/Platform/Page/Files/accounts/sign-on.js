@@ -50,6 +50,7 @@ function askProvider({ provider, redirectURL }) {
       labelled("Groups", lines("groups", provider?.groups?.map(ruleText).join("\n")),
         "One on each line: developers=default:operator, or platform=admin. Other people do not get in."),
       field("Groups claim", "groupsClaim", { value: provider?.groupsClaim, placeholder: "groups" }, "Entra has roles, and Google hd."),
+      checkbox("Do not ask for the scope groups", "omitsGroupsScope", { checked: provider?.omitsGroupsScope }),
       checkbox("A verified email opens the existing account of that email", "matchesEmails", { checked: provider?.matchesEmails }),
       aside("That also opens an admin's account. Allow it only if people cannot choose their email at the provider. ",
         "Gitea calls every email verified."),
@@ -70,6 +71,7 @@ function askProvider({ provider, redirectURL }) {
         name: text("title"), groupsClaim: text("groupsClaim"), authority: text("authority"), scopes: text("scopes")?.split(/\s+/),
         groups: values.groups.split("\n").map(line => line.trim()).filter(Boolean).map(readRule),
         audiences: text("audiences")?.split(/\s+/), allowsHTTP: Boolean(values.allowsHTTP),
+        omitsGroupsScope: values.omitsGroupsScope ? true : undefined,
         matchesEmails: Boolean(values.matchesEmails), checksSecondFactor: Boolean(values.checksSecondFactor),
       });
       tell("The provider answers. Sign on once, which alone tries the redirect URL and the groups.");
