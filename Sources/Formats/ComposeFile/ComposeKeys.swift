@@ -45,6 +45,17 @@ enum ComposeKeys {
             "the nodes choose the addresses, so use the services' names",
     ])
 
+    /// The variables by which `.env` steers Compose, apart from `COMPOSE_FILE`.
+    static let takenVariables: Set<String> = ["COMPOSE_PROJECT_NAME", "COMPOSE_PROFILES", "COMPOSE_PATH_SEPARATOR"]
+
+    static let idleVariables = table([
+        "COMPOSE_ENV_FILES COMPOSE_DISABLE_ENV_FILE": "megam reads .env, and megam env import takes another file",
+        "COMPOSE_IGNORE_ORPHANS COMPOSE_REMOVE_ORPHANS": "an update always removes the services that the file lacks",
+        "COMPOSE_CONVERT_WINDOWS_PATHS": "write paths that start at the project's folder",
+        "COMPOSE_ANSI COMPOSE_EXPERIMENTAL COMPOSE_MENU COMPOSE_PARALLEL_LIMIT COMPOSE_PROGRESS COMPOSE_STATUS_STDOUT":
+            "it concerns only the command docker compose",
+    ])
+
     private static func table(_ rows: KeyValuePairs<String, String>) -> [String: String] {
         var texts: [String: String] = [:]
         for (keys, text) in rows { for key in keys.split(separator: " ") { texts[String(key)] = text } }

@@ -75,7 +75,8 @@ final class Translator {
 
     /// Returns the fields of our own form after `name` and `inputs`.
     func translate(_ first: Element, name: String?) throws -> OwnForm {
-        if let entries = try envFile(".env", at: first.place) { try variables.readDotenv(entries) }
+        let dotenv: [EnvFile.Entry] = try envFile(".env", at: first.place) ?? []
+        try variables.readDotenv(dotenv)
         let root: Element
         do { root = try project(of: first, overlays: around.overlays) } catch is UnknownValue {
             throw variables.missing.min { $0.key < $1.key }?.value ?? first.error("a variable is missing")
@@ -117,6 +118,7 @@ final class Translator {
             }
         }
         declareInputs(of: root)
+        warnOfComposeVariables(in: dotenv, of: file)
         finishOutsideValues(forms: components)
         return body
     }
@@ -242,6 +244,8 @@ final class Translator {
     func note(_ error: AssemblyFileError) { errors.append(error) }
 
     func warn(_ element: Element, _ text: String) { warnings.append(element.error(text)) }
+
+    func warn(at place: Place, _ text: String) { warnings.append(place.error(text)) }
 
     /// Sets a field of a service's component.
     func set(_ path: String..., to value: OwnForm.Value, of service: Service, from origin: Element) {

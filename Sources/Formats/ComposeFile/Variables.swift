@@ -56,6 +56,9 @@ final class Variables {
         return generated.contains(name) && value ?? "" == "" ? GeneratedInputs.placeholder(for: name) : value
     }
 
+    /// Returns a variable's value in `.env`, without a look at the shell.
+    func dotenvValue(of name: String) -> String? { dotenv[name]?.value }
+
     /// Returns the value that a person has chosen, as an input or as a setting.
     func chosen(_ name: String) -> String? { given[name] ?? settings[name] }
 

@@ -115,9 +115,10 @@ extension Translator {
         guard let name = try keys["service"].map(string) else { throw link.error("needs a `service`") }
         let other = try keys["file"].map { try document(at: path(string($0), at: link.place), for: link.place) } ?? root
         try variables.spend(((try? other["services"]?.entries().count) ?? 0) / 4, at: link.place)
-        guard let base = other["services"]?[name] else {
+        guard let base = (try? other["services"]?.entries())?.first(where: { $0.key == name })?.value else {
             throw link.error("\(other.place.file) has no service \"\(name)\"")
         }
+        if base.isNull { return service.setting("extends", to: nil) }
         try variables.spend(base.weight / 16, at: link.place)
         return try extended(base, in: other, depth: depth + 1).merged(with: service.setting("extends", to: nil), at: [])
     }

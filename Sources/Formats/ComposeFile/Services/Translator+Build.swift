@@ -16,7 +16,9 @@ extension Translator {
         let context = folder(try keys["context"].map(string) ?? ".", at: (keys["context"] ?? build).place)
         set("build", "context", to: .init(context), of: service, from: build)
         for key in ["dockerfile", "target"] {
-            if let value = keys[key] { set("build", key, to: .init(try string(value)), of: service, from: value) }
+            // An empty text, as `${NAME:-}` gives, stands for the default.
+            guard let value = keys[key], case let written = try string(value), !written.isEmpty else { continue }
+            set("build", key, to: .init(written), of: service, from: value)
         }
         if let inline = keys["dockerfile_inline"] {
             set("build", "inline", to: .init(try text(inline)), of: service, from: inline)
