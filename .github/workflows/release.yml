@@ -21,7 +21,7 @@ jobs:
     container: swift:6.3.1-bookworm
     steps:
       - run: apt-get -q update && apt-get -q -y --no-install-recommends install ca-certificates git make python3
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           # The commits of passed.txt must be there.
           fetch-depth: 0
@@ -38,7 +38,7 @@ jobs:
           printenv KEY_TEXT >"$key"
           unset KEY_TEXT
           make ship KEY="$key" DIST_URL="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/releases/download/$GITHUB_REF_NAME"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         with:
           name: dist
           path: .build/dist
@@ -51,7 +51,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with:
           name: dist
           path: dist

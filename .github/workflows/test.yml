@@ -20,7 +20,7 @@ jobs:
       options: --privileged --init --volume /tmp
     steps:
       - run: apt-get -q update && apt-get -q -y --no-install-recommends install ca-certificates git make python3
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           # The tests build earlier releases from the history.
           fetch-depth: 0

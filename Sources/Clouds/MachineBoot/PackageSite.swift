@@ -41,6 +41,10 @@ package struct PackageSite: Sendable {
             let answer = try await web.request(url, timeout: .seconds(30))
             if answer.status < 500, answer.status != 429 { return answer }
             reason = "HTTP \(answer.status)"
+        } catch WebClient.Failure.unreachable(let why), WebClient.Failure.unacceptable(let why) {
+            reason = why
+        } catch WebClient.Failure.timedOut {
+            reason = "the server does not answer in time"
         } catch { reason = "\(error)" }
         throw failure(name, at: base, reason)
     }

@@ -129,6 +129,8 @@ def test_a_cluster_that_knows_a_key_takes_other_packages_only_at_an_admins_word(
     assert admin.ok("GET", "/v2/rollout")["rollout"] == first
     assert fingerprint in laptop.megam("upgrade").stdout
     assert "--allow-untrusted" in upgrade("packages", code=1)
+    assert "other packages" in upgrade("rebuilt-signed", "--release-key", builder, code=1)
+    assert (laptop.folder / "megam/release-key").read_text().split()[0] == fingerprint
 
     # The gateway must refuse by itself, whatever the client has checked.
     sums = (own / "SHA256SUMS").read_text()
@@ -146,7 +148,8 @@ def test_a_cluster_that_knows_a_key_takes_other_packages_only_at_an_admins_word(
 
     assert "no signature" in upgrade("foreign", "--allow-untrusted")
     assert admin.ok("GET", "/v2/rollout")["releaseKey"] == fingerprint
-    upgrade("foreign", "--release-key", stranger)
+    assert f"has pinned the release key {stranger}" in upgrade("foreign", "--release-key", stranger)
+    assert f"replaces the release key {fingerprint}" in admin.items("/v2/audit")[0]["detail"]
     assert f"release key {stranger} is expected" in upgrade("own", code=1)
 
     # A new rollout and its key have one revision, so no crash can come between them.

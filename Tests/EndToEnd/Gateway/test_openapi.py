@@ -204,6 +204,7 @@ def tour_upkeep(tour: Tour) -> None:
         tour.call(line)
     tour.call("GET /v2/builder")
     tour.call("GET /v2/checks")
+    assert tour.call("GET /v2/audit")["items"][0]["action"].startswith("Lets all nodes test")
     tour.call("PATCH /v2/network", {"walls": "off"})
     packages = {"files": [{"name": "gulpd_9_amd64.deb", "sha256": "0" * 64, "bundle": {"digest": "0" * 64, "bytes": 1}}]}
     bucket = {"to": "elsewhere", "accessKey": "dummy", "secretKey": "dummy"}
@@ -254,6 +255,7 @@ def tour_deployments(tour: Tour, site: Site) -> None:
     tour.call("POST /v2/settings/{name}", name=name)
     tour.call("POST /v2/deployments/plan", body)
     tour.call("POST /v2/deployments", body)
+    tour.call("GET /v2/activities")
     wait_until(lambda: "revision" in tour.call(f"GET {one}", name=name)["deployment"], "the deployment's launch")
     tour.call(f"POST {one}/cancel", name=name)
     wait_until(lambda: tour.call(f"GET {one}", name=name)["isComplete"], "the deployment's end")

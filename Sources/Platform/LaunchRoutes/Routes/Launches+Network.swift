@@ -21,7 +21,7 @@ extension Launches {
             ) {
                 call in
                 try await explaining { try await self.store(as: call.caller).checkNodes() }
-            },
+            }.auditingReads(),
             .json(
                 .get, "/v2/assemblies/{name}/ways", "Tests the ways of an assembly's visitors now.",
                 parameters: [Parameters.name], handler: checkVisitors),

@@ -76,6 +76,7 @@ extension Launches {
     }
 
     private func upgrade(_ call: Call, _ order: UpgradeOrder) async throws -> RolloutNews {
+        let formerKey: String? = try await withClouds(call) { try await $0.rollout() }.releaseKey
         let news = try await withClouds(call) { try await $0.upgrade(order) }
         var detail = "to \(news.rollout?.packages?.version ?? "")"
         if order.allowUntrusted == true {
@@ -83,6 +84,7 @@ extension Launches {
         } else if let key = news.releaseKey {
             detail += ", signed by \(key)"
         }
+        if let formerKey, formerKey != news.releaseKey { detail += ", which replaces the release key \(formerKey)" }
         call.audit(detail: detail)
         return news
     }

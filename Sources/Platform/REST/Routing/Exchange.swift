@@ -32,7 +32,7 @@ struct Exchange {
     }
 
     mutating func run() async -> Reply {
-        let auditor = route.isAudited && !head.onlyReads ? table.auditor : nil
+        let auditor = route.isAudited && (!head.onlyReads || route.auditsReads) ? table.auditor : nil
         var entry: Int64?
         let reply: Reply
         do {

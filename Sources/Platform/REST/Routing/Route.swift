@@ -34,6 +34,7 @@ public struct Route: Sendable {
     var maxBodyBytes = Route.usualBodyBytes
     var isHidden = false
     var isAudited = true
+    var auditsReads = false
     var isConditional = false
     var isResumable = false
     var ignoresUnknownParameters = false
@@ -126,6 +127,9 @@ public struct Route: Sendable {
 
     /// Marks a stream whose start is a change.
     public func audited() -> Route { with(\.isAudited, true) }
+
+    /// Marks a GET that starts work on the nodes, so that it gets an entry in the audit.
+    public func auditingReads() -> Route { with(\.auditsReads, true) }
 
     /// Adds a longer text for OpenAPI.
     public func described(_ text: String) -> Route { with(\.details, text) }

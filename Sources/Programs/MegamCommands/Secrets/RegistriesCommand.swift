@@ -64,6 +64,12 @@ struct RegistriesCommand: ParsableCommand {
                 name, user: username, password: password, organisation: choice.organisation)
             session.report(
                 added, "added the login for \(name) to the organisation \(added.organisation); the next pull uses it")
+            if "\(name)".contains(".dkr.ecr.") {
+                session.warn([
+                    "a password of Amazon ECR ends after 12 hours, and a new or healed machine then cannot pull; "
+                        + "repeat this command on a schedule, as docs/reference/containers.md shows"
+                ])
+            }
         }
     }
 

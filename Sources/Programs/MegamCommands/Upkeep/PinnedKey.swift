@@ -24,7 +24,10 @@ struct PinnedKey {
     ///   - offer: nil if this computer cannot read the place. The one that reads it must then insist on the returned key.
     ///   - wish: from the flags.
     ///   - clusterKey: the key that the cluster knows. It counts before this computer's.
-    func check(_ offer: PackageOffer?, at given: String, wish: PackageTrust, clusterKey: String?) throws -> String? {
+    ///   - replacesPin: false while a cluster may still refuse the packages. Another key than the pinned one is then not kept.
+    func check(
+        _ offer: PackageOffer?, at given: String, wish: PackageTrust, clusterKey: String?, replacesPin: Bool = true
+    ) throws -> String? {
         if wish.allowsUntrusted { return nil }
         let lines = try read()
         // Under sudo, install.sh has pinned the key for root alone.
@@ -45,7 +48,7 @@ struct PinnedKey {
 
         if signer == pinned {
             if !places.contains(place) { write(signer, places: places + [place]) }
-        } else if pinned == nil || wish.key != nil, write(signer, places: places + [place]) {
+        } else if pinned == nil || (wish.key != nil && replacesPin), write(signer, places: places + [place]) {
             let advice = wish.key == nil ? "; compare it with the one that the maintainer has published" : ""
             console.writeError("note: this computer has pinned the release key \(signer)\(advice)\n")
         }

@@ -73,7 +73,7 @@ struct UpgradeCommand: StoreCommand {
         }
         if latest, let version = files.first?.version { try await refuseGoingBack(to: version, at: place, session) }
         let pinned = PinnedKey(session.environment, session.console)
-        let key = try pinned.check(offer, at: place, wish: wish, clusterKey: cluster.releaseKey)
+        let key = try pinned.check(offer, at: place, wish: wish, clusterKey: cluster.releaseKey, replacesPin: false)
         let checksItself = cluster.checksSignatures == true
         guard checksItself || key == nil || offer != nil else {
             throw CommandFailure(
@@ -91,6 +91,7 @@ struct UpgradeCommand: StoreCommand {
             order.allowUntrusted = wish.allowsUntrusted ? true : nil
         }
         var news = try await session.upkeep.upgrade(order)
+        if wish.key != nil { _ = try pinned.check(offer, at: place, wish: wish, clusterKey: cluster.releaseKey) }
         if !checksItself, key != nil {
             try await cancelUnlessSigned(news, files: files, session)
             news.warnings.append("a cluster of 0.4 keeps no release key; repeat this command afterwards to pin it")
