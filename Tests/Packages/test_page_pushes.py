@@ -78,7 +78,7 @@ def find_a_broken_push(person: Person, team: Journey) -> None:
 def preview_two_pull_requests(person: Person, team: Journey) -> None:
     page = person.page
     page.press("Settings", "Repository and previews", "Set up previews…", "Preview each pull request")
-    page.fill("At most", "1")
+    page.fill("Previews at once", "1")
     page.confirm("Save")
     for branch in ("new-logo", "dark-mode"):
         team.repository.push(project(branch, None), f"Draw {branch}", branch)
@@ -88,7 +88,8 @@ def preview_two_pull_requests(person: Person, team: Journey) -> None:
     page.see("#1 new-logo", ".previews")
     page.see("#2 dark-mode\nPull request\nwaits for a place", ".previews")
     page.press("failed")
-    page.fill("PAYMENT_TOKEN", "token-of-previews")
+    # A secret that is also a part of the address must not break the link.
+    page.fill("PAYMENT_TOKEN", "example")
     page.press("Save and deploy")
     person.await_text(f"preview-1--{SITE}", ".previews")
     page.press("Applications")
@@ -127,12 +128,13 @@ def show_three_applications(person: Person, team: Journey) -> None:
     for name, message, files in [("blog", "Publish the January notes", None), ("docs", "Describe the returns policy", "services: 7\n")]:
         repository = GiteaRepository(team.gitea, name, team.laptop.folder)
         repository.push(project(name, None), message)
-        team.laptop.megam("env", "set", "PAYMENT_TOKEN=token-of-others", "--name", name)
+        team.laptop.megam("env", "set", f"PAYMENT_TOKEN={name}", "--name", name)
         team.laptop.megam("deploy", repository.url, "--token-file", str(team.laptop.folder / "token"), "--poll", "2s")
         if files:
             repository.push({"compose.yaml": files}, "Split the services")
     person.page.press("Applications", "Hide this list")
     person.await_text("The push “Split the services” has failed", ".application")
+    person.page.see("https://blog.example.test", ".application")
     person.look("applications")
 
 

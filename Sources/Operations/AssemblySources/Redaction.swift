@@ -28,6 +28,8 @@ public struct Redaction: Sendable {
 
     private let filter: SecretFilter
     let mayName: @Sendable (_ assembly: String) -> Bool
+    /// Texts of the field `addresses` that stay whole: see `AssemblySpecification.hasAutomaticAddress(_:)`.
+    package var isPublicAddress: @Sendable (String) -> Bool = { _ in false }
 
     package init(secrets: Set<String>, mayName: @escaping @Sendable (_ assembly: String) -> Bool) {
         filter = SecretFilter(secrets)
@@ -95,6 +97,7 @@ public struct Redaction: Sendable {
     private func hide(_ tree: JSONTree, field: String = "", isFree: Bool = false, strangers: Set<String>) -> JSONTree {
         switch tree {
         case .text(let text) where field == "digest" && filter.values.contains(text): return .text(Self.mark)
+        case .text(let text) where !isFree && field == "addresses" && isPublicAddress(text): return tree
         case .text(let text) where isFree || !Self.structuralFields.contains(field[...]):
             let hidden = hide(text, strangers: strangers)
             return hidden == text || (!isFree && Timestamp(rfc3339: text) != nil) ? tree : .text(hidden)

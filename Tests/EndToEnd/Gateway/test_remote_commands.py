@@ -389,7 +389,7 @@ def test_a_change_is_not_repeated_and_other_servers_are_explained(processes: Pro
     with web_server(lambda *_: replies.pop(0)) as port:
         megam = Laptop(processes.directory, MEGAM_GATEWAY=f"http://127.0.0.1:{port}", MEGAM_KEY="key")
         for line, given, code, words in [
-            ("list", [None, (502, ""), (200, '{"items": [], "next": "a"}'), (200, '{"items": []}')], 0, "NAME"),
+            ("list", [None, (502, ""), (200, '{"items": [], "next": "a"}'), (200, '{"items": []}'), (200, '{"items": []}')], 0, "NAME"),
             ("rollback shop", [None], 5, "may have been done"),
             ("list", [(307, "/other")], 1, "redirects to /other"),
             ("list", [(200, "<html>")], 1, "is it a megam-gateway"),

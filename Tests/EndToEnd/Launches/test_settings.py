@@ -74,7 +74,7 @@ def test_a_setting_outlasts_the_file_until_it_is_unset(platform: Platform, megam
     assert "megam env (overrides the file)" in table and "(secret)" in table and "hunter2000" not in table
     assert "now has its value from the file" in megam("env unset LOG").out
     assert "its value comes from the file" in megam("env unset LOG", expect=1).err
-    assert "the setting KEY (megam env) is removed" in megam(f"rollback {name} --to 1").text
+    assert "the setting KEY is removed" in megam(f"rollback {name} --to 1").text
     assert "settings" not in stored(site, name)
 
 

@@ -79,7 +79,7 @@ def test_a_limited_key_deploys_its_assembly_and_does_nothing_else(platform: Plat
                     admitted.add(f"{method} {path}")
     open_to_all = {"GET /v2/authority", "GET /v2/health", "GET /v2/openapi.json", "POST /v2/session"}
     open_to_all |= {"GET /v2/sign-on", "POST /v2/sign-on/finish", "POST /v2/hooks/{organisation}/{assembly}"}
-    lists = {"GET /v2/assemblies", "GET /v2/deployments"}
+    lists = {"GET /v2/assemblies", "GET /v2/deployments", "GET /v2/activities"}
     assert admitted == open_to_all | lists | {"GET /v2/session", "GET /v2/engine", "POST /v2/bundles", "PUT /v2/uploads/{id}"}
 
 

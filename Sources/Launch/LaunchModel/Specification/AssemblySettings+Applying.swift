@@ -152,7 +152,7 @@ extension AssemblySpecification {
             let then = state(of: setting.inputName, in: self)
             if now == then { continue }
             let effect = then == nil ? "is removed" : now == nil ? "comes back" : "gets its earlier value"
-            warnings.append("the setting \(setting.label) (megam env) \(effect)")
+            warnings.append("the setting \(setting.label) \(effect)")
         }
         let backups = Set(current.settings?.backups ?? []).symmetricDifference(settings?.backups ?? [])
         for component in Set(backups.map(\.component)).sorted() {

@@ -90,6 +90,9 @@ struct GitFailure: Error {
     private var denial: GitFault {
         var advice =
             "check the URL, and give a token that can read it, with --git-user if the token has a user name of its own"
+        if remote.login?.token == nil {
+            advice = "check the URL; if the repository is private, give a token that can read it"
+        }
         if remote.url.scheme == .ssh { advice = "check the URL, and add the deploy key to it" }
         return GitFault(.denied, line: "\(remote.url.host) does not show the repository; \(advice) (\(detail))")
     }

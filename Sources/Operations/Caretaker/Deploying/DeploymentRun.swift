@@ -291,7 +291,8 @@ struct DeploymentRun {
         let hasRun = state == .succeeded || state == .stored || given?.kind == .unreachable
         if hasRun, let assembly = situation.assembly {
             let found = try await store.addresses(of: assembly.specification) ?? []
-            for address in found { addresses = (addresses ?? []) + [transcript.hidden(address)] }
+            let shown = found.map { assembly.specification.hasAutomaticAddress($0) ? $0 : transcript.hidden($0) }
+            addresses = shown.isEmpty ? nil : shown
         }
         let restored: Int? = situation.assembly?.specification.revision?.restores
         if !hasLoggedEnd {

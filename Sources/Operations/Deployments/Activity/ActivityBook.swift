@@ -14,7 +14,7 @@ package struct ActivityBook: Sendable {
 
         /// A change of settings deploys the old files, so its success says nothing about a failed push before it.
         var notableDeployment: Deployment? {
-            // One that was called off before it wrote a revision has replaced nothing.
+            // A deployment that was called off before it wrote a revision has replaced nothing.
             let all = newestFirst.filter { $0.revision != nil || ![.cancelled, .superseded].contains($0.state) }
             if let running = all.last(where: { !$0.hasEnded }) { return running }
             let last = all.first { $0.state == .failed && $0 == all.first || $0.source.kind != .settings }

@@ -136,3 +136,19 @@ extension LaunchStore {
         specification.routes.isEmpty ? nil : try await inventory(Inventory.doorRanges).addresses(of: specification)
     }
 }
+
+extension AssemblySpecification {
+    /// Whether a URL is just a host that the cluster has chosen for a route.
+    ///
+    /// No input is part of it. Hiding a password such as `shop` in it would break the link, and show the password.
+    package func hasAutomaticAddress(_ url: String) -> Bool {
+        routes.contains { route in
+            guard route.isAutomatic == true, let host = route.host, let start = url.firstRange(of: "://\(host)") else {
+                return false
+            }
+            let (scheme, port) = (url[..<start.lowerBound], url[start.upperBound...])
+            let isPort: Bool = port.isEmpty || (port.first == ":" && port.dropFirst().allSatisfy(\.isNumber))
+            return ["http", "https"].contains(scheme) && isPort
+        }
+    }
+}

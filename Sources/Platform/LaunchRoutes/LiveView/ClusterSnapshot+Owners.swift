@@ -83,9 +83,13 @@ extension ClusterSnapshot {
         secrets.formUnion(further)
         if entries[name] == nil { secrets.formUnion(departed[name]?.secrets ?? []) }
         let own = organisation(of: name)
-        return Redaction(secrets: secrets) { [organisations = inventory.organisations] in
+        var redaction = Redaction(secrets: secrets) { [organisations = inventory.organisations] in
             $0 == name || organisations[$0] ?? Ownership.standard == own
         }
+        if let specification = records.specifications[name]?.value {
+            redaction.isPublicAddress = { specification.hasAutomaticAddress($0) }
+        }
+        return redaction
     }
 
     /// Returns the redaction for a file whose name is not launched. It leaves out the secrets that are stored under the

@@ -31,7 +31,8 @@
  * @typedef {{revision: number, etag: string, text?: string, fileName?: string, plan?: string, reason?: string, notes: string[],
  *   original: boolean}} CurrentFile
  *
- * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean, cause?: {kind: string}}} Progress
+ * @typedef {{state: string, reason?: string, rollout?: string, isRolloutStuck?: boolean, cause?: {kind: string},
+ *   settledRevision?: number}} Progress
  * @typedef {{cause: string, time: string, by?: string, verified?: boolean, restores?: number, reason?: string,
  *   restarts?: string[], commit?: GitCommit}} Note
  * @typedef {{revision: number, status: string, note?: Note, commit?: GitCommit, changes: Change[]}} Revision
@@ -59,7 +60,7 @@
  *   changes?: Change[], lastLines?: string[], instance?: string, node?: string, revision?: number,
  *   cause?: {kind: string}}} TimelineEntry
  * @typedef {{severity?: string, topic: string, assembly?: string, instance?: string, node?: string, text: string, next: string,
- *   nodes?: Values, lastLines?: string[], more?: number, steps?: NextStep[]}} ClusterProblem
+ *   nodes?: Values, lastLines?: string[], more?: number, steps?: NextStep[], cause?: Cause}} ClusterProblem
  * @typedef {{millicores: number, memoryBytes: number}} Room
  * @typedef {{record: {name: string, address: string, zone?: string, labels: Values, capacity: Room, version: string,
  *   fullDisk?: {path: string, lacksInodes: boolean}, system?: {build: string, needsReboot?: boolean}}, up: boolean,

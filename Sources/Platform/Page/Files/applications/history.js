@@ -47,7 +47,7 @@ function eventItems(moments, show, namesAssemblies = false) {
 /** @param {Revision | undefined} revision @param {Assembly | undefined} assembly @param {Content} title @param {Content} details */
 function drawRelease(revision, assembly, title, details) {
   const number = revision?.revision;
-  const isLive = number !== undefined && number === assembly?.live?.revision;
+  const isLive = number !== undefined && number === assembly?.state?.settledRevision;
   const mayRestore = assembly && revision && revision.status !== "current" && !assembly.copyOf && mayChange(assembly);
   return h("div.head", {},
     h("div", {}, title, isLive && [" ", liveTag(assembly)], details, foldedChanges(revision?.changes ?? [])),

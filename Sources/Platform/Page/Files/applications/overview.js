@@ -13,7 +13,7 @@ import { aside, empty, head, help, link, state, webLink } from "../parts/layout.
 import { withOverview } from "../parts/outages.js";
 import { troubleCard } from "../parts/troubles.js";
 import { setupSection } from "../views/setup.js";
-import { drawLive, drawNotices, drawPreviews } from "./release.js";
+import { drawLive, drawNotices, drawPreviews, isNoticed } from "./release.js";
 
 /** @typedef {{name: string, organisation: string, row?: Row, activity?: Activity, trouble?: ClusterProblem, copies: Row[]}} Application */
 
@@ -72,7 +72,8 @@ function drawApplication({ name, organisation, row, activity, trouble, copies })
         address && h("div.quiet.small.address", {}, webLink(address), others.length > 0 && ` and ${others.length} more`)),
       drawLive(row, activity),
       h("div", {}, row ? [state(row.tone, condition(row)), aside(instanceWords(row))] : state("idle", "not launched"))),
-    drawNotices(activity), trouble && troubleCard(trouble, name), drawPreviews(activity, copies));
+    drawNotices(activity), trouble && !isNoticed(trouble, activity) && troubleCard(trouble, name),
+    drawPreviews(activity, copies));
 }
 
 /** @param {Visit} visit @returns {Draw} */

@@ -8,7 +8,7 @@ import { Resource } from "../base/resource.js";
 import { may } from "../base/session.js";
 import { shortName } from "../base/words.js";
 import { commitLabel } from "../git/words.js";
-import { drawChanges } from "../parts/changes.js";
+import { drawChanges, lostHosts } from "../parts/changes.js";
 import { ask, report, tell } from "../parts/dialog.js";
 import { button, checkbox, choice, field } from "../parts/forms.js";
 import { aside, loaded, section, warning } from "../parts/layout.js";
@@ -96,12 +96,13 @@ export function askRollback(assembly, to) {
         const [now, then] = [revision, to].map(number => items.find(each => each.revision === number));
         const code = now?.commit?.id !== then?.commit?.id && [drawCode("Now", now), drawCode("Afterwards", then)];
         return [
+          lostHosts(changes).map(host => warning(`${host} stops answering, because revision ${to} has no route for it.`)),
           warnings.map(warning),
           section("What changes",
             changes.length || code ? h("div.sheet.padded", {}, drawChanges(changes, code)) : aside("Nothing differs.")),
         ];
       }),
-      aside("Volumes and stored secrets stay as they are.",
+      aside("Variables and routes go back too. Volumes and stored secrets stay as they are.",
         activityOf(name, organisation)?.repository && " The next push is deployed as usual."),
     ],
     verb: "Roll back",

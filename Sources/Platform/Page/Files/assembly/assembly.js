@@ -1,7 +1,7 @@
 // The frame of an assembly's tabs: its state, its buttons and its problems.
 
 import { historyTab } from "../applications/history.js";
-import { dotted, drawLive, drawNotices, previewTitle, pullLink } from "../applications/release.js";
+import { dotted, drawLive, drawNotices, isNoticed, previewTitle, pullLink } from "../applications/release.js";
 import { assemblyLink } from "../base/address.js";
 import { get, path, withQuery } from "../base/api.js";
 import { h } from "../base/draw.js";
@@ -11,11 +11,12 @@ import { consoleTab } from "../console/console.js";
 import { deploymentLink } from "../deployments/calls.js";
 import { gitLink } from "../git/calls.js";
 import { gitTab } from "../git/source.js";
+import { button } from "../parts/forms.js";
 import { empty, head, link, loaded, state, tabs, webLink } from "../parts/layout.js";
 import { drawTroubles } from "../parts/troubles.js";
 import { variablesTab } from "../variables/variables.js";
 import { dataTables } from "../views/data.js";
-import { isRoutable, routesTab } from "../views/doors.js";
+import { askRoute, isRoutable, routesTab } from "../views/doors.js";
 import { actionButtons, mayChange } from "./actions.js";
 import { backupSection } from "./backups.js";
 import { drillSection } from "./drills.js";
@@ -72,7 +73,12 @@ function drawTabs(assembly, current) {
 }
 
 /** @param {Assembly} assembly */
-function drawAddresses({ name, addresses = [] }) {
+function drawAddresses(assembly) {
+  const { name, addresses = [], copyOf, specification } = assembly;
+  if (!addresses.length && !copyOf && specification.components.some(isRoutable)) {
+    return h("div", {}, "It has no web address. ",
+      mayChange(assembly) && button("Give it one…", () => askRoute(assembly), { class: "bare" }));
+  }
   const more = addresses.length - shownAddresses;
   return addresses.length > 0 && h("div.row.addresses", {},
     addresses.slice(0, shownAddresses).map(address => h("span", {}, webLink(address))),
@@ -114,10 +120,11 @@ function drawAbsence(name) {
  * Waiting is ordinary while an assembly starts or rolls over, so it needs nobody.
  * @param {ClusterProblem[]} findings @param {Assembly} assembly
  */
-function troublesOf(findings, { name, state }) {
+function troublesOf(findings, { name, organisation, state }) {
   const isTroubled = ["warn", "bad"].includes(rowOf(name)?.tone ?? "");
   return findings
     .filter(({ topic, text }) => text !== state?.rollout && (isTroubled || !["waiting", "state"].includes(topic)))
+    .filter(finding => !isNoticed(finding, activityOf(name, organisation)))
     .map(finding => ({ ...finding, severity: ["failing", "not-placed", "engine"].includes(finding.topic) ? "bad" : "warn" }));
 }
 

@@ -47,7 +47,7 @@ function details(place, assembly) {
 export function instanceTable(assembly, latest = {}) {
   return table(assembly.instances, each => each.instance, {
     "Instance.lead": each => details(each, assembly),
-    State: each => [instanceState(each), each.isPrimary && aside("primary"),
+    "State.name": each => [instanceState(each), each.isPrimary && aside("primary"),
       each.report?.restarts ? aside(count(each.report.restarts, "restart")) : null],
     Node: each => h("span", { title: each.placement }, nodeLink(each.node)),
     "CPU.number.wide": each => measure("cpu", latest[each.instance]?.cpu),

@@ -23,7 +23,7 @@ import { Following } from "./progress.js";
 import { restoreDraft } from "./proposal.js";
 import { drawRehearsal } from "./rehearsal.js";
 import { ValueForm, takesValues } from "./values.js";
-import { authorOf, drawState, lackWords, stepTitles, timeTaken, titleOf, tones } from "./words.js";
+import { authorOf, drawState, failingLines, lackWords, stepTitles, timeTaken, titleOf, tones } from "./words.js";
 
 /** @param {Deployment} deployment */
 function askCancel({ organisation, assembly, number }) {
@@ -74,17 +74,19 @@ function drawStep({ kind, state, startedAt, endedAt }) {
 /** @param {DeploymentProgress} progress @param {string} [engineWarning] */
 function drawOutcome({ deployment, waitsFor }, engineWarning) {
   const { assembly, state, reason, endedAt, changed, addresses = [], warnings = [] } = deployment;
-  const [first, ...lines] = plain(reason?.text ?? "", assembly).split("\n");
+  const [first] = plain(reason?.text ?? "", assembly).split("\n");
   const hasFailed = state === "failed";
   return [
     reason && h("div.need", { class: hasFailed && "bad", role: hasFailed ? "alert" : "status" },
-      h("div", {}, lackWords(reason) ?? sentence(first), lastLinesOf(lines))),
+      h("div", {}, lackWords(reason) ?? sentence(first), lastLinesOf(failingLines(reason)))),
     !endedAt && engineWarning && warning(engineWarning),
     waitsFor && warning(["It waits for ", link(deploymentLink({ ...deployment, number: waitsFor }), `deployment ${waitsFor}`), "."]),
     warnings.map(warning),
     state === "stored" && aside(`${assembly} is stopped, so nothing has run yet.`),
     changed === false && aside(`${assembly} had this content already.`),
     state === "succeeded" && addresses.length > 0 && h("div.row.addresses", {}, addresses.map(each => h("span", {}, webLink(each)))),
+    state === "succeeded" && !addresses.length && !deployment.source.preview && rowOf(assembly) && !rowOf(assembly)?.addresses
+      && h("p", {}, "It has no web address. ", link(assemblyLink(assembly, "routes"), "Give it one")),
     !endedAt && aside("You can leave this page. The cluster goes on."),
   ];
 }

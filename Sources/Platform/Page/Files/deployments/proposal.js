@@ -168,7 +168,7 @@ export class Proposal {
         bind(draft, "machines", edited)),
       drawInputs(draft, check, current, edited),
       current && rehearsalBoxes(draft, current, edited),
-      envFileField(draft, edited, "Its lines become settings, which later versions keep. A failed deployment may lose them.")));
+      envFileField(draft, edited, "Its lines become settings, which later versions keep. After a failure, paste them again.")));
   }
 
   draw() {

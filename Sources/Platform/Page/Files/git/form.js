@@ -5,7 +5,7 @@ import { h } from "../base/draw.js";
 import { rowOf } from "../base/live.js";
 import { tell } from "../parts/dialog.js";
 import { Task, bind, choice, field } from "../parts/forms.js";
-import { aside, row } from "../parts/layout.js";
+import { aside, help, row } from "../parts/layout.js";
 import { envFileField, envFileOf, envPathField, hasEnvFile } from "../variables/env-file.js";
 import { changeSource, gitLink } from "./calls.js";
 
@@ -17,13 +17,14 @@ export const placeFields = draft => [
   draft.follows === "tags" ? field("Tags", "tags", { required: true, placeholder: "v*", ...bind(draft, "tags") })
     : field("Branch", "branch", { placeholder: "the default branch", ...bind(draft, "branch") }),
   field("Folder", "folder", { placeholder: "the repository's root", ...bind(draft, "folder") }),
-  field("Project file", "file", { placeholder: "found as in any folder", ...bind(draft, "file") }),
+  field("Project file", "file", { placeholder: "compose.yaml or Dockerfile", ...bind(draft, "file") }),
 ];
 
 /** @param {Values} draft */
 export const tokenField = (draft, required = false) =>
   field("Token", "token", { type: "password", autocomplete: "new-password", required, ...bind(draft, "token") },
-    "It reads a private repository over HTTPS, and writes commit statuses and comments. It is not shown again.");
+    ["It reads a private repository over HTTPS, and writes commit statuses and comments. It is not shown again. ",
+      help("git-sources", "tokens-and-deploy-keys", "The rights that it needs")]);
 
 /** @param {Values} draft */
 export const userField = draft => field("User", "user", bind(draft, "user"), "Only if the host wants a certain name with the token.");
@@ -82,7 +83,7 @@ export class RepositoryForm {
       organisations.length > 1 && choice("Organisation", "organisation", organisations, bind(draft, "organisation")),
       !current && envFileField(draft, () => {}, "Optional. If the project lacks a value, the next page asks for it."),
       !current && hasEnvFile(draft) && envPathField(draft, () => {}),
-      h("details", {}, h("summary", {}, "The forge"), h("div.stack", {},
+      h("details", {}, h("summary", {}, "If GitHub, GitLab or Gitea is not recognised"), h("div.stack", {},
         choice("Kind", "forge", forges, bind(draft, "forge")),
         field("Web address", "forgeURL", bind(draft, "forgeURL"), "Only if it does not follow from the repository's URL."),
         userField(draft))),

@@ -47,7 +47,7 @@ function askRules(name, rules) {
       aside("Everybody who can push a branch runs code in a preview, and can read its data.",
         " A change of the last three removes the previews that run."),
       checkbox("Preview the pull requests of bots too", "bots", { checked: rules.bots }),
-      field("At most", "limit", { type: "number", min: 1, max: 10, required: true, value: String(rules.limit) }),
+      field("Previews at once", "limit", { type: "number", min: 1, max: 10, required: true, value: String(rules.limit) }),
       field("Days to keep one", "days", { type: "number", min: 0, max: 90, step: "any", required: true, value: days }),
       field("Project file", "file", { placeholder: "that of production", value: rules.file ?? "" }),
     ],
@@ -137,7 +137,7 @@ function previewTable(assembly, previews) {
       each.commit && aside(commitWords(each.commit)),
       isOpen(each) && each.addresses.map(address => h("div", {}, webLink(address))),
     ],
-    State: ({ state: word, copy, deployment: number, reason, ending }) => [
+    "State.roomy": ({ state: word, copy, deployment: number, reason, ending }) => [
       state(previewTones[word] ?? "idle", word),
       reason && ending !== "cancelled" && h("div.quiet.small.brief", {}, clausesOf(plain(reason, copy)).words),
       number && word !== "removed" && aside(link(deploymentLink({ organisation, assembly: copy, number }), `Deployment ${number}`)),

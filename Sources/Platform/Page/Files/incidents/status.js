@@ -79,7 +79,8 @@ export function clusterLine(signal) {
     const words = [
       `${nodes().filter(node => node.up).length} of ${count(nodes().length, "node")} up`,
       known && (known.incidents.length ? count(known.incidents.length, "open incident") : "no open incidents"),
-      known?.withoutBackup?.length && `${known.withoutBackup.length} without a backup`, status.problem && "its incidents are not known",
+      known?.withoutBackup?.length && `${count(known.withoutBackup.length, "service")} with data and no backup`,
+      status.problem && "its incidents are not known",
     ];
     const tone = faults.length + troubles.length > 0 ? "bad" : !known ? "idle" : known.withoutBackup?.length ? "warn" : "good";
     return live.overview && [

@@ -3,7 +3,7 @@
 import { assemblyLink, instanceLink } from "../base/address.js";
 import { change, path } from "../base/api.js";
 import { h } from "../base/draw.js";
-import { rowOf } from "../base/live.js";
+import { activityOf, rowOf } from "../base/live.js";
 import { isAdmin } from "../base/session.js";
 import { askMove, mayChange, versionOf } from "../assembly/actions.js";
 import { gitLink } from "../git/calls.js";
@@ -37,7 +37,8 @@ const move = (text, hasVolumes) => ({ mine, instance, node }) =>
   mine && instance && button(text, () => askMove({ instance, node }, hasVolumes));
 
 /** @type {Offer} */
-const update = ({ mine }) => mine && go("Update…", assemblyLink(mine.name, "update"));
+const update = ({ mine }) => mine && (activityOf(mine.name, mine.organisation)?.repository
+  ? go("Show variables", assemblyLink(mine.name, "variables")) : go("Update…", assemblyLink(mine.name, "update")));
 /** @type {Offer} */
 const showNodes = () => go("Show nodes", "#/nodes");
 /** @type {Offer} */

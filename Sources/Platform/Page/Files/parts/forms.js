@@ -110,7 +110,8 @@ export class Task {
     const text = code === "changed" ? "Somebody has changed this assembly meanwhile. Nothing was done; look at it and try again." : message;
     // A failed build sends the end of its log after the reason.
     const [reason, ...lines] = text.split("\n");
-    return h("div.need.bad", { role: "alert" }, h("div", {}, sentence(reason), lastLinesOf(lines), more),
+    const created = (/** @type {Element} */ element) => element.scrollIntoView({ block: "nearest" });
+    return h("div.need.bad", { role: "alert", created }, h("div", {}, sentence(reason), lastLinesOf(lines), more),
       remedyFor(this.problem));
   }
 }

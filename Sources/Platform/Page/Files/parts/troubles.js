@@ -16,7 +16,7 @@ const shownAtFirst = 4;
  * @type {Values}
  */
 const advice = {
-  failing: "An update can fix it.",
+  failing: "Correct its files or its variables.",
   "not-healthy": "Look for the cause in its log. An update can also change the check.",
   policy: "The graphs show the figures that the policy sees.",
   rollout: "The history has each step.",

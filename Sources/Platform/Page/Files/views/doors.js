@@ -36,7 +36,7 @@ export const isRoutable = ({ isJob, ports, container }) =>
   !isJob && Boolean(ports?.length || (container?.exposedPorts ?? container?.portsForRoutes)?.length);
 
 /** @param {Assembly} assembly */
-function askRoute({ name, specification }) {
+export function askRoute({ name, specification }) {
   ask({
     title: "Add a route",
     body: () => [
@@ -73,7 +73,8 @@ function routeTable(routes, namesAssemblies) {
     ".actions": routes.some(each => !each.assembly || each.isAdded) && (each => may("operator", each.organisation) && (each.assembly
       ? each.isAdded && rowButton("Remove…", each.address, () => remove(each))
       : rowButton("Release…", each.address, () => release(each.address)))),
-  }, ["No routes. A route gives a component an address that stays: add ", h("code", {}, "routes: [auto]"), " to it."]);
+  }, ["No routes. A route gives a service an address that stays. A compose file can ask for one by ",
+    h("code", {}, "x-megam: {routes: [auto]}"), " in the service."]);
 }
 
 /** @param {List<CertificateRow>} list */
