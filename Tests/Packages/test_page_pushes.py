@@ -59,7 +59,7 @@ def find_a_broken_push(person: Person, team: Journey) -> None:
     assert "Live Open the shop" in page.text(".application")
     person.look("failed-push")
     page.press("Show why")
-    page.see("the build of web has failed", "[role=alert]")
+    page.see("cart.js:42: no such module", "[role=alert]")
     page.see("cart.js:42: no such module", ".log .ink1")
     person.look("cause")
     page.go("#/assemblies/shop")

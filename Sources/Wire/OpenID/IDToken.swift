@@ -112,7 +112,7 @@ package struct IDToken: Sendable {
         else {
             throw OpenIDError.refused("the provider's UserInfo describes another subject than the ID token")
         }
-        // One source's proof says nothing about the other's email.
+        // A proof in UserInfo says nothing about the token's email, nor the reverse.
         for name in ["email", "email_verified", "xms_edov"] {
             if hasEmail { more[name] = nil } else { own[name] = nil }
         }

@@ -286,14 +286,14 @@ def test_a_launch_that_crashes_is_not_live_and_its_failure_ends_with_a_variable(
     scene.forget("picky")
 
 
-def test_a_push_that_crashes_shows_its_last_line_once_after_the_rollback(page: Browser, scene: GitSite) -> None:
+def test_a_push_that_crashes_is_told_once_with_its_last_line_one_click_away(page: Browser, scene: GitSite) -> None:
     _, repository = follow(scene, "shaky")
     crashing = app("two", command=["sh", "-c", "echo cannot open $((6 * 7)).yml; exit 3"], ready_after="500ms")
     scene.wait_commit("shaky", repository.commit(project("two") | {"megam.yaml": crashing}, message="Read the settings"), "failed")
     for address in ("#/", "#/assemblies/shaky/history"):
         page.go(address)
         page.see("restored after a failure")
-        page.see("cannot open 42.yml", ".need")
+        page.see("ended with exit code 3", ".need")
         page.wait(lambda: page.count("main .need") == 1, "one notice")
     page.press("Show why")
     page.see("cannot open 42.yml", "[role=alert]")

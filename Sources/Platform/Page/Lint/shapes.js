@@ -60,7 +60,7 @@
  *   changes?: Change[], lastLines?: string[], instance?: string, node?: string, revision?: number,
  *   cause?: {kind: string}}} TimelineEntry
  * @typedef {{severity?: string, topic: string, assembly?: string, instance?: string, node?: string, text: string, next: string,
- *   nodes?: Values, lastLines?: string[], more?: number, steps?: NextStep[], cause?: Cause}} ClusterProblem
+ *   nodes?: Values, lastLines?: string[], more?: number, steps?: NextStep[], cause?: {kind: string}}} ClusterProblem
  * @typedef {{millicores: number, memoryBytes: number}} Room
  * @typedef {{record: {name: string, address: string, zone?: string, labels: Values, capacity: Room, version: string,
  *   fullDisk?: {path: string, lacksInodes: boolean}, system?: {build: string, needsReboot?: boolean}}, up: boolean,

@@ -5,11 +5,10 @@ import { h } from "../base/draw.js";
 import { live, rowOf } from "../base/live.js";
 import { ago, condition, plain, who } from "../base/words.js";
 import { deploymentLink } from "../deployments/calls.js";
-import { activityWords, authorOf, failingLines, lackWords, titleOf } from "../deployments/words.js";
+import { activityWords, authorOf, lackWords, titleOf } from "../deployments/words.js";
 import { gitLink } from "../git/calls.js";
 import { commitLabel } from "../git/words.js";
 import { aside, link, state, webLink } from "../parts/layout.js";
-import { lastLinesOf } from "../parts/lines.js";
 import { clausesOf } from "../parts/sentences.js";
 
 /** @type {Values} */
@@ -49,7 +48,7 @@ function deploymentNotice(deployment) {
   const subject = source.kind === "git" ? "The push" : "The deployment of";
   return h("div.need", { key: href, class: endedAt ? "bad" : "busy" },
     h("div", {}, link(href, `${subject} “${titleOf(deployment)}” ${endedAt ? "has failed" : activityWords(deployment)}`),
-      cause && h("div.small.brief", {}, cause), reason && lastLinesOf(failingLines(reason).slice(-2)),
+      cause && h("div.small.brief", {}, cause),
       aside(dotted(source.commit && commitLabel(source.commit), authorOf(deployment), ago(time), `deployment ${number}`))),
     h("a.button.slim", { href }, !endedAt ? "Follow" : reason?.missing ? "Give the values" : "Show why"));
 }

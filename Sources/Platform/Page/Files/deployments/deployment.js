@@ -2,7 +2,7 @@
 
 import { dotted } from "../applications/release.js";
 import { assemblyLink } from "../base/address.js";
-import { change, get, path, save, withQuery } from "../base/api.js";
+import { change, get, getList, path, save, withQuery } from "../base/api.js";
 import { h } from "../base/draw.js";
 import { activityOf, displayName, previewOf, rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
@@ -23,7 +23,7 @@ import { Following } from "./progress.js";
 import { restoreDraft } from "./proposal.js";
 import { drawRehearsal } from "./rehearsal.js";
 import { ValueForm, takesValues } from "./values.js";
-import { authorOf, drawState, failingLines, lackWords, stepTitles, timeTaken, titleOf, tones } from "./words.js";
+import { authorOf, drawState, lackWords, stepTitles, timeTaken, titleOf, tones } from "./words.js";
 
 /** @param {Deployment} deployment */
 function askCancel({ organisation, assembly, number }) {
@@ -71,14 +71,14 @@ function drawStep({ kind, state, startedAt, endedAt }) {
     aside(`${clock(startedAt)}, ${endedAt ? "took" : "for"} ${took}`));
 }
 
-/** @param {DeploymentProgress} progress @param {string} [engineWarning] */
-function drawOutcome({ deployment, waitsFor }, engineWarning) {
+/** @param {DeploymentProgress} progress @param {string[]} failingLines @param {string} [engineWarning] */
+function drawOutcome({ deployment, waitsFor }, failingLines, engineWarning) {
   const { assembly, state, reason, endedAt, changed, addresses = [], warnings = [] } = deployment;
-  const [first] = plain(reason?.text ?? "", assembly).split("\n");
+  const [first, ...rest] = plain(reason?.text ?? "", assembly).split("\n");
   const hasFailed = state === "failed";
   return [
     reason && h("div.need", { class: hasFailed && "bad", role: hasFailed ? "alert" : "status" },
-      h("div", {}, lackWords(reason) ?? sentence(first), lastLinesOf(failingLines(reason)))),
+      h("div", {}, lackWords(reason) ?? sentence(first), lastLinesOf(rest.length ? rest : failingLines))),
     !endedAt && engineWarning && warning(engineWarning),
     waitsFor && warning(["It waits for ", link(deploymentLink({ ...deployment, number: waitsFor }), `deployment ${waitsFor}`), "."]),
     warnings.map(warning),
@@ -91,11 +91,32 @@ function drawOutcome({ deployment, waitsFor }, engineWarning) {
   ];
 }
 
+/**
+ * Returns the last lines of the first run that has ended badly during a deployment. Its record has no lines of logs.
+ * @param {Deployment} deployment
+ */
+async function loadCrash({ assembly, steps, endedAt = "" }) {
+  /** @type {List<TimelineEntry>} */
+  const { items } = await getList(path`assemblies/${assembly}/timeline`);
+  const [start, end] = [steps.find(step => step.kind === "rollout")?.startedAt ?? "", endedAt].map(Date.parse);
+  const during = items.filter(({ time }) => Date.parse(time) >= start && Date.parse(time) <= end);
+  return during.reverse().find(({ tone, lastLines }) => tone === "bad" && lastLines?.length)?.lastLines ?? [];
+}
+
 /** @param {Visit} visit @returns {Draw} */
 export function deploymentView({ signal, name, part, query }) {
   const following = new Following(signal, path`deployments/${name}/${part}`, query.get("organisation") ?? undefined);
   /** @type {Loaded<{warning?: string}>} */
   const engine = new Resource(signal, async () => following.value?.isComplete ? {} : get("engine"), 10);
+  /** @type {Loaded<string[]> | undefined} */
+  let crash;
+  const failingLines = (/** @type {Deployment} */ deployment) => {
+    if (deployment.state !== "failed") return [];
+    if (deployment.reason?.kind === "build-failed") return following.lastOfBuild;
+    if (deployment.reason?.kind !== "rollout" || rowOf(name)?.organisation !== deployment.organisation) return [];
+    crash = crash ?? new Resource(signal, () => loadCrash(deployment), 0);
+    return crash.value ?? [];
+  };
   const values = new ValueForm();
   const download = () => save(new Blob([following.log]), `${name}-deployment-${part}.log`);
   return () => {
@@ -105,7 +126,7 @@ export function deploymentView({ signal, name, part, query }) {
       loaded(following, "this deployment", progress => {
         const { steps, notes = [], changes = [] } = progress.deployment;
         return [
-          h("div.stack", {}, drawOutcome(progress, engine.value?.warning),
+          h("div.stack", {}, drawOutcome(progress, failingLines(progress.deployment), engine.value?.warning),
             takesValues(progress.deployment) && values.draw(progress.deployment),
             steps.length > 0 && h("ol.steps.sheet.padded", { "aria-label": "Steps" }, steps.map(drawStep))),
           drawRehearsal(progress.deployment),

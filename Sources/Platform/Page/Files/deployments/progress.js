@@ -8,6 +8,7 @@ import { onNewGateway } from "./calls.js";
 // The gateway answers within 20 seconds.
 const patienceMilliseconds = 40000;
 const pauseMilliseconds = 2000;
+const shownOfBuild = 4;
 
 export class Following {
   /** @param {AbortSignal} signal @param {string} address @param {string} [organisation] */
@@ -20,6 +21,8 @@ export class Following {
     this.log = "";
     /** @type {Sketch[]} The same in its colours, with one piece for each answer. */
     this.pieces = [];
+    /** @type {string[]} The last lines that a build has written. */
+    this.lastOfBuild = [];
     this.lineCount = 0;
     this.signal = signal;
     this.address = address;
@@ -63,6 +66,7 @@ export class Following {
     const texts = lines.map(({ component, text }) => component ? `${component} | ${text}\n` : `${text}\n`);
     if (offset > this.lineCount) texts.unshift(`(${offset - this.lineCount} lines are left out)\n`);
     if (texts.length) this.pieces.push(h("span", {}, texts.map(text => coloured(text))));
+    this.lastOfBuild = [...this.lastOfBuild, ...lines.filter(line => line.component).map(line => line.text)].slice(-shownOfBuild);
     this.log += withoutColours(texts.join(""));
     this.lineCount = offset + lines.length;
     this.value = progress;

@@ -48,12 +48,3 @@ export function lackWords({ missing = [] }) {
 
 /** @param {Deployment} deployment */
 export const timeTaken = ({ time, endedAt }) => endedAt && span(Date.parse(endedAt) - Date.parse(time));
-
-/**
- * Returns the last lines of the run that has made a deployment fail.
- * @param {NonNullable<Deployment["reason"]>} reason
- */
-export function failingLines({ text, cause }) {
-  for (let link = cause; link; link = link.causes?.[0]) if (link.lastLines?.length) return link.lastLines;
-  return text.split("\n").slice(1);
-}
