@@ -142,8 +142,12 @@ extension AssemblySpecification {
     ///
     /// No input is part of it. Hiding a password such as `shop` in it would break the link, and show the password.
     package func hasAutomaticAddress(_ url: String) -> Bool {
-        routes.contains { route in
-            guard route.isAutomatic == true, let host = route.host, let start = url.firstRange(of: "://\(host)") else {
+        // The cluster chooses all hosts of a preview.
+        let isCopy: Bool = TrialID(ofAssembly: name) != nil
+        return routes.contains { route in
+            guard isCopy || route.isAutomatic == true, let host = route.host,
+                let start = url.firstRange(of: "://\(host)")
+            else {
                 return false
             }
             let (scheme, port) = (url[..<start.lowerBound], url[start.upperBound...])
