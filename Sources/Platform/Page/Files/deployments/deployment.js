@@ -86,7 +86,7 @@ function drawOutcome({ deployment, waitsFor }, failingLines, engineWarning) {
     changed === false && aside(`${assembly} had this content already.`),
     state === "succeeded" && addresses.length > 0 && h("div.row.addresses", {}, addresses.map(each => h("span", {}, webLink(each)))),
     state === "succeeded" && !addresses.length && !deployment.source.preview && rowOf(assembly) && !rowOf(assembly)?.addresses
-      && h("p", {}, "It has no web address. ", link(assemblyLink(assembly, "routes"), "Give it one")),
+      && aside("It has no web address. ", link(assemblyLink(assembly, "routes"), "Give it one")),
     !endedAt && aside("You can leave this page. The cluster goes on."),
   ];
 }
