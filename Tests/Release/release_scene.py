@@ -69,9 +69,10 @@ class Repository:
             (root / ".build-optimised" / folder).mkdir()
         (root / ".build-optimised/optimised-toolchain/lib").symlink_to("../lib")
         self.write("Package.resolved", json.dumps({"pins": [PIN]}))
-        checkout = {"packageRef": PIN, "state": {"checkoutState": PIN["state"]}}
+        checkout = {"packageRef": PIN, "subpath": "library", "state": {"checkoutState": PIN["state"]}}
         self.write(".build-optimised/workspace-state.json", json.dumps({"object": {"dependencies": [checkout]}}))
-        versions.note(root)
+        self.commit(".build-optimised/checkouts/library")
+        versions.note(root, root / ".build-optimised")
         self.commit()
         self.passes = Passes(root, ["store", "engine"], lambda file: ["store"] if file == "Sources/a" else [])
         self.passes.name_candidate(Candidate("1.0.0", self.passes.tested_commit() or ""))
@@ -86,9 +87,9 @@ class Repository:
         (self.root / name).parent.mkdir(parents=True, exist_ok=True)
         (self.root / name).write_text(text)
 
-    def commit(self) -> None:
+    def commit(self, folder: str = ".") -> None:
         script = "git init -q && git add -A && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm change"
-        subprocess.run(script, shell=True, cwd=self.root, check=True)
+        subprocess.run(script, shell=True, cwd=self.root / folder, check=True)
 
     def publish_library(self, *tag: str) -> str:
         """Makes the library's repository with `git tag TAG …`, and returns the commit."""

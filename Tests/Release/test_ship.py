@@ -38,6 +38,12 @@ def test_a_version_that_cannot_be_had_is_named(repository: Repository) -> None: 
     assert "no such tag" in repository.refusal()
 
 
+def test_a_moved_tag_is_refused(repository: Repository) -> None:  # noqa: F811
+    repository.write(".build-optimised/checkouts/library/Sources/new", "")
+    repository.commit(".build-optimised/checkouts/library")
+    assert "the files of library are not those" in repository.refusal()
+
+
 def test_all_reasons_are_named_before_anything_is_built(repository: Repository, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:  # noqa: F811
     repository.write("Sources/a", "changed")
     repository.commit()
@@ -133,6 +139,7 @@ def test_the_list_has_every_package_of_the_manifest() -> None:
     assert wanted and set(versions.SYSTEM) <= set(listed)
     for name, lowest in wanted:
         assert [*map(int, listed[name.lower()][0].split("."))] >= [*map(int, lowest.split("."))], "run cluster/release/versions.py note"
+        assert re.fullmatch("[0-9a-f]{40}", listed[name.lower()][2])
 
 
 def test_the_workflows_use_the_listed_toolchain() -> None:

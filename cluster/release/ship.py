@@ -48,7 +48,7 @@ class Shipment:
         self._make_packages(commit, owner)
         # The build takes an hour, in which a person may edit files, and SwiftPM may resolve anew.
         moved = [] if self._output("git", "rev-parse", "HEAD") == commit else ["the commit has changed during the build; repeat the command"]
-        self._refuse(moved + self._tree_problems() + self._version_problems(versions.built(self.build)))
+        self._refuse(moved + self._tree_problems() + self._version_problems(versions.built(self.build)) + self._tag_problems())
         self._stamp.write_text(self._describe_packages(commit, owner))
 
         with tempfile.TemporaryDirectory() as work:
@@ -71,6 +71,11 @@ class Shipment:
         found = versions.differences(versions.listed(self.root), versions.of_system() | packages)
         advice = f"take the versions of {versions.LIST} (for Swift packages: cluster/release/versions.py pin), or list yours (… note)"
         return [f"{'; '.join(found)}: {advice}"] if found else []
+
+    def _tag_problems(self) -> list[str]:
+        names = ", ".join(versions.moved_tags(versions.listed(self.root), self.build))
+        advice = "read what has changed, and list it only if you trust it (cluster/release/versions.py note)"
+        return [f"the files of {names} are not those of {versions.LIST}, so a tag has moved; {advice}"] if names else []
 
     def _shard_problems(self) -> list[str]:
         """Every shard must have passed since the candidate was named, and again after each fix in its subject."""

@@ -7,6 +7,7 @@ import os
 import re
 import subprocess
 from pathlib import Path
+from typing import Any
 
 LIST = "cluster/release/versions.txt"
 HEADING = "# A release is built from exactly these. `cluster/release/versions.py note` writes this file.\n"
@@ -14,7 +15,8 @@ HEADING = "# A release is built from exactly these. `cluster/release/versions.py
 STATIC_LIBRARIES = ("libqrcodegen-dev", "librocksdb-dev")
 SYSTEM = ("swift", "debian", *STATIC_LIBRARIES)
 
-# By name: a version, and for a Swift package also its URL and its commit. The list has no commits, because a mirror's are its own.
+# By name: a version, and for a Swift package also its URL and its commit. In place of the commit the list has its tree, because a mirror
+# has commits of its own with the same files.
 Versions = dict[str, list[str]]
 
 
@@ -54,10 +56,26 @@ def resolved(root: Path) -> Versions:
     return {pin["identity"]: row(pin["state"], pin["location"]) for pin in pins}
 
 
+def checkouts(build: Path) -> list[dict[str, Any]]:
+    return list(json.loads((build / "workspace-state.json").read_text())["object"]["dependencies"])
+
+
 def built(build: Path) -> Versions:
     """The Swift packages that a build has taken. An edited one has no version."""
-    packages = json.loads((build / "workspace-state.json").read_text())["object"]["dependencies"]
-    return {each["packageRef"]["identity"]: row(each["state"].get("checkoutState", {}), each["packageRef"]["location"]) for each in packages}
+    return {each["packageRef"]["identity"]: row(each["state"].get("checkoutState", {}), each["packageRef"]["location"]) for each in checkouts(build)}
+
+
+def trees(build: Path) -> dict[str, str]:
+    """Git's digest of the files of each Swift package that a build has taken."""
+    folders = {each["packageRef"]["identity"]: build / "checkouts" / each["subpath"] for each in checkouts(build)}
+    return {name: output("git", f"--git-dir={folder}/.git", "rev-parse", "--verify", "-q", "HEAD^{tree}").strip() or "none" for name, folder in folders.items()}
+
+
+def moved_tags(wanted: Versions, build: Path) -> list[str]:
+    """The Swift packages whose listed version has other files than it had when it was listed."""
+    versions, found = built(build), trees(build)
+    same_version = [name for name in sorted(versions) if wanted.get(name, [])[:1] == versions[name][:1]]
+    return [name for name in same_version if found[name] == "none" or wanted[name][2:] != [found[name]]]
 
 
 def differences(wanted: Versions, found: Versions) -> list[str]:
@@ -89,14 +107,16 @@ def pin(root: Path) -> None:
     packages = {name: words for name, words in listed(root).items() if name not in SYSTEM}
     pins = [
         {"identity": name, "kind": "remoteSourceControl", "location": url, "state": {"revision": tagged_commit(url, version), "version": version}}
-        for name, (version, url) in packages.items()
+        for name, (version, url, *_) in packages.items()
     ]
     (root / "Package.resolved").write_text(json.dumps({"pins": pins, "version": 2}, indent=2) + "\n")
 
 
-def note(root: Path) -> None:
-    """Lists the versions that this machine and Package.resolved have."""
-    (root / LIST).write_text(HEADING + "".join(f"{name} {' '.join(words[:2])}\n" for name, words in (of_system() | resolved(root)).items()))
+def note(root: Path, build: Path) -> None:
+    """Lists the versions that this machine and a build have."""
+    found = trees(build)
+    packages = {name: [version, url, found[name]] for name, (version, url, _) in sorted(built(build).items())}
+    (root / LIST).write_text(HEADING + "".join(f"{name} {' '.join(words)}\n" for name, words in (of_system() | packages).items()))
 
 
 def main() -> None:
@@ -108,10 +128,10 @@ def main() -> None:
             pin(root)
         except MissingVersion as missing:
             parser.exit(1, f"{parser.prog}: {missing}\n")
-    elif (root / "Package.resolved").exists():
-        note(root)
+    elif (root / ".build/workspace-state.json").exists():
+        note(root, root / ".build")
     else:
-        parser.error("there is no Package.resolved; build first")
+        parser.error("nothing is built; run make release first")
 
 
 if __name__ == "__main__":
