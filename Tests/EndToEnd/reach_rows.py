@@ -70,7 +70,7 @@ NO_PLACE = {
     "CommandRequest": "command instance",
     "ComponentSpecification": """aliases arguments awaitsStartOf command count dependsOn environment name networks restartedByRevision
         platformValues scriptInputs stopSignal templatedVariables user workingDirectory""",
-    "ComposeExcerpt": "absent files overlays reading variables",
+    "ComposeExcerpt": "absent files overlays reading variables workingFolder",
     "ContainerHook": "command environment user workingDirectory",
     "ContainerOptions": "capAdd capDrop cpuShares devices dnsOpt dnsSearch groupAdd hostname nodeNamespaces pidsLimit securityOpt sysctls tmpfs",
     "ContainerOptionsLimit": "hard name soft",

@@ -135,6 +135,12 @@ ACCEPTED = [
         {"replicas": [r"name \S+ \(not running\): none -> known"]}, is_general=True,
     ),
     Listed(
+        "the name of a service with replicas",
+        "has the address of each",
+        "has one address, which [outlasts updates and moves](names.md#replicas) and leads to the healthy replicas",
+        {"name-of-replicas": ["output addresses 3: 1 -> none", "output addresses 1: none -> 1"]},
+    ),
+    Listed(
         "`pre_stop` at an update", "skips it, in Compose 5.5", "runs it before every stop, as the specification says",
         {"hook-pre-stop": ["file /state/stopped: none -> .*"]},
     ),

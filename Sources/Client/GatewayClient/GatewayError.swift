@@ -79,8 +79,8 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
     }
 
     /// Whether every fault of the request is in a field of this name, at any depth.
-    package func refuses(onlyField name: String) -> Bool {
-        !faultyFields.isEmpty && faultyFields.allSatisfy { $0.hasSuffix(".\(name)") }
+    package func refuses(onlyFields names: [String]) -> Bool {
+        !faultyFields.isEmpty && faultyFields.allSatisfy { field in names.contains { field.hasSuffix(".\($0)") } }
     }
 
     /// Notes that the call was a change, and may have arrived.

@@ -54,7 +54,10 @@ public enum AssemblyFile {
         let reader = FileReader(file: file, packFiles: packFiles)
         let fields = try reader.fields(
             of: root, path: "",
-            known: ["name", "inputs", "components", "policies", "names", "cross-networks", "env", "keep-revisions"])
+            known: [
+                "name", "inputs", "components", "policies", "names", "cross-networks", "own-addresses", "env",
+                "keep-revisions",
+            ])
         try reader.readInputs(fields["inputs"], given: inputs, whole: root)
         let written = try fields["name"].flatMap { field throws(AssemblyFileError) in
             field.isNull ? nil : try reader.literalText(field)

@@ -31,6 +31,8 @@ public struct ComposeFile {
         public var isFolder: (_ path: String) -> Bool? = { _ in nil }
         /// Returns a variable of the shell.
         public var variable: (_ name: String) -> String? = { _ in nil }
+        /// Returns the folder for which `${PWD}` stands in a path; nil if it is a plain variable, as in release 0.5.
+        package var workingFolder: () -> String? = { nil }
 
         /// The settings of the whole assembly. They count as given inputs, but the file need not use them.
         public var settings: [String: String] = [:]
@@ -210,8 +212,8 @@ public struct ComposeFile {
             var details = OwnForm()
             if input.isGenerated { details.set("generate", .text("true"), from: origin) }
             if let value = input.value, !input.isGenerated { details.set("default", .text(value), from: origin) }
-            if input.isSecret == true { details.set("secret", .text("true"), from: origin) }
-            let short = input.isSecret == true ? nil : input.value.map(OwnForm.Value.text)
+            if let isSecret = input.isSecret { details.set("secret", .text("\(isSecret)"), from: origin) }
+            let short = input.isSecret != nil ? nil : input.value.map(OwnForm.Value.text)
             head.set(["inputs", name], short ?? .map(details), from: origin)
         }
         return head.lines()

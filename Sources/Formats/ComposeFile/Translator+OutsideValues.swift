@@ -32,7 +32,7 @@ extension Translator {
         var paths: Set<String> = []
         for item in active.flatMap({ (try? $0.keys["env_file"]?.oneOrMore()) ?? [] }) {
             let written: Element? = item.isMap ? try? item.entries().first { $0.key == "path" }?.value : item
-            guard let text = try? written.map(string) else { continue }
+            guard let text = try? written.map(pathText) else { continue }
             let whole = path(text, at: item.place)
             paths.insert(FileRequest.cleaned(whole) ?? whole)
         }

@@ -82,8 +82,7 @@ final class Translator {
             throw variables.missing.min { $0.key < $1.key }?.value ?? first.error("a variable is missing")
         }
         let sections = Self.sections
-        let top = try keys(
-            of: root, known: ["version", "name", "services", "x-megam"] + sections, refused: ComposeKeys.refusedInFile)
+        let top = try keys(of: root, .file)
         attempt { try chooseName(name, written: top["name"]) }
         for section in sections {
             attempt { declarations[section] = Keys(try top[section]?.entries() ?? []) { first, _ in first } }
@@ -186,14 +185,12 @@ final class Translator {
         }
         let component = Self.ownName(entry.key)
         if let complaint = Names.complaint(about: component) { throw entry.value.error(complaint) }
-        let keys = try keys(
-            of: entry.value, known: ComposeKeys.taken, refused: ComposeKeys.refusedInService,
-            idle: ComposeKeys.idleInService)
+        let keys = try keys(of: entry.value, .service)
         return Service(name: entry.key, component: component, place: entry.value.place, keys: keys)
     }
 
     private func declareGenerated(_ input: Element.Entry) throws {
-        guard input.value.isMap, try truth(keys(of: input.value, known: ["generate"])["generate"]) == true else {
+        guard input.value.isMap, try truth(keys(of: input.value, .generatedInput)["generate"]) == true else {
             throw input.value.error("follows from the compose file; only `{generate: true}` can be written here")
         }
         guard SecretID(assembly: "any", name: input.key) != nil, input.key.unicodeScalars.allSatisfy(Template.isInName)
@@ -210,6 +207,8 @@ final class Translator {
             namedVariables += template.references.map(\.name)
         }
         variables.declare(namedVariables + variables.generated)
+        // Its name looks like a password's, but the shell sets it to a folder.
+        if variables.isPWDOfShell { variables.inputs["PWD"]?.isSecret = false }
         for name in variables.generated {
             variables.inputs[name]?.isSecret = true
             variables.inputs[name]?.isGenerated = true
@@ -282,25 +281,20 @@ final class Translator {
 
     // MARK: Structure
 
-    /// Returns the known keys that have a value, and notes an error for each other one. Extensions, `x-…`, are skipped.
-    ///
-    /// - Parameters:
-    ///   - refused: the fix for each key of Compose that cannot be kept.
-    ///   - idle: the reason for each key that has no effect.
-    func keys(of element: Element, known: [String], refused: [String: String] = [:], idle: [String: String] = [:])
-        throws -> Keys
-    {
+    /// Returns the taken keys that have a value, and notes a warning or an error for each other one. Extensions, `x-…`, are skipped.
+    func keys(of element: Element, _ verdicts: ComposeKeys) throws -> Keys {
         var keys: Keys = [:]
         for (key, value) in try element.entries() {
             try variables.spend(8, at: element.place)
-            if let reason = idle[key] {
-                if !value.isIdle { warn(value, "has no effect; \(reason)") }
-            } else if known.contains(key) {
+            if let reason = verdicts.idle[key] {
+                let asks: Bool = ComposeKeys.usuallyOn.contains(key) ? (try? truth(value)) == false : !value.isIdle
+                if asks { warn(value, "has no effect; \(reason)") }
+            } else if verdicts.taken.contains(key) {
                 if !value.isNull { keys[key] = value }
-            } else if let fix = refused[key] {
+            } else if let fix = verdicts.refused[key] {
                 if !value.isIdle { errors.append(value.error("cannot be kept; \(fix)")) }
             } else if !key.hasPrefix("x-") || key.lowercased().contains("megam"), errors.count < 1_000 {
-                let hint = Spelling.nearest(to: key, among: known).map { "did you mean \($0)?" }
+                let hint = Spelling.nearest(to: key, among: verdicts.taken).map { "did you mean \($0)?" }
                 errors.append(value.error("megam does not know this key; \(hint ?? "remove it")"))
             }
         }

@@ -25,6 +25,8 @@ final class Variables {
     private(set) var keptInUse: [String: String] = [:]
     /// The values of `.env`, each with the variables that it names.
     private var dotenv: [String: (value: String, names: [String])] = [:]
+    /// The lines of `.env` as they are written.
+    private var dotenvTemplates: [String: Template] = [:]
     /// The names in `dotenv` that come from included projects.
     private var defaults: Set<String> = []
     private var bytesLeft = 4 * AssemblyFile.maximumBytes
@@ -56,8 +58,37 @@ final class Variables {
         return generated.contains(name) && value ?? "" == "" ? GeneratedInputs.placeholder(for: name) : value
     }
 
-    /// Returns a variable's value in `.env`, without a look at the shell.
-    func dotenvValue(of name: String) -> String? { dotenv[name]?.value }
+    /// Returns a variable of the shell or of `.env`, which is all that Compose knows before it has chosen its files.
+    func projectValue(of name: String) -> String? { shell(name) ?? dotenv[name]?.value }
+
+    /// Whether `PWD` is the shell's folder, and no value of the project.
+    var isPWDOfShell: Bool { chosen("PWD") == nil && dotenv["PWD"] == nil }
+
+    /// Returns the rest of a text that begins with the shell's `PWD`, also through defaults and lines of `.env`; nil for any other.
+    func afterWorkingFolder(in template: Template) -> Template? {
+        var parts: [Template.Part] = template.parts
+        var followed: Set<String> = []
+        while let part = parts.first {
+            parts.removeFirst()
+            if case .literal("") = part { continue }
+            guard case .reference(let first) = part, first.action != .ifSet, chosen(first.name) == nil else {
+                return nil
+            }
+            if first.name == "PWD" { return isPWDOfShell ? Template(parts: parts) : nil }
+            guard followed.insert(first.name).inserted, followed.count <= 16 else { return nil }
+            if shell(first.name) == nil, let line = dotenvTemplates[first.name], !line.references.isEmpty {
+                parts = line.parts + parts
+            } else if first.action == .orElse, value(of: first.name).map({ $0.isEmpty && first.skipsEmpty }) ?? true {
+                parts = first.argument.parts + parts
+            } else {
+                return nil
+            }
+        }
+        return nil
+    }
+
+    /// Takes back the warning that a variable is not set.
+    func withdrawWarning(about name: String) { unset[name] = nil }
 
     /// Returns the value that a person has chosen, as an input or as a setting.
     func chosen(_ name: String) -> String? { given[name] ?? settings[name] }
@@ -104,6 +135,7 @@ final class Variables {
             let text = try expand(template, at: entry.place, isInEnvFile: true)
             dotenv[entry.name, default: ("", [])].names += names(inEnvFile: template)
             dotenv[entry.name]?.value = text.string
+            dotenvTemplates[entry.name] = template
             // A later line may set the variable again, and only the compose file's own uses make inputs.
             inputs = [:]
         }

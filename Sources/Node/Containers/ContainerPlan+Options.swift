@@ -76,7 +76,7 @@ extension ContainerPlan {
     /// Returns the line of /etc/hosts by which the only service of a compose file calls itself. It has no names otherwise.
     private static func ownName(of run: PreparedRun, _ options: ContainerOptions) -> [String]? {
         let name = run.key.instance.component
-        guard run.component.hasNames != true, run.component.container?.inherits != nil, options.hostname != name,
+        guard run.component.hasNames != true, run.component.followsCompose, options.hostname != name,
             options.extraHosts?.contains(where: { $0.hasPrefix(name + ":") }) != true
         else { return nil }
         return ["\(name):127.0.0.1"]

@@ -17,6 +17,9 @@ enum Disk {
         try files(in: path.hasPrefix("/") ? "" : ".").read(path)
     }
 
+    /// Returns a variable of the user's shell.
+    static func variable(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
+
     static func shownName(of path: String) -> String { path == "-" ? "standard input" : path }
 
     private struct ReadError: Error, CustomStringConvertible {

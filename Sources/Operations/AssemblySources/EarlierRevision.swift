@@ -29,11 +29,15 @@ public struct EarlierRevision: Sendable {
     }
 
     /// Returns the revision for an update that brings all its files.
-    ///
-    /// Settings let a required file be missing. Only then is the kept file read, which shows what would be lost.
     public static func forUpdate(of assembly: Assembly, in store: LaunchStore) async throws -> Self {
-        if assembly.specification.settings == nil { return Self(assembly.specification) }
+        guard needsFile(of: assembly.specification) else { return Self(assembly.specification) }
         return try await Self(assembly, in: store)
+    }
+
+    /// Whether such an update must know the kept file. Settings let a required file be missing, and the kept one shows what
+    /// would be lost. That of a compose project shows how its files were chosen.
+    package static func needsFile(of revision: AssemblySpecification) -> Bool {
+        revision.settings != nil || revision.components.contains(where: \.followsCompose)
     }
 
     /// Returns the kept file.

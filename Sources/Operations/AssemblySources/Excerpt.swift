@@ -40,10 +40,15 @@ public struct Excerpt: Codable, Hashable, Sendable {
     /// By ``DockerfileValues/key(context:dockerfile:)``; nil if no Dockerfile asks for a value.
     var dockerfiles: [String: DockerfileValues]?
 
-    /// The excerpt as a gateway of release 0.5 takes it.
-    package var withoutDockerfiles: Excerpt {
+    /// The fields that megam adds by itself, and that a gateway of release 0.5 refuses.
+    package static let newerFields: [String] = ["dockerfiles", "fileRule", "workingFolder"]
+
+    /// The excerpt as such a gateway takes it; nil if that gateway could change volumes or ports without a person's word.
+    package var withoutNewerFields: Excerpt? {
+        guard compose?.fileRule != .listed, compose?.workingFolder == nil else { return nil }
         var excerpt = self
         excerpt.dockerfiles = nil
+        excerpt.compose?.fileRule = nil
         return excerpt
     }
 }
@@ -157,6 +162,8 @@ extension SourceFile {
         let form = excerpt.template.map { Form.template(root: $0.root, folder: "", entry: $0.entry) }
         self.init(bytes: bytes, shownName: excerpt.fileName, form: form ?? .assembly(path: ""), tree: FileTree())
         received = excerpt
+        fileRule = excerpt.compose?.fileRule ?? .usual
+        workingFolder = excerpt.compose?.workingFolder
     }
 
     /// Returns the bundle for the value of a field `files`.

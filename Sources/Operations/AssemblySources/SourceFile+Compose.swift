@@ -15,6 +15,10 @@ struct ComposeExcerpt: Record {
     var variables: [String: String] = [:]
     /// The files that are merged over it, in order; nil for none.
     var overlays: [String]?
+    /// nil for the usual files. A kept file also has nil for named ones.
+    var fileRule: ComposeChoice.Rule?
+    /// The folder for which `${PWD}` has stood in a path; nil if it has not.
+    var workingFolder: String?
     /// See `ComposeFile.Surroundings.reading`; nil for 1.
     var reading: Int?
     /// The values of earlier deployments that replace missing ones; nil for none.
@@ -154,33 +158,25 @@ extension SourceFile {
         ComposeFile.usualNames.contains(where: Disk.files(in: path).exists)
     }
 
-    /// Returns the path of the compose file in a folder; nil if it has none.
-    static func composePath(in folder: String, exists: (String) -> Bool) -> String? {
-        let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
-        guard !hasTemplateMetadata(exists: exists) else { return nil }
-        return ComposeFile.usualNames.first(where: exists).map { prefix + $0 }
-    }
-
-    /// Returns the file that Compose merges over a folder's own when no file is named.
-    static func overrides(exists: (String) -> Bool) -> [String] {
-        Array(ComposeFile.usualNames.map { $0.replacing(".y", with: ".override.y") }.filter(exists).prefix(1))
-    }
-
     /// Merges further compose files over this one, as `docker compose -f` does. Their paths start at this one's folder.
     public mutating func merge(_ paths: [String]) throws {
         guard !paths.isEmpty else { return }
         guard isCompose, case .assembly(let own) = form else {
             throw SourceError(file: shownName, "only compose files can be merged; leave -f out")
         }
+        fileRule = .named
         // The revision keeps these names, which must not depend on where the command is given.
-        let folder = Self.steps(to: Self.split(own).folder)
         overlays += paths.map { path in
             let (place, name) = Self.split(path)
-            let steps = Self.steps(to: place)
-            let common = zip(folder, steps).prefix { $0 == $1 }.count
-            return (repeatElement("..", count: folder.count - common) + steps.dropFirst(common) + [name]).joined(
-                separator: "/")
+            return (Self.steps(from: Self.split(own).folder, to: place) + [name]).joined(separator: "/")
         }
+    }
+
+    /// Returns the way between two folders on disk.
+    static func steps(from start: String, to end: String) -> [String] {
+        let (first, last) = (steps(to: start), steps(to: end))
+        let common = zip(first, last).prefix { $0 == $1 }.count
+        return Array(repeating: "..", count: first.count - common) + last.dropFirst(common)
     }
 
     private static func steps(to folder: String) -> [String] {
@@ -223,6 +219,7 @@ extension SourceFile {
         }
         var found = ComposeFile.Surroundings()
         found.overlays = overlays
+        found.workingFolder = { [workingFolder] in workingFolder }
         found.settings = settings.valuesOfAssembly
         found.componentsWithSettings = Set(
             settings.variables.flatMap { [$0.component].compactMap(\.self) + ($0.replacesFileOf ?? []) })
@@ -247,8 +244,9 @@ extension SourceFile {
             // Python's virtual environment is often a folder named `.env`.
             found.read = { path in Disk.isFolder(whole(path)) ? nil : try Disk.contents(ofFile: whole(path)) }
             found.isFolder = { access(whole($0), F_OK) == 0 ? Disk.isFolder(whole($0)) : nil }
-            found.variable = { getenv($0).map { String(cString: $0) } }
+            found.variable = Disk.variable
         }
+        recorder?.noteCompose { $0.fileRule = fileRule == .usual ? nil : fileRule }
         return recorder.map { found.recorded(by: $0) } ?? found
     }
 }
@@ -268,6 +266,11 @@ extension ComposeFile.Surroundings {
             let answer = isFolder(path)
             recorder.noteCompose { $0.folders[path] = answer }
             return answer
+        }
+        recording.workingFolder = {
+            let folder = workingFolder()
+            recorder.noteCompose { $0.workingFolder = folder }
+            return folder
         }
         recording.variable = { name in
             let value = variable(name)

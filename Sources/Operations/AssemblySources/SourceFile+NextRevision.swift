@@ -37,6 +37,9 @@ extension SourceFile {
             if let earlier, settingOrder.deployment == nil, !isKept {
                 try loaded.requireValuesOfMissingFiles(after: earlier, file: shownName)
             }
+            if let earlier, !isKept, !settingOrder.isOfPreview {
+                try loaded.requireSameReading(as: earlier, rule: fileRule, file: shownName)
+            }
             loaded.reportMissingFiles(after: earlier)
             if let earlier { loaded.reportStaleValues(in: step, after: earlier.specification) }
             if isKept, let earlier, let file = earlier.file {

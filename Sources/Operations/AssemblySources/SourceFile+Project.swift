@@ -6,7 +6,7 @@ import TextForms
 
 /// Finds the file that describes the project in a folder, by one rule for the disk and for uploads.
 extension SourceFile {
-    private static let ownNames = ["megam.yaml", "assembly.yaml"]
+    static let ownNames = ["megam.yaml", "assembly.yaml"]
     /// A folder with more YAML files at its top must name its file.
     private static let mostCandidates = 100
 
@@ -34,7 +34,9 @@ extension SourceFile {
         if Disk.isFolder(path) { return path }
         let (prefix, name) = split(path)
         let folder = prefix.isEmpty ? "." : prefix
-        return projectFile(among: Disk.files(in: folder)) == name ? folder : nil
+        let files: TemplateFiles = Disk.files(in: folder)
+        let isOwn: Bool = projectFile(among: files) == name || ComposeFile.usualNames.first(where: files.exists) == name
+        return isOwn ? folder : nil
     }
 
     /// Returns the name of the project's file, which may be a Dockerfile.
@@ -42,7 +44,7 @@ extension SourceFile {
     /// It is nil for an unpacked CSAR, and if no file or several could be meant.
     static func projectFile(among files: TemplateFiles) -> String? {
         guard !hasTemplateMetadata(exists: files.exists) else { return nil }
-        if let compose = ComposeFile.usualNames.first(where: files.exists) { return compose }
+        if let choice = ComposeChoice(among: files) { return choice.main }
         let names = yamlNames(among: files)
         if names.count > 1, let own = ownNames.first(where: files.exists) { return own }
         guard names.count <= mostCandidates else { return nil }

@@ -18,8 +18,8 @@ extension SourceFile {
         let files = tree.templateFiles(in: wrapper)
         let hasMetadata = Self.hasTemplateMetadata(exists: files.exists)
         let names = Self.yamlNames(among: files)
-        let usual = entry == nil ? Self.composePath(in: "", exists: files.exists) : nil
-        let entry = entry ?? usual ?? Self.projectFile(among: files)
+        let choice: ComposeChoice? = entry == nil ? ComposeChoice(among: files) : nil
+        let entry = entry ?? choice?.main ?? Self.projectFile(among: files)
         guard entry != nil || hasMetadata || names.count == 1 else {
             let found = names.isEmpty ? "none" : names.sorted().prefix(10).joined(separator: ", ")
             throw SourceError(
@@ -38,7 +38,8 @@ extension SourceFile {
                 self.init(bytes: content, shownName: shown, form: form, tree: tree)
             } else {
                 try self.init(content, at: path, in: tree)
-                if usual != nil { overlays = Self.overrides(exists: files.exists) }
+                if let choice { follow(choice) }
+                workingFolder = Self.wayBack(from: String(path.trimmingPrefix(wrapper)))
             }
         } else if !hasMetadata, let name = names.first, let content = tree.file(at: wrapper + name),
             try !Self.isTemplate(content, at: name)

@@ -28,6 +28,9 @@ public struct SourceFile: Sendable {
     var dockerfilePath: String?
     /// The compose files to merge over it, by their paths from its folder.
     var overlays: [String] = []
+    var fileRule = ComposeChoice.Rule.named
+    /// The way from its folder to the one for which `${PWD}` stands. See `ComposeFile.Surroundings.workingFolder`.
+    var workingFolder: String? = "."
     /// The folders for a template's imports by URL.
     public var importMap: ImportMap?
     /// Finds a bundle that the agents have already, for `files: bundle:DIGEST` in an upload.
@@ -190,8 +193,15 @@ public struct SourceFile: Sendable {
 
 extension SourceFile {
     /// Opens a file of any form, a CSAR, a Dockerfile, or a project's folder. `-` is standard input.
-    public init(path given: String) throws {
-        let found = Disk.isFolder(given) ? Self.projectFile(among: Disk.files(in: given)) : nil
+    public init(path: String) throws { try self.init(path: path, followsList: true) }
+
+    /// - Parameter followsList: whether `COMPOSE_FILE` counts. As with Compose, `-f` takes its place.
+    package init(path given: String, followsList: Bool) throws {
+        let files: TemplateFiles? = Disk.isFolder(given) ? Disk.files(in: given) : nil
+        let choice: ComposeChoice? = files.flatMap {
+            ComposeChoice(among: $0, shell: Disk.variable, followsList: followsList)
+        }
+        let found: String? = choice?.main ?? files.flatMap(Self.projectFile)
         let inFolder = found.map { given.hasSuffix("/") ? given + $0 : "\(given)/\($0)" }
         var path = inFolder ?? given
         let (bytes, shown) = (try Disk.contents(of: path, limit: TOSCA.maximumFileBytes), Disk.shownName(of: path))
@@ -216,8 +226,10 @@ extension SourceFile {
             form = .template(root: folder, folder: folder, entry: name)
         }
         self.init(bytes: bytes, shownName: shown, form: form, tree: tree, isUpload: false)
-        if let found, ComposeFile.usualNames.contains(found) {
-            overlays = Self.overrides(exists: Disk.files(in: given).exists)
+        if let choice { follow(choice) }
+        // Compose is run in a project's folder, or else it is given a file from the present one.
+        if files == nil {
+            workingFolder = (["."] + Self.steps(from: Self.split(path).folder, to: ".")).joined(separator: "/")
         }
     }
 

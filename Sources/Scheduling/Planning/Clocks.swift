@@ -16,6 +16,8 @@ struct Clocks: Sendable {
         case unready(InstanceID, token: Int64, introduced: Int?, generation: Int)
         /// A new run has been healthy since that time of its report.
         case healthy(InstanceID, token: Int64, since: Timestamp)
+        /// A run has passed its check since that time of its report, and Docker would not have probed it yet.
+        case passing(InstanceID, token: Int64, since: Timestamp)
         /// A run of a launch has been up since that time of its report, and is not ready.
         case slow(InstanceID, token: Int64, since: Timestamp)
         /// An old run has not yet made way for the one that replaces it in place.

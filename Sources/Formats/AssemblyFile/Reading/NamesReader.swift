@@ -50,12 +50,15 @@ extension FileReader {
     /// have its bindings and secrets, so that a `DATABASE_URL` does not make the database wait for itself.
     func share(_ fields: [String: Field], among components: inout [ComponentSpecification]) throws(AssemblyFileError) {
         let hasNames = try flag(fields["names"])
-        let crosses = try fields["cross-networks"].flatMap { field throws(AssemblyFileError) in
-            field.isNull ? nil : try flag(field) ?? false
+        func choice(_ name: String) throws(AssemblyFileError) -> Bool? {
+            guard let field = fields[name], !field.isNull else { return nil }
+            return try flag(field) ?? false
         }
+        let (crosses, findsOwnAddress) = (try choice("cross-networks"), try choice("own-addresses"))
         for index in components.indices {
             components[index].hasNames = hasNames
             components[index].settleNetworks(crossing: crosses)
+            if components[index].isNamedContainer { components[index].findsOwnAddress = findsOwnAddress }
             guard hasNames == nil, let exposed = components[index].container?.exposedPorts else { continue }
             components[index].container?.exposedPorts = nil
             components[index].container?.portsForRoutes = exposed

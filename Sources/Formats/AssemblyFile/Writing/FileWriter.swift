@@ -30,6 +30,7 @@ package struct FileWriter {
         let sections: Entries = [
             ("names", specification.components.contains { $0.hasNames == true } ? .text("true") : nil),
             ("cross-networks", specification.components.compactMap(\.crossesNetworks).first.map { .text("\($0)") }),
+            ("own-addresses", specification.components.compactMap(\.findsOwnAddress).first.map { .text("\($0)") }),
             ("keep-revisions", number(specification.keepRevisions)),
             ("components", group(specification.components.map { ($0.name, .mapping(entries(of: $0))) })),
             ("policies", named(specification.policies) { ($0.name, policy($0)) }),

@@ -1,35 +1,66 @@
 import AssemblyFile
 import LaunchModel
 
-/// Warns of the `COMPOSE_…` lines of `.env` that would steer Compose, and have no effect here.
+extension ComposeFile {
+    /// Returns the files that `COMPOSE_FILE` lists, in the shell or in `.env`; none if it is not set.
+    ///
+    /// A fault of `.env` is left to the reading of the project.
+    package static func listedFiles(in around: Surroundings) -> [String] {
+        let translator = Translator(file: "", given: [:], around: around)
+        let entries: [EnvFile.Entry]? = try? translator.envFile(".env", at: Place(file: ".env", path: ""))
+        try? translator.variables.readDotenv(entries ?? [])
+        return translator.listedFiles
+    }
+}
+
+/// Handles the `COMPOSE_…` variables, which steer Compose itself.
 extension Translator {
+    /// A shell's other such variables concern its own use of Compose, and not the project.
+    private static let watchedInShell: [String] = ["COMPOSE_FILE", "COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE"]
+
+    fileprivate var listedFiles: [String] {
+        guard let list = variables.projectValue(of: "COMPOSE_FILE") else { return [] }
+        let chosen: String = variables.projectValue(of: "COMPOSE_PATH_SEPARATOR") ?? ""
+        return list.split(separator: chosen.isEmpty ? ":" : chosen).map {
+            FileRequest.cleaned(String($0)) ?? String($0)
+        }
+    }
+
+    /// Warns of those that have no effect.
+    ///
     /// - Parameter file: the name of the first compose file.
     func warnOfComposeVariables(in entries: [EnvFile.Entry], of file: String) {
-        for entry in entries where entry.name.hasPrefix("COMPOSE_") && !ComposeKeys.takenVariables.contains(entry.name)
-        {
-            let reason: String?
-            if entry.name == "COMPOSE_FILE" {
-                reason = reasonAgainstFileList(of: file)
-            } else {
-                // A project may use such a name for a value of its own.
-                let isUsed: Bool = variables.inputs[entry.name] != nil
-                reason = ComposeKeys.idleVariables[entry.name] ?? (isUsed ? nil : "megam does not know it")
-            }
-            if let reason { warn(at: entry.place, "\(entry.name) has no effect; \(reason)") }
+        var places: [String: Place] = [:]
+        for entry in entries where entry.name.hasPrefix("COMPOSE_") { places[entry.name] = entry.place }
+        for name in Self.watchedInShell where around.variable(name)?.isEmpty == false {
+            places[name] = Place(file: file, path: name)
         }
+        for (name, place) in places {
+            if let reason = reason(against: name, of: file) { warn(at: place, "\(name) has no effect; \(reason)") }
+        }
+    }
+
+    private func reason(against name: String, of file: String) -> String? {
+        if name == "COMPOSE_FILE" { return reasonAgainstFileList(of: file) }
+        if let reason = ComposeKeys.variables.idle[name] { return reason }
+        // A project may use such a name for a value of its own.
+        let isUsed: Bool = ComposeKeys.variables.taken.contains(name) || variables.inputs[name] != nil
+        return isUsed ? nil : "megam does not know it"
     }
 
     /// Returns nil if `COMPOSE_FILE` names just the files that are read.
     private func reasonAgainstFileList(of file: String) -> String? {
-        let separator: String =
-            variables.dotenvValue(of: "COMPOSE_PATH_SEPARATOR").flatMap { $0.isEmpty ? nil : $0 } ?? ":"
-        let wanted: [String] = (variables.dotenvValue(of: "COMPOSE_FILE") ?? "").split(separator: separator).map {
-            FileRequest.cleaned(String($0)) ?? String($0)
-        }
+        let wanted: [String] = listedFiles
         let read: [String] = [String(file.split(separator: "/").last ?? "")] + around.overlays
-        guard let first = wanted.first, wanted != read else { return nil }
-        let words: String = ([first] + wanted.dropFirst().map { "-f \($0)" }).joined(separator: " ")
+        guard !wanted.isEmpty, wanted != read else { return nil }
         return
-            "megam reads \(read.joined(separator: " and ")); name the files instead, as in megam deploy \(words.prefix(300))"
+            "megam reads \(read.joined(separator: " and ")); name the files instead, as in \(ComposeFile.command(naming: wanted))"
+    }
+}
+
+extension ComposeFile {
+    /// Returns the command that deploys exactly these files.
+    package static func command(naming files: [String]) -> String {
+        "megam deploy " + files.joined(separator: " -f ").prefix(300)
     }
 }

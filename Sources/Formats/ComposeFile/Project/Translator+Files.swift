@@ -45,6 +45,7 @@ extension Translator {
 
     /// Returns a path of the place's file as it leads from the project's folder.
     func path(_ written: String, at place: Place) -> String {
+        if let anchored = pathBelowWorkingFolder(written) { return anchored }
         let folder = folder(of: place)
         guard !folder.isEmpty, FileRequest.cleaned(written) != nil, !GitURL.isMeant(written) else { return written }
         return FileRequest.cleaned(folder + written) ?? folder + written
@@ -76,9 +77,9 @@ extension Translator {
 
     /// Returns the services and declarations of an included project.
     private func included(by item: Element, chain: [String]) throws -> Element {
-        let keys = item.isMap ? try keys(of: item, known: ["path", "project_directory", "env_file"]) : ["path": item]
+        let keys = item.isMap ? try keys(of: item, .include) : ["path": item]
         func paths(_ key: String) throws -> [String] {
-            try keys[key]?.oneOrMore().map { path(try string($0), at: item.place) } ?? []
+            try keys[key]?.oneOrMore().map { path(try pathText($0), at: item.place) } ?? []
         }
         let files = try paths("path")
         guard let first = files.first else { throw item.error("needs a `path`") }
@@ -88,15 +89,18 @@ extension Translator {
         let included = try document(
             at: first, folder: paths("project_directory").first.map { $0 + "/" }, for: item.place)
         let named = try paths("env_file")
+        var defaults: [EnvFile.Entry] = []
         for path in named.isEmpty ? [folder(of: included.place) + ".env"] : named {
             guard let entries = try envFile(path, at: item.place) else {
                 if named.isEmpty || toleratesMissing(path, of: nil) { continue }
                 throw item.error("there is no file \(path); create it")
             }
-            try variables.readDefaults(entries)
+            defaults += entries
         }
+        try variables.readDefaults(defaults)
         let other = try project(of: included, overlays: Array(files.dropFirst()), includedBy: chain + [first])
         try variables.spend(other.weight / 16, at: item.place)
+        if let own = other["x-megam"] { warn(own, "has no effect in an included file; move it to the main one") }
         return ["name", "version", "x-megam"].reduce(other) { $0.setting($1, to: nil) }
     }
 
@@ -111,9 +115,10 @@ extension Translator {
     private func extended(_ service: Element, in root: Element, depth: Int) throws -> Element {
         guard let link = service["extends"] else { return service }
         guard depth < Self.longestChain else { throw link.error("leads back to its own service; remove one `extends`") }
-        let keys = link.isMap ? try keys(of: link, known: ["service", "file"]) : ["service": link]
+        let keys = link.isMap ? try keys(of: link, .extends) : ["service": link]
         guard let name = try keys["service"].map(string) else { throw link.error("needs a `service`") }
-        let other = try keys["file"].map { try document(at: path(string($0), at: link.place), for: link.place) } ?? root
+        let other =
+            try keys["file"].map { try document(at: path(pathText($0), at: link.place), for: link.place) } ?? root
         try variables.spend(((try? other["services"]?.entries().count) ?? 0) / 4, at: link.place)
         guard let base = (try? other["services"]?.entries())?.first(where: { $0.key == name })?.value else {
             throw link.error("\(other.place.file) has no service \"\(name)\"")

@@ -4,16 +4,8 @@ import LaunchModel
 /// Translates the key `build`.
 extension Translator {
     func readBuild(_ build: Element, of service: Service) throws {
-        let idle = [
-            "cache_from", "cache_to", "labels", "tags", "network", "shm_size", "ulimits", "platforms", "no_cache",
-        ]
-        let known = [
-            "context", "dockerfile", "dockerfile_inline", "target", "args", "additional_contexts", "secrets", "pull",
-        ]
-        let keys =
-            build.isMap
-            ? try keys(of: build, known: known + idle, refused: ComposeKeys.refusedInBuild) : ["context": build]
-        let context = folder(try keys["context"].map(string) ?? ".", at: (keys["context"] ?? build).place)
+        let keys = build.isMap ? try keys(of: build, .build) : ["context": build]
+        let context = folder(try keys["context"].map(pathText) ?? ".", at: (keys["context"] ?? build).place)
         set("build", "context", to: .init(context), of: service, from: build)
         for key in ["dockerfile", "target"] {
             // An empty text, as `${NAME:-}` gives, stands for the default.
@@ -38,9 +30,6 @@ extension Translator {
         if let pull = keys["pull"], try truth(pull) == true {
             set("build", "pull", to: .text("true"), of: service, from: pull)
         }
-        for value in idle.compactMap({ keys[$0] }) {
-            warn(value, "has no effect; a node builds the image for the cluster")
-        }
     }
 
     /// Returns a folder's path from the project, and notes that the folder is code.
@@ -64,11 +53,10 @@ extension Translator {
     }
 
     private func readBuildSecret(_ item: Element, of service: Service) throws {
-        // The Dockerfile's mount sets the owner and the mode.
-        let use = item.isMap ? try keys(of: item, known: ["source", "target", "uid", "gid", "mode"]) : ["source": item]
+        let use = item.isMap ? try keys(of: item, .buildSecret) : ["source": item]
         guard let name = try use["source"].map(string) else { throw item.error("needs a `source`") }
         let declared = try declaration(of: name, in: "secrets", usedAt: item)
-        let keys = try keys(of: declared, known: ["file", "environment", "name", "labels", "external"])
+        let keys = try keys(of: declared, .secret)
         guard try truth(keys["external"]) != true else {
             throw item.error("a build takes no external secret; give it a `file`, or a variable as `environment`")
         }

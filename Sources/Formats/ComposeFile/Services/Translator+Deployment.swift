@@ -1,22 +1,11 @@
 /// Translates how many instances run, with which resources, when they restart, and in which order they start.
 extension Translator {
     func readDeployment(of service: Service) {
-        let known = [
-            "replicas", "resources", "restart_policy", "mode", "labels", "endpoint_mode", "update_config",
-            "rollback_config",
-        ]
-        let deploy =
-            attempt {
-                try service.keys["deploy"].map { try keys(of: $0, known: known, refused: ComposeKeys.refusedInDeploy) }
-                    ?? [:]
-            } ?? [:]
+        let deploy = attempt { try service.keys["deploy"].map { try keys(of: $0, .deploy) } ?? [:] } ?? [:]
         attempt {
             if let mode = deploy["mode"], try string(mode) != "replicated" {
                 throw mode.error("cannot be kept; write `replicas`, and a policy `apart: node` in x-megam")
             }
-        }
-        for element in [deploy["labels"], deploy["endpoint_mode"], deploy["rollback_config"]].compactMap(\.self) {
-            warn(element, "has no effect")
         }
         if let count = deploy["replicas"] ?? service.keys["scale"] {
             attempt {
@@ -35,10 +24,7 @@ extension Translator {
     }
 
     private func readUpdate(_ element: Element, of service: Service) throws {
-        let reason = "an update waits until each run is healthy, and goes back if one fails"
-        let keys = try keys(
-            of: element, known: ["order", "parallelism", "monitor"],
-            idle: ["delay": reason, "failure_action": reason, "max_failure_ratio": reason])
+        let keys = try keys(of: element, .update)
         if let order = keys["order"] { set("update", "order", to: .init(try string(order)), of: service, from: order) }
         if let count = keys["parallelism"], case let number = try number(count) {
             // 0 stands for all at once.
@@ -52,14 +38,11 @@ extension Translator {
     }
 
     private func readResources(_ element: Element?, of service: Service) throws {
-        let groups = try element.map { try keys(of: $0, known: ["limits", "reservations"]) } ?? [:]
-        let refused = ["devices": "name them in the service's `devices`", "generic_resources": "remove it"]
+        let groups = try element.map { try keys(of: $0, .resources) } ?? [:]
         for (group, field, shortKey) in [
             ("limits", "limits", "mem_limit"), ("reservations", "requirements", "mem_reservation"),
         ] {
-            let keys =
-                try groups[group].map { try self.keys(of: $0, known: ["cpus", "memory", "pids"], refused: refused) }
-                ?? [:]
+            let keys = try groups[group].map { try self.keys(of: $0, .resourceGroup) } ?? [:]
             if let cores = keys["cpus"] ?? (group == "limits" ? service.keys["cpus"] : nil) {
                 set(field, "cores", to: .init(try string(cores)), of: service, from: cores)
             }
@@ -78,15 +61,15 @@ extension Translator {
         var (when, attempts) = ("never", 0)
         let origin = policy ?? service.keys["restart"] ?? Element(content: .null, place: service.place)
         if let policy {
-            let keys = try keys(of: policy, known: ["condition", "delay", "max_attempts", "window"])
+            let keys = try keys(of: policy, .restartPolicy)
             let condition = try keys["condition"].map(string) ?? "any"
             guard let word = ["none": "never", "on-failure": "on-failure", "any": "always"][condition] else {
                 throw policy.error("its condition must be none, on-failure or any")
             }
             when = word
             attempts = try keys["max_attempts"].map(number) ?? 0
-            for element in [keys["delay"], keys["window"]].compactMap(\.self) {
-                warn(element, "has no effect, as in Compose; write `x-megam: {restart: {backoff: 5s}}`")
+            if let limit = keys["max_attempts"], attempts > 0, word != "on-failure" {
+                warn(limit, "has no effect; it counts only with the condition on-failure")
             }
         } else if let restart = service.keys["restart"] {
             let parts = try string(restart).split(separator: ":", maxSplits: 1).map(String.init)
@@ -132,6 +115,12 @@ extension Translator {
                 throw details.error(
                     "its condition must be service_started, service_healthy or service_completed_successfully")
             }
+            if let required = keys["required"], (try? truth(required)) == false, !onlyStarted.contains(other.component)
+            {
+                warn(
+                    required, "has no effect on an active service; \(service.name) waits for \(name) even if that fails"
+                )
+            }
             if let restart = keys["restart"], try truth(restart) == true {
                 warn(restart, "has no effect; \(service.name) runs on while \(name) is replaced")
             }
@@ -142,8 +131,7 @@ extension Translator {
             }
             for (name, details) in entries ?? [] {
                 attempt {
-                    let known = ["condition", "required", "restart"]
-                    try depend(on: name, details, list.isMap ? keys(of: details, known: known) : [:])
+                    try depend(on: name, details, list.isMap ? keys(of: details, .dependency) : [:])
                 }
             }
         }

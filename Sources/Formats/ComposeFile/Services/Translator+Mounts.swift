@@ -51,7 +51,7 @@ extension Translator {
     /// Whether the service's own `volumes` have one without a name.
     func hasUnnamedVolume(_ service: Service) -> Bool {
         ((try? service.keys["volumes"]?.items()) ?? []).contains { item in
-            guard item.isMap else { return (try? string(item).contains(":")) == false }
+            guard item.isMap else { return (try? pathText(item).contains(":")) == false }
             return (try? item["type"].map(string)) == "volume" && item["source"] == nil
         }
     }
@@ -76,39 +76,46 @@ extension Translator {
     }
 
     private func shortMount(_ item: Element) throws -> Mount {
-        let parts = try string(item).split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+        let parts = try pathText(item).split(separator: ":", omittingEmptySubsequences: false).map(String.init)
         guard (1...3).contains(parts.count), !parts.contains("") else {
             throw item.error("write it as VOLUME:/PATH, or as ./FOLDER:/PATH")
         }
         guard parts.count > 1 else { return Mount(source: .anonymous, target: parts[0], item: item) }
         let options = parts.count == 3 ? parts[2].split(separator: ",") : []
-        // Labels for SELinux and the options of Docker Desktop change nothing here.
-        let known: Set<Substring> = ["ro", "rw", "nocopy", "z", "Z", "cached", "delegated", "consistent", "rprivate"]
-        for option in options where !known.contains(option) {
-            guard ["shared", "slave", "private"].contains(where: option.hasSuffix) else {
-                throw item.error("its options cannot be kept; write ro, rw or nocopy")
-            }
-            warn(item, "\(option) has no effect; mounts that come later are not passed on")
+        for option in options where !["ro", "rw", "nocopy", "rprivate"].contains(option) {
+            guard let key = Self.longKey(ofOption: option),
+                let reason = ComposeKeys.mountDetails.idle[key] ?? ComposeKeys.mount.idle[key]
+            else { throw item.error("its options cannot be kept; write ro, rw or nocopy") }
+            warn(item, "\(option) has no effect; \(reason)")
         }
-        let isBind = [".", "/", "~"].contains(where: parts[0].hasPrefix)
+        let isBind = [".", "/", "~", Self.workingFolderMark].contains(where: parts[0].hasPrefix)
         return Mount(
             source: isBind ? try bound(parts[0], at: item) : .volume(parts[0]), target: parts[1], item: item,
             isReadOnly: options.last { $0 == "ro" || $0 == "rw" } == "ro", copiesImage: !options.contains("nocopy"))
     }
 
+    /// Returns the key that the long form has for an option without effect.
+    private static func longKey(ofOption option: Substring) -> String? {
+        if ["z", "Z"].contains(option) { return "selinux" }
+        if ["cached", "delegated", "consistent"].contains(option) { return "consistency" }
+        return ["shared", "slave", "private"].contains(where: option.hasSuffix) ? "propagation" : nil
+    }
+
     private func longMount(_ item: Element) throws -> Mount {
-        let keys = try keys(
-            of: item, known: ["type", "source", "target", "read_only", "volume", "bind", "tmpfs", "consistency"])
+        let keys = try keys(of: item, .mount)
         let type = try keys["type"].map(string) ?? ""
         guard ["volume", "bind", "tmpfs"].contains(type), let target = keys["target"] else {
             throw item.error("needs a `target`, and the `type` volume, bind or tmpfs; other types cannot be kept")
         }
-        let details = try keys[type].map {
-            try self.keys(
-                of: $0, known: ["nocopy", "subpath", "create_host_path", "selinux", "size", "mode"],
-                idle: ["propagation": "mounts that come later are not passed on", "recursive": "all is mounted"])
+        for other in ["volume", "bind", "tmpfs"] where other != type {
+            if let element = keys[other], !element.isIdle { warn(element, "has no effect on the type \(type)") }
         }
-        let written = try keys["source"].map(string) ?? ""
+        let details = try keys[type].map { try self.keys(of: $0, .mountDetails) }
+        let subpath: String? = try details?["subpath"].map(string).flatMap(FileRequest.cleaned)
+        if let element = details?["subpath"], !element.isIdle, subpath == nil {
+            warn(element, "has no effect, so the whole volume is mounted; write a path without a leading /")
+        }
+        let written = try keys["source"].map(type == "bind" ? pathText : string) ?? ""
         let source: Mount.Source =
             switch type {
             case "bind": try bound(written, at: item)
@@ -117,8 +124,7 @@ extension Translator {
             }
         return try Mount(
             source: source, target: string(target), item: item, isReadOnly: truth(keys["read_only"]) ?? false,
-            copiesImage: truth(details?["nocopy"]) != true,
-            subpath: details?["subpath"].map(string).flatMap(FileRequest.cleaned))
+            copiesImage: truth(details?["nocopy"]) != true, subpath: subpath)
     }
 
     private func memoryOptions(_ details: Keys) throws -> String {
@@ -148,23 +154,19 @@ extension Translator {
 
     /// A volume's options may turn it into a path or into memory.
     private func source(ofVolume name: String, usedAt item: Element) throws -> Mount.Source {
-        let keys = try keys(
-            of: declaration(of: name, in: "volumes", usedAt: item),
-            known: ["name", "driver", "labels", "driver_opts", "external"])
+        let keys = try keys(of: declaration(of: name, in: "volumes", usedAt: item), .volume)
         if let driver = keys["driver"], try string(driver) != "local" {
             throw driver.error("cannot be kept; a volume is a directory on its node, so remove it")
         }
-        if let external = keys["external"], !external.isIdle {
-            warn(
-                external,
-                "has no effect; the volume belongs to this assembly and begins empty, and megam volumes import fills it"
-            )
-        }
         guard let element = keys["driver_opts"], !element.isIdle else { return .volume(name) }
-        let options = try self.keys(of: element, known: ["type", "o", "device"]).mapValues(string)
+        let options = try self.keys(of: element, .volumeOptions).mapValues(pathText)
         if options["type"] == "tmpfs" { return .memory(options: options["o"] ?? "") }
         guard options["o"]?.split(separator: ",").contains("bind") == true, let device = options["device"] else {
             throw element.error("cannot be kept; mount the file system on the nodes, and name its path in the service")
+        }
+        let others: [Substring] = (options["o"] ?? "").split(separator: ",").filter { $0 != "bind" && $0 != "rw" }
+        if !others.isEmpty {
+            warn(element, "\(others.joined(separator: ",")) has no effect; write `ro` at the service's mount")
         }
         return try bound(device, at: element)
     }

@@ -75,8 +75,7 @@ extension Translator {
     private func mappings(_ item: Element) throws -> [PortMapping] {
         try variables.spend(512, at: item.place)
         guard item.isMap else { return try PortMapping.parse(string(item), at: item.place) }
-        let keys = try keys(
-            of: item, known: ["target", "published", "host_ip", "protocol", "name", "mode", "app_protocol"])
+        let keys = try keys(of: item, .port)
         let texts = try keys.mapValues(string)
         let short =
             "\(texts["host_ip"] ?? ""):\(texts["published"] ?? ""):\(texts["target"] ?? "")/\(texts["protocol"] ?? "tcp")"
@@ -95,8 +94,7 @@ extension Translator {
         for (name, use) in entries {
             if name != "default" { _ = try declaration(of: name, in: "networks", usedAt: use) }
             guard list.isMap else { continue }
-            let keys = try keys(
-                of: use, known: ["aliases", "priority", "gw_priority"], idle: ComposeKeys.idleInNetwork)
+            let keys = try keys(of: use, .networkUse)
             for alias in try keys["aliases"]?.items() ?? [] {
                 aliases[service.name, default: []].append((try string(alias), alias.place))
             }
@@ -108,9 +106,7 @@ extension Translator {
         for name in Set(networks.values.joined()).sorted() {
             guard let network = declarations["networks"]?[name] else { continue }
             attempt {
-                let keys = try keys(
-                    of: network, known: ["name", "driver", "labels", "attachable"],
-                    idle: ComposeKeys.idleInNetwork)
+                let keys = try keys(of: network, .network)
                 if let driver = keys["driver"], !["bridge", "overlay"].contains(try string(driver)) {
                     throw driver.error("cannot be kept; remove it, and the services get a bridge on each node")
                 }

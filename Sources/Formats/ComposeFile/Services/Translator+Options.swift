@@ -43,7 +43,7 @@ extension Translator {
             var limits = OwnForm()
             for (name, limit) in try element.entries() {
                 let parts =
-                    limit.isMap ? try keys(of: limit, known: ["soft", "hard"]) : ["soft": limit, "hard": limit]
+                    limit.isMap ? try keys(of: limit, .limit) : ["soft": limit, "hard": limit]
                 guard let soft = parts["soft"], let hard = parts["hard"] else {
                     throw limit.error("needs `soft` and `hard`")
                 }
@@ -84,7 +84,7 @@ extension Translator {
     }
 
     private func hook(_ item: Element) throws -> OwnForm.Value {
-        let keys = try keys(of: item, known: ["command", "user", "privileged", "working_dir", "environment"])
+        let keys = try keys(of: item, .hook)
         guard let command = try keys["command"].map(words), !command.isEmpty else {
             throw item.error("needs a `command`")
         }
@@ -139,7 +139,7 @@ extension Translator {
 
     private func device(_ item: Element) throws -> String {
         guard item.isMap else { return try string(item) }
-        let parts = try keys(of: item, known: ["source", "target", "permissions"]).mapValues(string)
+        let parts = try keys(of: item, .device).mapValues(string)
         let source = parts["source"] ?? ""
         return "\(source):\(parts["target"] ?? source):\(parts["permissions"] ?? "rwm")"
     }

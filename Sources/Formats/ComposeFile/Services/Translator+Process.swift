@@ -8,6 +8,9 @@ extension Translator {
         // Compose lets a service run the image that another one builds.
         let image = service.keys["image"]
         if let build = service.keys["build"] ?? (try? image.map(string)).flatMap({ builds[$0] }) {
+            if let policy = service.keys["pull_policy"], (try? string(policy)) != "build" {
+                warn(policy, "has no effect; an image with `build` is always built, and never pulled")
+            }
             return try readBuild(build, of: service)
         }
         guard let image else { throw service.place.error("needs an `image`, or a `build`") }
@@ -19,7 +22,7 @@ extension Translator {
         set("image", to: .init(name), of: service, from: image)
         guard let policy = service.keys["pull_policy"] else { return }
         let word = try string(policy)
-        if ["daily", "weekly"].contains(word) || word.hasPrefix("every_") {
+        if ["daily", "weekly", "refresh"].contains(word) || word.hasPrefix("every_") {
             return warn(policy, "has no effect; each megam update looks the tag up again")
         }
         guard ["always", "never", "missing", "if_not_present"].contains(word) else {
@@ -118,9 +121,8 @@ extension Translator {
 
     /// Reads one item of `env_file`. A file that is missing and may be so has no entries.
     private func open(envFile item: Element, of service: Service) throws -> (String, [EnvFile.Entry]) {
-        let refused = ["format": "remove it, and put the values in single quotes"]
-        let keys = item.isMap ? try keys(of: item, known: ["path", "required"], refused: refused) : ["path": item]
-        guard let path = try keys["path"].map({ self.path(try string($0), at: item.place) }) else {
+        let keys = item.isMap ? try keys(of: item, .envFile) : ["path": item]
+        guard let path = try keys["path"].map({ self.path(try pathText($0), at: item.place) }) else {
             throw item.error("needs a `path`")
         }
         let cleaned = FileRequest.cleaned(path) ?? path
@@ -182,8 +184,7 @@ extension Translator {
             }
         }
         guard let check = service.keys["healthcheck"] else { return }
-        let keys = try keys(
-            of: check, known: ["test", "interval", "timeout", "retries", "start_period", "start_interval", "disable"])
+        let keys = try keys(of: check, .healthCheck)
         let isDisabled = try truth(keys["disable"]) == true
         guard isDisabled || keys["test"] != nil else {
             return warn(check, "has no effect without a `test`; the image's HEALTHCHECK is run with its own times")

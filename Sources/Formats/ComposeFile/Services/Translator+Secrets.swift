@@ -6,15 +6,14 @@ extension Translator {
     /// Mounts a secret or a config, and returns the paths that must travel. A secret never travels as a file, because
     /// files are not sealed.
     func grant(_ item: Element, in section: String, to service: Service) throws -> [String] {
-        let use = item.isMap ? try keys(of: item, known: ["source", "target", "uid", "gid", "mode"]) : ["source": item]
+        let use = item.isMap ? try keys(of: item, .grant) : ["source": item]
         guard let name = try use["source"].map(string) else { throw item.error("needs a `source`") }
         let isSecret = section == "secrets"
         let written = try use["target"].map(string) ?? name
         let target = try path(
             inContainer: written.hasPrefix("/") ? written : (isSecret ? "/run/secrets/" : "/") + written, at: item)
         let declared = try declaration(of: name, in: section, usedAt: item)
-        let keys = try keys(
-            of: declared, known: ["file", "environment", "name", "labels", isSecret ? "external" : "content"])
+        let keys = try keys(of: declared, isSecret ? .secret : .config)
         let variable = "FILE_OF" + Names.variable(target)
         for field in ["mode", "uid", "gid"] where around.isThirdReading {
             guard let element = use[field] else { continue }
@@ -29,7 +28,7 @@ extension Translator {
         if try truth(keys["external"]) == true {
             set("secrets", variable, "secret", to: .init(try keys["name"].map(string) ?? name), of: service, from: item)
         } else if let file = keys["file"], !isSecret {
-            guard let source = FileRequest.cleaned(path(try string(file), at: file.place)),
+            guard let source = FileRequest.cleaned(path(try pathText(file), at: file.place)),
                 around.isFolder(source) != nil
             else {
                 throw file.error("there is no such file below the project's folder; create it")
@@ -57,10 +56,11 @@ extension Translator {
     }
 
     func content(_ keys: Keys, of declared: Element, named name: String) throws -> Text {
+        if let name = keys["name"] { warn(name, "has no effect; only an `external` secret is found by its name") }
         if let content = keys["content"] { return try text(content) }
         if let variable = keys["environment"] { return try variables.require(string(variable), at: variable.place) }
         guard let file = keys["file"] else { throw declared.error("needs a `file`, or a variable as `environment`") }
-        let path = path(try string(file), at: file.place)
+        let path = path(try pathText(file), at: file.place)
         let input = Variables.inputName("secret-\(name)")
         outside.madeInputs.insert(input)
         guard let bytes = try read(path, at: file.place) else {

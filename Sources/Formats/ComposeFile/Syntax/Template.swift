@@ -26,6 +26,7 @@ struct Template {
     private(set) var parts: [Part] = []
 
     init() {}
+    init(parts: [Part]) { self.parts = parts }
     init(literal text: String) { parts = [.literal(text)] }
 
     /// An error never quotes the text, which may be a password.

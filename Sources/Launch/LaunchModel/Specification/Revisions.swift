@@ -122,6 +122,7 @@ extension ComponentSpecification {
         other.awaitsStartOf = awaitsStartOf
         other.aliases = aliases
         (other.networks, other.crossesNetworks) = (networks, crossesNetworks)
+        other.findsOwnAddress = findsOwnAddress
         // Only a component with an offer gets the file that lists its clients.
         if offer != nil, other.offer != nil { other.offer = offer }
         for (index, volume) in (volumes ?? []).prefix(other.volumes?.count ?? 0).enumerated() {

@@ -121,6 +121,8 @@ public struct ComponentSpecification: Record {
     public var networks: [String]?
     /// The file's `cross-networks`: whether containers that share no network reach its declared ports; nil for false.
     public var crossesNetworks: Bool?
+    /// The file's `own-addresses`: whether the container finds its own address under its name; nil for false.
+    public var findsOwnAddress: Bool?
     /// The variables of ``environment`` whose values refer to bindings or secrets, as in `${db.host}`, sorted.
     public var templatedVariables: [String]?
     /// The times at which a job runs; nil for a job that runs once for each revision that changes it.

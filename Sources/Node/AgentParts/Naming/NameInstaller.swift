@@ -116,7 +116,7 @@ struct NameInstaller: Sendable {
                     }
                 } else if let pid = places[instance]?.pid {
                     let others = entries.map { entry in
-                        HostsFile.Entry(address: entry.address, names: entry.names.filter { $0 != member.hostname })
+                        HostsFile.Entry(address: entry.address, names: entry.names.filter { !member.isOwn($0) })
                     }
                     rewrite(openHostsFile(inContainer: pid)) { HostsFile.merge(others, into: $0) }
                 }

@@ -12,11 +12,16 @@ struct NameState: Record {
         var privatePorts: [NetworkPort] = []
         /// A container's own host name, which must keep leading to its own address.
         var hostname: String?
+        /// Its further names that do so, in lower case; nil for none.
+        var ownNames: [String]?
         /// Both are set for a container on a bridge, unless release 0.4 has started it.
         var seat: BridgeSeat?
         var macAddress: String?
         /// The user of a run on the node's network, if that tells its calls from other organisations'.
         var user: UInt32?
+
+        /// Whether a name leads to the container's own address, by a line that its engine has written.
+        func isOwn(_ name: String) -> Bool { name == hostname || ownNames?.contains(name.lowercased()) == true }
     }
 
     /// By assembly.

@@ -91,9 +91,10 @@ package final class NodeNames: AgentPart {
         if let path = run.hostsFile, try readSmallFile(path)?.isEmpty != false {
             throw AgentError("cannot write \(path)")
         }
+        let (member, own) = (NameState.Member(run), run.seat?.address)
         run.hostNames = knowledge.withLock { $0.state.entries(for: instance.assembly, component: instance.component) }
             .flatMap { entry in
-                entry.names.map { ($0, entry.address.description) }
+                entry.names.map { ($0, ((member.isOwn($0) ? own : nil) ?? entry.address).description) }
             }
     }
 
@@ -276,6 +277,9 @@ extension NameState.Member {
             run: run.key.directoryName, isContainer: run.component.kind == .container, privatePorts: ports,
             hostname: run.component.container?.options?.hostname)
         seat = run.seat
+        // On the engine's own bridge the address is unknown until the container runs.
+        let own: [String] = run.seat?.address == nil ? [] : run.component.namesOfOwnAddress
+        ownNames = own.isEmpty ? nil : own.map { $0.lowercased() }
         macAddress = run.seat.map { run.macPrefix.address(ofSeat: $0.number) }
         guard run.component.container?.network != .bridge else { return }
         // In a secure cluster, root also works for other organisations.

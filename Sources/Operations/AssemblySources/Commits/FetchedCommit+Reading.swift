@@ -55,9 +55,9 @@ extension SourceFile {
             let form = Form.template(root: root, folder: prefix, entry: nil)
             return SourceFile(bytes: [], shownName: root, form: form, tree: tree)
         }
-        let usual: String? = file == nil ? composePath(in: "", exists: files.exists) : nil
+        let choice: ComposeChoice? = file == nil ? ComposeChoice(among: files) : nil
         let names = yamlNames(among: files)
-        var entry: String? = file ?? usual
+        var entry: String? = file ?? choice?.main
         if entry == nil { entry = projectFile(among: files) }
         if entry == nil, names.count == 1 { entry = names.first }
         guard let entry else {
@@ -76,7 +76,8 @@ extension SourceFile {
             return try SourceFile(dockerfile: content, at: path, in: tree, buildsFromRoot: buildsFromRoot)
         }
         var source = try SourceFile(content, at: path, in: tree)
-        if usual != nil { source.overlays = overrides(exists: files.exists) }
+        if let choice { source.follow(choice) }
+        source.workingFolder = wayBack(from: entry)
         return source
     }
 }

@@ -22,6 +22,8 @@ public struct SettingOrder: Sendable {
 
     var isOfRepository: Bool { if case .folder = advice { false } else { true } }
 
+    var isOfPreview: Bool { if case .preview = advice { true } else { false } }
+
     var hasImports: Bool { (waiting + (changes.set ?? [])).contains { $0.importedFrom != nil } }
 
     /// Gives each imported value its scope: the `env_file` that it was read from, or else the whole assembly.

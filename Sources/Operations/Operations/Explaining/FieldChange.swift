@@ -64,6 +64,7 @@ public struct FieldChange: Codable, Hashable, Sendable {
         (old.count, old.update, old.dependsOn) = (new.count, new.update, new.dependsOn)
         (old.aliases, old.routes) = (new.aliases, new.routes)
         (old.networks, old.crossesNetworks) = (new.networks, new.crossesNetworks)
+        old.findsOwnAddress = new.findsOwnAddress
         (old.backup, old.declinesBackup) = (new.backup, new.declinesBackup)
         if old.offer != nil, new.offer != nil { old.offer = new.offer }
         return between(old.fields, new.fields, in: "").map(\.field) + (opensOtherPorts ? ["routes"] : [])
@@ -184,6 +185,7 @@ extension JSONTree {
         "inherits": "inherit", "hasTerminal": "tty", "keepsInputOpen": "stdin-open", "pulls": "pull",
         "secretTexts": "secrets", "hasNoScratch": "no-scratch",
         "awaitsStartOf": "only-started", "check": "", "isCopy": "copy", "crossesNetworks": "cross-networks",
+        "findsOwnAddress": "own-addresses",
     ]
 
     fileprivate func flatten(at parent: String, into fields: inout [String: String]) {

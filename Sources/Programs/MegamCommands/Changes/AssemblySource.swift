@@ -45,7 +45,7 @@ struct ImportOptions: ParsableArguments {
     }
 
     func open(_ path: String) throws -> SourceFile {
-        var source = try SourceFile(path: path)
+        var source = try SourceFile(path: path, followsList: files.isEmpty)
         source.importMap = try ImportMap(importMap)
         // As with Compose, the first -f may name the main file.
         try source.merge(Array(files.drop { $0 == path }))

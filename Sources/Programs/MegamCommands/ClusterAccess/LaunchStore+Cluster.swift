@@ -94,7 +94,9 @@ extension LaunchStore: Cluster {
             let stored = try await inventory([.key(Keys.specification(name))]).specifications[name]?.value
         {
             earlier = EarlierRevision(stored)
-            if stored.settings != nil { earlier = try await EarlierRevision.forUpdate(of: assembly(name), in: self) }
+            if EarlierRevision.needsFile(of: stored) {
+                earlier = try await EarlierRevision.forUpdate(of: assembly(name), in: self)
+            }
         }
         var source = file.source
         if earlier == nil { source.settingOrder = try await waitingSettings(of: file, organisation: organisation) }

@@ -67,14 +67,24 @@ extension RemoteCluster {
     )
         async throws -> Value
     {
-        do { return try await call(body) } catch let error as GatewayError where error.refuses(onlyField: field) {
+        do { return try await call(body) } catch let error as GatewayError where error.refuses(onlyFields: [field]) {
             return try await call(plain)
         }
     }
 
-    /// Does the same for the values that an excerpt's Dockerfiles ask for.
+    /// Does the same for an excerpt's newer fields.
     func sending<Value>(_ excerpt: Excerpt?, _ call: (Excerpt?) async throws -> Value) async throws -> Value {
-        try await sending(excerpt, orWithout: "dockerfiles", excerpt?.withoutDockerfiles, call)
+        do { return try await call(excerpt) } catch let error as GatewayError
+            where error.refuses(onlyFields: Excerpt.newerFields)
+        {
+            guard let plain = excerpt?.withoutNewerFields else {
+                throw CommandFailure(
+                    .failed,
+                    "this gateway is too old for COMPOSE_FILE and ${PWD}; name the files by -f and write . for ${PWD}, or upgrade the cluster"
+                )
+            }
+            return try await call(plain)
+        }
     }
 
     /// Reads a file for `launch`, `plan` or `update`. If that fails, and the assembly has settings, the gateway judges it.

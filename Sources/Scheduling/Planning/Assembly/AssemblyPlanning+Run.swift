@@ -7,6 +7,7 @@ extension AssemblyPlanning {
 
     mutating func reconcile() {
         let isAwaitedOnlyToStart = Set(goal.specification.components.flatMap { $0.awaitsStartOf ?? [] })
+        let isAwaitedForHealth = Set(goal.specification.components.flatMap(\.dependenciesOnHealth))
         dropFormerSchedules()
         keepJobsCompleted()
         markJobs()
@@ -28,6 +29,9 @@ extension AssemblyPlanning {
             directory.refresh(component.name, from: roster, adding: instances)
             if instances.allSatisfy({ roster[$0].contains(where: \.isSatisfied) }), !lacksPrimary(component) {
                 progress.running.insert(component.name)
+                if isAwaitedForHealth.contains(component.name), awaitsDockersProbe(of: component, instances) {
+                    progress.unprobed.insert(component.name)
+                }
             }
             if isAwaitedOnlyToStart.contains(component.name), component.isJob != true,
                 !progress.running.contains(component.name),
@@ -42,6 +46,23 @@ extension AssemblyPlanning {
         }
         followSchedules()
         removeSurplus()
+    }
+
+    /// Whether Docker would not yet have seen a healthy service of Compose pass its check.
+    ///
+    /// A database's image first runs a server for its own setup, which passes the usual check. Docker's first probe comes later.
+    private mutating func awaitsDockersProbe(of component: ComponentSpecification, _ instances: [InstanceID]) -> Bool {
+        guard component.followsCompose, let check = component.health else { return false }
+        var awaits = false
+        for holding in instances.flatMap({ roster[$0] }) where holding.isSatisfied && !holding.isCompleted {
+            guard let report = holding.report, let start = report.startedAt?.milliseconds else { continue }
+            let age: Int64 = max(0, report.since.milliseconds - start)
+            let due: Int64 = check.dockersProbe(from: age)
+            // The engine's own clock ends the wait also if the node's is ahead.
+            let passing = Clocks.Condition.passing(holding.instance, token: holding.token, since: report.since)
+            if draft.now.milliseconds - start < due, !draft.clocks.hasHeld(passing, for: due - age) { awaits = true }
+        }
+        return awaits
     }
 
     /// Whether the update has nothing more to do or to await for an instance.
@@ -93,7 +114,10 @@ extension AssemblyPlanning {
         let needed = component.prerequisites.filter {
             $0 != heir && (!progress.started.contains($0) || component.awaitsStartOf?.contains($0) != true)
         }
-        turn.missing = needed.first { !progress.running.contains($0) }
+        turn.missing = needed.first {
+            !progress.running.contains($0)
+                || (progress.unprobed.contains($0) && component.dependenciesOnHealth.contains($0))
+        }
         turn.awaited = turn.missing ?? needed.first { !progress.updated.contains($0) }
         if heir == nil { awaitNetworkOwner(of: instances, &turn) }
         for instance in instances {

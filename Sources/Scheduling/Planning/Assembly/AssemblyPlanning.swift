@@ -56,6 +56,8 @@ struct AssemblyPlanning {
         var inTheWay: Set<InstanceID> = []
         /// The components that have run for so long that others need not wait for their health.
         var started: Set<String> = []
+        /// Those of ``running`` whose health Docker would not have seen yet.
+        var unprobed: Set<String> = []
     }
 
     var name: String { draft.name }

@@ -9,6 +9,7 @@ private let everyField = """
     name: shop
     names: true
     cross-networks: false #?
+    own-addresses: true #?
     keep-revisions: 5 #?
     inputs:
       colour: {default: red, secret: false} #?

@@ -32,6 +32,23 @@ import Testing
         #expect(try read(tiers, reading: 2).components.allSatisfy { $0.networks == nil })
     }
 
+    @Test func onlyANewLaunchFindsItsOwnAddressesUnlessItsFileDecides() throws {
+        func ownNames(_ text: String, after earlier: AssemblySpecification?) throws -> [String]? {
+            var next: AssemblySpecification = try read(text)
+            next.settleOwnAddresses(after: earlier)
+            return next.component("app")?.namesOfOwnAddress.filter { !$0.hasPrefix("shop") }
+        }
+        var launched: AssemblySpecification = try read(tiers)
+        #expect(try ownNames(tiers, after: launched) == [])
+        #expect(
+            try ownNames(tiers + "x-megam: {own-addresses: true}", after: launched) == ["app", "api"])
+        launched.settleOwnAddresses(after: nil)
+        #expect(launched.component("agent")?.findsOwnAddress == nil)
+        #expect(try ownNames(tiers, after: launched) == ["app", "api"])
+        #expect(try ownNames(tiers + "x-megam: {own-addresses: false}", after: launched) == [])
+        #expect(try ownNames(tiers.replacing("app: {", with: "app: {scale: 2, "), after: nil) == [])
+    }
+
     @Test func anEarlierLaunchKeepsItsDeclaredPortsAcrossNetworksUntilItsFileDecides() throws {
         let earlier = try read(tiers, reading: 2)
         var next = try read(tiers)

@@ -26,6 +26,7 @@ extension LaunchStore {
         var specification = release.specification
         try await requireSealedSecrets(in: specification, from: release.source, replacing: nil)
         specification = try await namingRoutes(of: specification, after: nil)
+        specification.settleOwnAddresses(after: nil)
         _ = try await keepVolumes(of: &specification, after: nil)
         let backupNotes = try await addBackups(to: &specification, after: nil)
         let obstacles = try await obstacles(

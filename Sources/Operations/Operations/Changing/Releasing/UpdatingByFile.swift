@@ -107,6 +107,7 @@ extension LaunchStore {
         draft.pinWarnings += try await keepVolumes(of: &draft.specification, after: current)
         draft.warnings += try await addBackups(to: &draft.specification, after: current)
         draft.specification = draft.specification.keepingRestarts(of: current)
+        draft.specification.settleOwnAddresses(after: current)
         if let warning = draft.specification.keepCrossingNetworks(after: current) { draft.warnings.append(warning) }
         draft.warnings += try await imageUserWarnings(
             about: file, organisation: assembly.organisation, replacing: current)
