@@ -209,6 +209,8 @@ final class Translator {
         variables.declare(namedVariables + variables.generated)
         // Its name looks like a password's, but the shell sets it to a folder.
         if variables.isPWDOfShell { variables.inputs["PWD"]?.isSecret = false }
+        // The kept file must have the folder, because a setting may activate a path below it.
+        if variables.usesPWDOfShell { _ = around.workingFolder() }
         for name in variables.generated {
             variables.inputs[name]?.isSecret = true
             variables.inputs[name]?.isGenerated = true

@@ -64,8 +64,14 @@ final class Variables {
     /// Whether `PWD` is the shell's folder, and no value of the project.
     var isPWDOfShell: Bool { chosen("PWD") == nil && dotenv["PWD"] == nil }
 
+    /// Whether the project uses the shell's `PWD`, also in a service that is not active.
+    var usesPWDOfShell: Bool {
+        isPWDOfShell
+            && (inputs["PWD"] != nil || dotenvTemplates.values.contains { $0.references.contains { $0.name == "PWD" } })
+    }
+
     /// Returns the rest of a text that begins with the shell's `PWD`, also through defaults and lines of `.env`; nil for any other.
-    func afterWorkingFolder(in template: Template) -> Template? {
+    func afterWorkingFolder(in template: Template, at place: Place) throws -> Template? {
         var parts: [Template.Part] = template.parts
         var followed: Set<String> = []
         while let part = parts.first {
@@ -76,7 +82,8 @@ final class Variables {
             }
             if first.name == "PWD" { return isPWDOfShell ? Template(parts: parts) : nil }
             guard followed.insert(first.name).inserted, followed.count <= 16 else { return nil }
-            if shell(first.name) == nil, let line = dotenvTemplates[first.name], !line.references.isEmpty {
+            if shell(first.name) == nil, let line = dotenvTemplates[first.name], line.parts.count > 1 {
+                try spend(line.parts.count, at: place)
                 parts = line.parts + parts
             } else if first.action == .orElse, value(of: first.name).map({ $0.isEmpty && first.skipsEmpty }) ?? true {
                 parts = first.argument.parts + parts

@@ -3,14 +3,12 @@ import TOSCA
 
 /// The compose files that a project's folder stands for, by one rule for the disk, uploads and commits.
 struct ComposeChoice {
-    /// How a reading has come by its files.
-    enum Rule: String, Codable, Sendable {
+    /// How a folder has come by its files.
+    enum Rule: String, Codable, Sendable, CaseIterable {
         /// The file of a usual name, with its override.
         case usual
         /// `COMPOSE_FILE` lists them.
         case listed
-        /// A person has named them.
-        case named
     }
 
     let main: String
@@ -32,7 +30,7 @@ struct ComposeChoice {
         let listed: [String] = followsList ? ComposeFile.listedFiles(in: around) : []
         // The reading warns of a list that is not followed. A first file elsewhere would move the project's folder.
         if let first = listed.first, !first.contains("/"), listed.count <= 100,
-            listed.allSatisfy({ !$0.hasPrefix("/") && files.exists($0) })
+            listed.allSatisfy({ !$0.hasPrefix("/") && (try? files.read($0)) != nil })
         {
             (main, overlays, rule) = (first, Array(listed.dropFirst()), .listed)
         } else if let usual {
@@ -52,5 +50,12 @@ extension SourceFile {
     static func wayBack(from path: String) -> String {
         let depth: Int = split(path).folder.split(separator: "/").count { $0 != "." }
         return depth == 0 ? "." : repeatElement("..", count: depth).joined(separator: "/")
+    }
+}
+
+extension SourceFile {
+    /// Returns the name that a folder's project has without `COMPOSE_FILE`; nil unless that has chosen this file.
+    package func nameWithoutList(in folder: String) -> String? {
+        fileRule == .listed ? (try? SourceFile(path: folder, followsList: false).outline())?.name : nil
     }
 }

@@ -85,6 +85,7 @@ public struct EarlierRevision: Sendable {
         excerpt.bundles.merge(specification.referencedBundles) { _, present in present }
         var source = try SourceFile(excerpt)
         source.isKept = true
+        if text != file.text, source.workingFolder == nil { source.workingFolder = "." }
         let advice = "\(fetchFailure ?? "the nodes do not have it"); update with the template itself"
         for path in (file.package?.packed ?? [:]).keys where packedFiles[path] == nil {
             source.unreadable[path] = advice

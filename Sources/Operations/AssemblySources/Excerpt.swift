@@ -162,7 +162,7 @@ extension SourceFile {
         let form = excerpt.template.map { Form.template(root: $0.root, folder: "", entry: $0.entry) }
         self.init(bytes: bytes, shownName: excerpt.fileName, form: form ?? .assembly(path: ""), tree: FileTree())
         received = excerpt
-        fileRule = excerpt.compose?.fileRule ?? .usual
+        fileRule = excerpt.compose?.fileRule
         workingFolder = excerpt.compose?.workingFolder
     }
 

@@ -63,7 +63,7 @@ public struct KeptFile: Record {
         fileName = SourceFile.split(excerpt.fileName).name
         bundles = excerpt.bundles
         compose = excerpt.compose
-        if compose?.fileRule == .named { compose?.fileRule = nil }
+        compose?.fileRule = nil
         dockerfiles = excerpt.dockerfiles
         text = ""
         if let template = excerpt.template, let path = loaded.templatePath {

@@ -15,9 +15,9 @@ struct ComposeExcerpt: Record {
     var variables: [String: String] = [:]
     /// The files that are merged over it, in order; nil for none.
     var overlays: [String]?
-    /// nil for the usual files. A kept file also has nil for named ones.
+    /// nil if a person has named the files, from release 0.5, and in a kept file.
     var fileRule: ComposeChoice.Rule?
-    /// The folder for which `${PWD}` has stood in a path; nil if it has not.
+    /// The folder for which `${PWD}` stands in a path; nil if the project has no `${PWD}`, and from release 0.5.
     var workingFolder: String?
     /// See `ComposeFile.Surroundings.reading`; nil for 1.
     var reading: Int?
@@ -164,7 +164,7 @@ extension SourceFile {
         guard isCompose, case .assembly(let own) = form else {
             throw SourceError(file: shownName, "only compose files can be merged; leave -f out")
         }
-        fileRule = .named
+        fileRule = nil
         // The revision keeps these names, which must not depend on where the command is given.
         overlays += paths.map { path in
             let (place, name) = Self.split(path)
@@ -246,7 +246,7 @@ extension SourceFile {
             found.isFolder = { access(whole($0), F_OK) == 0 ? Disk.isFolder(whole($0)) : nil }
             found.variable = Disk.variable
         }
-        recorder?.noteCompose { $0.fileRule = fileRule == .usual ? nil : fileRule }
+        recorder?.noteCompose { $0.fileRule = fileRule }
         return recorder.map { found.recorded(by: $0) } ?? found
     }
 }

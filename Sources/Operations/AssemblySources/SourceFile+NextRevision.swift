@@ -37,8 +37,9 @@ extension SourceFile {
             if let earlier, settingOrder.deployment == nil, !isKept {
                 try loaded.requireValuesOfMissingFiles(after: earlier, file: shownName)
             }
-            if let earlier, !isKept, !settingOrder.isOfPreview {
-                try loaded.requireSameReading(as: earlier, rule: fileRule, file: shownName)
+            if let earlier, !settingOrder.isOfPreview {
+                try loaded.requireSameFiles(as: earlier, rule: fileRule, file: shownName)
+                try loaded.requireSamePaths(as: earlier, file: shownName)
             }
             loaded.reportMissingFiles(after: earlier)
             if let earlier { loaded.reportStaleValues(in: step, after: earlier.specification) }

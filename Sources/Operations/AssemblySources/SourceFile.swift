@@ -28,7 +28,8 @@ public struct SourceFile: Sendable {
     var dockerfilePath: String?
     /// The compose files to merge over it, by their paths from its folder.
     var overlays: [String] = []
-    var fileRule = ComposeChoice.Rule.named
+    /// nil if a person has named the files.
+    var fileRule: ComposeChoice.Rule?
     /// The way from its folder to the one for which `${PWD}` stands. See `ComposeFile.Surroundings.workingFolder`.
     var workingFolder: String? = "."
     /// The folders for a template's imports by URL.
@@ -227,10 +228,8 @@ extension SourceFile {
         }
         self.init(bytes: bytes, shownName: shown, form: form, tree: tree, isUpload: false)
         if let choice { follow(choice) }
-        // Compose is run in a project's folder, or else it is given a file from the present one.
-        if files == nil {
-            workingFolder = (["."] + Self.steps(from: Self.split(path).folder, to: ".")).joined(separator: "/")
-        }
+        let steps: [String] = Self.steps(from: Self.split(path).folder, to: ".")
+        workingFolder = steps.isEmpty ? "." : steps.joined(separator: "/")
     }
 
     /// Whether a path holds something that ``init(path:)`` takes. A folder counts only if it is an unpacked CSAR.

@@ -132,6 +132,24 @@ def test_refusals_name_their_lines_and_an_override_is_not_passed_over(processes:
     assert "absent.yml is to be merged over this file" in megam("check app/compose.yml -f app/absent.yml", expect=2).err
 
 
+def test_a_list_of_files_changes_a_running_assembly_only_at_a_persons_word(server: Server, programs: Programs, processes: Processes) -> None:
+    with running_site(server, programs, processes, agents=1, engines=1, lease=30) as site, Platform(site) as platform:
+        remote = Laptop(processes.directory / "listed", MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.admin.token)
+        direct = Laptop(processes.directory / "listed", MEGAM_ENDPOINTS=site.store.endpoints)
+        live = "{services: {app: {volumes: ['orders:/orders']}}, volumes: {orders: }}"
+        remote.write({"compose.yaml": "services: {app: {image: localhost/box:1}}", "live.yaml": live, "other.yaml": "name: other"})
+        remote("launch .")
+        remote.write({".env": "COMPOSE_FILE=compose.yaml:other.yaml"})
+        assert "give --name listed to update that" in remote("deploy --detach", expect=None).text
+        remote.write({".env": "COMPOSE_FILE=compose.yaml:live.yaml"})
+        for laptop, command in [(remote, "deploy --detach"), (remote, "update ."), (direct, "update .")]:
+            assert "agree by megam deploy compose.yaml -f live.yaml --name listed" in laptop(command, expect=None).text
+        assert "volumes" not in component(direct, "listed")
+        remote("deploy compose.yaml -f live.yaml --name listed --detach")
+        wait_until(lambda: "volumes" in component(direct, "listed"), "the revision with the volume")
+        assert not direct("update . -o json").json["changed"]
+
+
 def test_a_warning_names_the_secrets_that_would_travel_unsealed(processes: Processes) -> None:
     megam = Laptop(processes.directory)
     service = "{build: app, env_file: app/web.env, secrets: [key], volumes: ['./conf:/conf:ro']}"

@@ -228,7 +228,7 @@ def test_data_and_a_public_address_need_a_word_and_end_when_it_is_withdrawn(scen
 
 def test_the_number_is_bounded_and_a_removal_spares_volumes_of_the_same_name(scene: PreviewScene) -> None:
     launch(scene, "farm")
-    scene.ask_megam("preview", "set", "farm", "--limit", "2")
+    assert "megam network walls on" in scene.ask_megam("preview", "set", "farm", "--limit", "2").text
     gone, kept = (preview(scene, "farm", key)["copy"] for key in ("1", "2"))
     scene.shell(f"{kept}.web", "echo kept >/data/rows")
     refused = deploy(scene, "farm", "3", expect=None)

@@ -8,11 +8,16 @@ extension Translator {
     /// Returns a value that begins with a path. Pass that path on to ``path(_:at:)``.
     func pathText(_ element: Element) throws -> String {
         let template = try Template(element.written(), at: element.place)
-        guard let rest = variables.afterWorkingFolder(in: template) else { return try string(element) }
+        guard let rest = try variables.afterWorkingFolder(in: template, at: element.place) else {
+            return try string(element)
+        }
         let text: Text = try variables.expand(rest, at: element.place)
         guard text.isKnown else { throw UnknownValue() }
-        guard text.string.first.map("/:".contains) ?? true, around.workingFolder() != nil else {
+        guard text.string.first.map("/:".contains) ?? true, let folder = around.workingFolder() else {
             return try string(element)
+        }
+        if folder != "." {
+            warn(element, "${PWD} is \(folder), and not the file's own folder; write . if you mean that")
         }
         variables.withdrawWarning(about: "PWD")
         return Self.workingFolderMark + text.string

@@ -41,8 +41,19 @@ extension LaunchStore {
             try await nudgeGitSource(source)
             var overview = try await previews(of: name)
             overview.warnings = new.warnings(about: name, after: old, ending: ended.count, leaving: found.openPreviews)
+            if !new.rules.isPublic { overview.warnings += try await warningsAboutIsolation() }
             return overview
         }
+    }
+
+    /// Only the doors ask for the password of previews, so only network isolation keeps other organisations' components out.
+    private func warningsAboutIsolation() async throws -> [String] {
+        let stored = try await client.get(.key(Keys.network)).first
+        guard try stored.map({ try NetworkSettings(json: $0.value) })?.walls != .on else { return [] }
+        return [
+            "network isolation is off, so any organisation's component can call a preview at its node without the password; "
+                + "an admin closes that by megam network walls on"
+        ]
     }
 
     /// Changes the variables of an assembly's previews. Before the launch, it stores them for that.

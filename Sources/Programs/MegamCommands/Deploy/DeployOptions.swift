@@ -153,6 +153,14 @@ struct DeployOptions: ParsableArguments {
         guard Names.complaint(about: reading.name) == nil else {
             throw CommandFailure(.usage, "\(source.displayName) has no valid name; give --name NAME")
         }
+        if name == nil, noted == nil, let former = source.nameWithoutList(in: place), former != reading.name,
+            await session.lacksAssembly(reading.name), await !session.lacksAssembly(former)
+        {
+            throw CommandFailure(
+                .usage,
+                "the files of COMPOSE_FILE name the project \(reading.name), and it may run as \(former); "
+                    + "give --name \(former) to update that, or --name \(reading.name) to launch another")
+        }
         var order = DeploymentOrder(RevisionOrder(excerpt: reading.excerpt, inputs: values.isEmpty ? nil : values))
         order.revision.resetInputs = resetInput.isEmpty ? nil : resetInput
         order.revision.ownMachines = ownMachines ? true : nil

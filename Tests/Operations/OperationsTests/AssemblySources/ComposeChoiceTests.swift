@@ -56,7 +56,7 @@ import Testing
         ignoring.overlays = ["compose.override.yaml"]
         let earlier: LoadedAssembly = try deploy(ignoring)
         let text: String = refusal(of: try open(listing), after: earlier)
-        #expect(text.contains("remove app's port 9229:9229, add app's volume orders at /orders"))
+        #expect(text.contains("remove app's port 9229:9229, add the volume orders at app's /orders"))
         #expect(text.contains("megam deploy compose.yaml -f live.yaml --name shop"))
 
         var named: SourceFile = try open(listing, entry: "compose.yaml")
@@ -68,8 +68,22 @@ import Testing
     }
 
     @Test func aPushWithoutTheListDoesNotBringTheOverrideBack() throws {
-        let text: String = refusal(of: try open(project), after: try deploy(open(listing)))
-        #expect(text.contains("remove app's volume orders"))
+        var named: SourceFile = try open(listing, entry: "compose.yaml")
+        named.overlays = ["live.yaml"]
+        for earlier in [try deploy(open(listing)), try deploy(named)] {
+            #expect(refusal(of: try open(project), after: earlier).contains("remove the volume orders"))
+        }
+    }
+
+    @Test func anotherListWithAnotherSubpathWaitsToo() throws {
+        func listing(_ part: String) -> [String: String] {
+            let mount = "{type: volume, source: data, target: /data, volume: {subpath: \(part)}}"
+            return [
+                "compose.yaml": "services: {app: {image: box}}", ".env": "COMPOSE_FILE=compose.yaml:\(part).yaml",
+                "\(part).yaml": "{services: {app: {volumes: [\(mount)]}}, volumes: {data: }}",
+            ]
+        }
+        #expect(refusal(of: try open(listing("test")), after: try deploy(open(listing("live")))).contains("data/live"))
     }
 
     @Test func aListThatKeepsVolumesAndPortsNeedsNoPerson() throws {
@@ -96,12 +110,50 @@ import Testing
         #expect(try mode(of: deploy(open(files, entry: "stack/compose.yaml"))) == "root")
     }
 
+    @Test func aBareNameInDotenvWaitsToo() throws {
+        let files = [
+            "compose.yaml": "services: {app: {image: box, volumes: ['${DATA}:/data']}}", ".env": "DATA=$PWD/data",
+        ]
+        var former: SourceFile = try open(files)
+        former.workingFolder = nil
+        #expect(refusal(of: try open(files), after: try deploy(former)).contains("in place of the node's /data"))
+    }
+
+    @Test func aVolumeStaysWhenPWDLeadsElsewhere() throws {
+        let files = [
+            "compose.yaml": "services: {app: {image: box, volumes: ['${DATA}:/data']}}", ".env": "DATA=${PWD}/data",
+        ]
+        let earlier: LoadedAssembly = try deploy(open(files))
+        var elsewhere: SourceFile = try open(files)
+        elsewhere.workingFolder = "ci"
+        #expect(refusal(of: elsewhere, after: earlier).contains("dir-ci-data in place of the volume dir-data"))
+        let absolute: SourceFile = try open(files.merging([".env": "DATA=/home/shop/data"]) { $1 })
+        #expect(refusal(of: absolute, after: earlier).contains("the node's /home/shop/data"))
+    }
+
+    @Test func aServiceThatBecomesActiveLaterGetsTheProjectsFolder() throws {
+        let text = "services: {app: {image: box}, db: {image: box, profiles: [db], volumes: ['${PWD}/data:/data']}}"
+        let first: LoadedAssembly = try deploy(open(["compose.yaml": text]))
+        let next: LoadedAssembly = try EarlierRevision(first.specification, file: first.file).load(
+            inputs: ["COMPOSE_PROFILES": "db"], resetting: [])
+        #expect(next.specification.component("db")?.volumes?.map(\.name) == ["dir-data"])
+    }
+
+    @Test func aLongLineOfDotenvInManyPathsIsRefused() throws {
+        let mounts: String = (0..<3_000).map { "'${X}/a:/a\($0)'" }.joined(separator: ", ")
+        let files = [
+            "compose.yaml": "services: {app: {image: box, volumes: [\(mounts)]}}",
+            ".env": "X=" + String(repeating: "$A", count: 50_000),
+        ]
+        #expect(try open(files).check(name: "shop", inputs: [:]).errors.contains { $0.text.contains("4 MiB") })
+    }
+
     @Test func aNodesPathDoesNotBecomeAVolumeByAPush() throws {
         let text = "services: {app: {image: box, volumes: ['${PWD}/data:/data']}}"
         var former: SourceFile = try open(["compose.yaml": text])
         former.workingFolder = nil
         let earlier: LoadedAssembly = try deploy(former)
-        #expect(refusal(of: try open(["compose.yaml": text]), after: earlier).contains("mount of the node's /data"))
+        #expect(refusal(of: try open(["compose.yaml": text]), after: earlier).contains("in place of the node's /data"))
         let again: LoadedAssembly = try EarlierRevision(earlier.specification, file: earlier.file).loadAgain()
         #expect(again.specification.components == earlier.specification.components)
         let agreed: LoadedAssembly = try deploy(
