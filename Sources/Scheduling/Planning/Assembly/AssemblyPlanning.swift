@@ -56,7 +56,7 @@ struct AssemblyPlanning {
         var inTheWay: Set<InstanceID> = []
         /// The components that have run for so long that others need not wait for their health.
         var started: Set<String> = []
-        /// Those of ``running`` whose health Docker would not have seen yet.
+        /// The running components whose health Docker would not have seen yet.
         var unprobed: Set<String> = []
     }
 
