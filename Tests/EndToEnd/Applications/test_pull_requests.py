@@ -88,7 +88,7 @@ def without_engine(scene: PreviewScene) -> Iterator[None]:
 
 @pytest.mark.parametrize("kind", ["github", "gitlab", "gitea"])
 def test_a_request_from_its_opening_to_its_closing_without_a_webhook(scene: PreviewScene, kind: str) -> None:
-    shop = follow(scene, f"at-{kind}", kind)
+    shop = follow(scene, f"at-{kind}", kind, *["--statuses"] * (kind == "gitlab"))
     number, first = shop.open("one")
     (url,) = scene.wait_preview(shop.name, str(number))["addresses"]
     login = scene.ask_megam("preview", "password", shop.name, "--json").json

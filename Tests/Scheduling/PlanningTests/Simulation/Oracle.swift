@@ -38,6 +38,7 @@ struct Oracle {
         (self.before, self.after, self.now) = (before, after, now)
         defer { (self.before, self.after) = (StandaloneStore(), StandaloneStore()) }
         for put in step.puts { judge(put: put.key) }
+        for case .key(let key) in step.deletes where key.hasPrefix("/app/") { noteWithdrawals(at: key) }
         guard case .assembly(let name) = step.subject else { return }
         if let record: AssemblyRecord = after.value(Keys.state(name)) {
             let kept = record.firstEvent..<record.nextEvent
@@ -153,6 +154,9 @@ struct Oracle {
             isTrial || !new.contains(where: { $0.instance == old.instance && $0.token == old.token && $0.serves }),
             before.value(Keys.node(seat.node), NodeRecord.self)?.has(Capability.preflights) == true
         else { return }
+        // A stand-in that serves the new version on the same node has proved more than a preflight.
+        let standIns = new.filter { $0.assignment.notes?.standsIn == true && $0.node == seat.node && $0.serves }
+        if standIns.contains(where: { $0.component.runsLike(seat.component) }) { return }
         let order: Preflight? = before.value(Preflight.ID(seat.instance, on: seat.node).key)
         require(
             order?.result?.hasPassed == true && order?.component.runsLike(seat.component) == true,
@@ -190,14 +194,18 @@ struct Oracle {
             since <= now - (seat.component.update?.lingerMilliseconds ?? 0), "\(seat.instance) ends without lingering")
     }
 
+    /// Notes the addresses that a published binding loses or has.
+    private mutating func noteWithdrawals(at key: String) {
+        for (store, moment) in [(before, now), (after, .max)] {
+            for one in store.value(key, Endpoints.self)?.instances ?? [] {
+                withdrawnAt["\(one.instance) \(one.address)"] = moment
+            }
+        }
+    }
+
     private mutating func judge(put key: String) {
         switch StoreKey(key) {
-        case .other, nil:
-            for (store, moment) in [(before, now), (after, .max)] {
-                for one in store.value(key, Endpoints.self)?.instances ?? [] {
-                    withdrawnAt["\(one.instance) \(one.address)"] = moment
-                }
-            }
+        case .other, nil: noteWithdrawals(at: key)
         case .event:
             let text = after.value(key, AssemblyEvent.self)?.text ?? ""
             require(!text.hasPrefix("policy ") || !events.contains(text), "a decision is told twice")
