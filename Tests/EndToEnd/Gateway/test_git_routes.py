@@ -183,7 +183,8 @@ def test_the_commands_show_and_change_a_source(scene: GitSite, tmp_path: Path) -
     assert re.search(rf"(?m)^{name} +{re.escape(shop.repository.url)} +branch main +{short} +1 +ok$", megam("git").out)
     for words in (("git", "show"), ("deployments",), ("history",)):
         assert f"{short} (main) Open the shop" in megam(*words, name).out, words
-    assert megam("git", "hook", name).out == f"URL: {shop.hook['url']}\nSecret: {shop.hook['secret']}\n"
+    lines = [f"URL: {shop.hook['url']}", f"Secret: {shop.hook['secret']}", f"Signing token (GitLab): {shop.hook['signingToken']}"]
+    assert megam("git", "hook", name).out.splitlines() == lines
     assert scene.site.megam("git", "show", name, "--json").json["head"]["id"] == shop.commit
 
     commit = shop.repository.commit(project("two"))
@@ -337,7 +338,7 @@ def test_the_commands_for_previews(scene: GitSite, tmp_path: Path) -> None:
 
     megam("preview", "env", "set", "A=only-for-previews", "B=2", "--name", name, "--secret")
     megam("preview", "env", "unset", "B", "--name", name)
-    assert megam("preview", "env", "--name", name, "--json").json == [{"name": "A"}]
+    assert megam("preview", "env", "--name", name, "--json").json == [{"name": "A", "components": [], "isSecret": True, "origin": "setting"}]
     audit = json.dumps(scene.admin.items("/v2/audit"))
     assert "public on" in audit and "only-for-previews" not in audit
 

@@ -290,6 +290,8 @@ def test_a_push_that_crashes_is_told_once_with_its_last_line_one_click_away(page
     _, repository = follow(scene, "shaky")
     crashing = app("two", command=["sh", "-c", "echo cannot open $((6 * 7)).yml; exit 3"], ready_after="500ms")
     scene.wait_commit("shaky", repository.commit(project("two") | {"megam.yaml": crashing}, message="Read the settings"), "failed")
+    page.go("#/")
+    page.see("1 open incident")
     for address in ("#/", "#/assemblies/shaky/history"):
         page.go(address)
         page.see("restored after a failure")

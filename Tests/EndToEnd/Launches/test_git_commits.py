@@ -81,7 +81,7 @@ def test_the_highest_tag_gives_its_commit_and_subject(scene: GitSite, shop: Repo
         shop.tag(tag, commit)
     scene.follow(shop, NAME, "--tags=v*")
     shown = scene.wait_commit(NAME, commits["v1.10.0"])["source"]["commit"]
-    assert shown == {"id": commits["v1.10.0"], "ref": "refs/tags/v1.10.0", "subject": "Release v1.10.0"}
+    assert shown == {"id": commits["v1.10.0"], "ref": "refs/tags/v1.10.0", "subject": "Release v1.10.0", "author": "Ada"}
 
 
 def test_a_commit_names_nothing_outside_it(scene: GitSite, shop: Repository, tmp_path: Path) -> None:

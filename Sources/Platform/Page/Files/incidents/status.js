@@ -2,7 +2,7 @@
 
 import { get, path } from "../base/api.js";
 import { h } from "../base/draw.js";
-import { live, nodes, rowOf } from "../base/live.js";
+import { activityOf, live, nodes, rowOf } from "../base/live.js";
 import { Resource } from "../base/resource.js";
 import { ago, count } from "../base/words.js";
 import { drillLines } from "../parts/drills.js";
@@ -54,11 +54,18 @@ export const clusterStatus = signal => new Resource(signal, () => get("status"),
 export const clusterTroubles = () => (live.overview?.problems ?? []).filter(each => !each.assembly || !rowOf(each.assembly));
 
 /**
- * Lists the faults that need a person. An application's row shows its failed push.
+ * Whether an application's row tells of the incident, as it does of a failed push or deployment.
+ * @param {Incident} incident
+ */
+const isInRow = ({ kind, name = "", organisation = "" }) =>
+  kind === "push-failed" || (kind === "rolled-back" && Boolean(activityOf(name, organisation)?.deployment?.endedAt));
+
+/**
+ * Lists the other faults that need a person.
  * @param {ClusterStatus} status @returns {Content[]}
  */
 function faultsOf({ incidents, failingChannels, addressProblems = [], backups }) {
-  const open = incidents.filter(each => !each.silencedUntil && !each.recoveredAt && each.kind !== "push-failed");
+  const open = incidents.filter(each => !each.silencedUntil && !each.recoveredAt && !isInRow(each));
   const failing = backups.filter(each => each.hasFailed || each.isBehind).length;
   return [
     ...open.map(each => link(path`#/incidents/${each.id}`, each.title)), ...addressProblems,
