@@ -236,7 +236,7 @@ def test_a_component_reports_its_own_backups_and_faults(site: Site, platform: Pl
     holds_for(lambda: open_incident(site, "backup-overdue").get("recoveredAt"), 3, "a report without a time ends no incident")
     say(1, restorable_until=int(time.time()))
     await_calm()
-    assert "backups of its own" in site.megam("backups", "restore", f"{name}.db.0", expect=1).err
+    assert "makes its backups by itself" in site.megam("backups", "restore", f"{name}.db.0", expect=1).err
 
     say(1, restorable_until=int(time.time()), backup_fault="<b>denied</b>")
     say(0, restorable_until=10**30, fault="writes hang")
