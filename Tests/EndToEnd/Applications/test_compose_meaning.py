@@ -1,6 +1,7 @@
 """Compose files mean on a cluster what they mean to Compose: their folders, shared volumes, options, names and images."""
 
 import signal
+import re
 import subprocess
 from collections.abc import Iterator
 from typing import Any
@@ -86,7 +87,8 @@ def test_services_share_a_folder_through_updates_a_move_a_restore_and_a_new_name
     compose["services"] = {"site": web, "helper": worker}
     world.write(compose)
     renamed = world.run("update", "./shop", "--wait")
-    assert renamed.returncode == 0 and "the backups of web are not listed" in renamed.stderr and "stays, unused" not in renamed.stderr
+    assert renamed.returncode == 0 and "stays, unused" not in renamed.stderr
+    wait_until(lambda: re.search(r"(?m)^ +backup +\d", world.megam("backups", "list", "shop")), "the backups under the new name")
     assert world.shell("helper", "cat /uploads/a /notes/n") == "savedown" and set(world.places()) == {"site.0", "helper.0"}
     assert world.run("volumes", "rm", "shop.worker.0:notes", "--yes").returncode != 0
     world.megam("destroy", "shop", "--wait")

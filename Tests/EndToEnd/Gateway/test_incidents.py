@@ -245,6 +245,7 @@ def test_a_component_reports_its_own_backups_and_faults(site: Site, platform: Pl
     assert all(words in site.megam("why", name, expect=None).out for words in ("denied", "writes hang"))
     with Browser(site.processes) as page:
         page.log_in(platform.login_link())
+        page.go("#/cluster")
         page.see(f"{name}.db: up to")
         page.go(f"#/assemblies/{name}/data")
         page.see("<b>denied</b>")
