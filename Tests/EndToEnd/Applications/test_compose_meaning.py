@@ -1,7 +1,7 @@
 """Compose files mean on a cluster what they mean to Compose: their folders, shared volumes, options, names and images."""
 
-import signal
 import re
+import signal
 import subprocess
 from collections.abc import Iterator
 from typing import Any
