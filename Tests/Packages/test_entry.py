@@ -52,7 +52,7 @@ def test_clients_get_what_the_official_image_gives(scene: Scene) -> None:  # noq
 
     assert ask(db, "shop", "CREATE DATABASE queue TEMPLATE template0;\n\\c queue\nCREATE TABLE jobs AS SELECT 7; TABLE jobs") == "7"
     assert "permission denied" in ask(db, "blog", "SELECT 1", "shop")
-    wait_until(lambda: "permission denied" in ask(db, "blog", "SELECT 1", "queue"), "the second database to be closed")
+    assert "permission denied" in ask(db, "blog", "SELECT 1", "queue")
 
     admit(db, "shop", "blog", "acme_wiki")
     assert ask(db, "acme_wiki", "CREATE EXTENSION vector; SELECT 1") == "1"
@@ -61,6 +61,65 @@ def test_clients_get_what_the_official_image_gives(scene: Scene) -> None:  # noq
     assert "permission denied" in ask(db, "acme_wiki", "CREATE DATABASE more")
     assert db.outputs.keys() == {"CLIENTS"}, "without an archive it reports no backups"
     assert db.sql("SELECT count(*) FROM pg_replication_slots; SHOW max_wal_size").split() == ["0", "1GB"]
+
+
+def halt_the_care_of_clients(primary: Instance) -> None:
+    """The keeper fails at a count that is no number, before it looks at any database."""
+    primary.bind(MEGAM_COUNT="none")
+    wait_until(lambda: "ERROR: clients: invalid literal" in primary.log, "the keeper to stop", seconds=PATIENCE)
+
+
+def assert_copies_are_closed(primary: Instance, replica: Instance, *templates: str) -> None:
+    """`shop` copies each template. The copy has PostgreSQL's default rights, and still only its owner gets in."""
+    halt_the_care_of_clients(primary)
+    copies = [f"copy_of_{template}" for template in templates]
+    for template, copy in zip(templates, copies):
+        assert ask(primary, "shop", f"CREATE DATABASE {copy} TEMPLATE {template};\n\\c {copy}\nSELECT 1", "postgres") == "1"
+        assert primary.sql(f"SELECT datacl IS NULL FROM pg_database WHERE datname = '{copy}'") == "t"
+        assert "permission denied for database" in ask(primary, "blog", "SELECT 1", copy)
+    wait_until(lambda: ask(replica, "shop", "SELECT 1", copies[-1]) == "1", "the replica to have the copies", seconds=PATIENCE)
+    for copy in copies:
+        assert "permission denied for database" in ask(replica, "blog", "SELECT 1", copy)
+
+
+def test_a_new_database_is_never_open_to_other_clients(scene: Scene) -> None:  # noqa: F811
+    db, replica = scene.database("db", 2)
+    db.start().serve()
+    replica.start().serve("sync")
+    admit(db, "shop", "blog", "wiki")
+    ask(db, "shop", "CREATE TABLE orders AS SELECT 'first' AS note")
+    assert_copies_are_closed(db, replica, "template0", "template1", "shop")
+    assert db.sql("SELECT datallowconn FROM pg_database WHERE datname = 'template0'") == "f"
+    assert ask(db, "shop", "CREATE DATABASE latin TEMPLATE template0 ENCODING LATIN1 LOCALE 'C';\n\\c latin\nSELECT 1") == "1"
+
+    # A grant counts only for the user that it names, and an emptied database keeps its check.
+    assert ask(db, "shop", "GRANT CONNECT ON DATABASE latin TO wiki; DROP SCHEMA public CASCADE", "latin") == ""
+    assert ask(db, "wiki", "SELECT 1", "latin") == db.sql("SELECT 1", "latin") == "1"
+    assert "permission denied for database" in ask(db, "blog", "SELECT 1", "latin")
+
+    assert "megam_check_login" not in db.run("pg_dump", "--username=shop", "shop").stdout + db.run("pg_dumpall").stdout
+    db.run("sh", "-ec", "pg_dump -Fc shop | database import wiki")
+    assert ask(db, "wiki", NOTES) == "first"
+
+
+def test_the_databases_of_0_5_get_the_login_check(scene: Scene, tmp_path: Path) -> None:  # noqa: F811
+    [db] = scene.database("db", **scene.bucket.inputs)
+    db.image = released_tree("0.5", tmp_path / "tree") / "cluster/catalogue/postgres/image"
+    admit(db.start().serve(), "shop", "blog")
+    owners_settings = "ALTER DATABASE shop SET default_transaction_read_only = on; ALTER DATABASE shop SET role = shop"
+    assert ask(db, "shop", f"CREATE DATABASE sealed IS_TEMPLATE true ALLOW_CONNECTIONS false; {owners_settings}") == ""
+    db.await_restorable()
+    db.stop()
+    db.image = IMAGE
+    admit(db.start().serve(), "shop", "blog")
+    assert db.sql("SELECT string_agg(datname, ' ' ORDER BY datname) FROM pg_database WHERE NOT datallowconn") == "sealed template0"
+    db.run("database", "archive")
+    assert_copies_are_closed(db, db, "template0", "template1", "shop", "sealed")
+
+    restored = scene.restore("restored", "db").serve()
+    admit(restored, "shop", "blog")
+    assert ask(restored, "shop", "CREATE DATABASE later;\n\\c later\nSELECT 1", "postgres") == "1"
+    assert restored.sql("SELECT datname FROM pg_database WHERE NOT dathasloginevt") == "postgres"
 
 
 def test_an_input_that_would_not_take_effect_fails_the_start(scene: Scene) -> None:  # noqa: F811

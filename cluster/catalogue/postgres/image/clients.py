@@ -40,7 +40,7 @@ def create(sql: Cursor, name: str) -> None:
 
 
 def close_databases(sql: Cursor) -> None:
-    """Every user may connect to a new database. This leaves it to its owner, and to the user of its name."""
+    """Leaves each database to its owner, and to the user of its name. Until then, the trigger of login_check.py refuses the others."""
     sql.execute(
         "SELECT datname, EXISTS (SELECT FROM pg_roles WHERE rolname = datname) FROM pg_database"
         " WHERE datallowconn AND datconnlimit <> -2 AND datname <> 'postgres' AND has_database_privilege('public', oid, 'CONNECT')")  # fmt: skip

@@ -11,6 +11,7 @@ import archive
 import clients
 import in_place
 import lock
+import login_check
 import psycopg2
 from archivist import SLOT, Archivist
 from local import Status, ask_patroni, connect, primary_status, status
@@ -47,6 +48,7 @@ class Turn:
         # The passwords that this turn has set.
         self.ready: dict[str, str] = {}
         self.refusals: dict[str, str] = {}
+        self.unchecked: set[str] = set()
         self.settled_count: int | None = None
         self.settled_clients: dict[str, str] | None = None
         self.has_finished_restore = False
@@ -61,7 +63,18 @@ class Turn:
         is_settled = self.keep_replication(int(variables["MEGAM_COUNT"]))
         with closing(connect()) as connection, connection.cursor() as sql:
             clients.close_databases(sql)
+            self.keep_login_checks(sql)
             self.keep_clients(sql, json.loads(variables.get("MEGAM_CLIENTS", "{}")), admits=is_settled)
+
+    def keep_login_checks(self, sql: clients.Cursor) -> None:
+        for name, takes_connections in login_check.lacking(sql).items():
+            try:
+                login_check.install(sql, name, takes_connections)
+            except psycopg2.Error as error:
+                # One database must not keep the clients out of the others.
+                if name not in self.unchecked:
+                    print(f"ERROR: clients: the database {name} has no login check yet: {error}")
+                self.unchecked.add(name)
 
     def keep_replication(self, count: int) -> bool:
         """Returns whether the mode suits the number of instances. Until then no new client gets the database."""

@@ -45,9 +45,9 @@ def primary_status() -> Status | None:
     return said if (said.get("role"), said.get("state")) == ("primary", "running") else None
 
 
-def connect() -> Connection:
+def connect(database: str = "postgres", further_options: str = "") -> Connection:
     # A failed statement would put a password into the log. The owner's limits are meant for clients.
     options = "-c log_min_error_statement=panic -c log_statement=none -c statement_timeout=0 -c transaction_timeout=0"
-    connection = psycopg2.connect(host=SOCKETS, user="postgres", options=options)
+    connection = psycopg2.connect(host=SOCKETS, user="postgres", dbname=database, options=f"{options} {further_options}")
     connection.autocommit = True
     return connection
