@@ -16,6 +16,8 @@ from network_probe import network_of
 from waiting import wait_until
 
 BOX, PULLED_BOX = "localhost/box:1", f"{REGISTRY}/pulled:1"
+# Each engine loads this one from an archive, as it does a caller's images. Its registry does not exist.
+LOADED_BOX = "registry.invalid/loaded:1"
 # A service without a command stays up, and ends at once when it is stopped.
 BOX_SETTINGS = ["ENV PATH=/bin", 'CMD ["sleep", "9000"]', "STOPSIGNAL SIGKILL"]
 
@@ -25,7 +27,7 @@ class BaseImages:
 
     def __init__(self, processes: Processes) -> None:
         self.processes = processes
-        self.box = processes.directory / "box.tar"
+        self.boxes = {BOX: processes.directory / "box.tar", LOADED_BOX: processes.directory / "loaded.tar"}
         archives, storage = (os.environ.get(f"GULP_ORACLE_{name}") for name in ("IMAGES", "REGISTRY"))
         self.archives = [Path(archives).resolve()] if archives else []
         if archives and self.archives[0].is_dir():
@@ -49,16 +51,17 @@ class BaseImages:
             wait_until(lambda: is_listening(REGISTRY), f"the registry of {host.name}")
 
     def make_box(self, docker: Engine) -> None:
-        """Docker makes the image once, so that it has one id on all engines."""
-        for name, more in (BOX, []), (PULLED_BOX, ["ENV FROM=registry"]):
+        """Docker makes each image once, so that it has one id on all engines."""
+        for name, more in (BOX, []), (LOADED_BOX, ["ENV FROM=archive"]), (PULLED_BOX, ["ENV FROM=registry"]):
             query = urllib.parse.urlencode({"fromSrc": "-", "repo": name, "changes": BOX_SETTINGS + more}, doseq=True)
             docker.call("POST", f"/images/create?{query}", busybox_layer())
-        self.box.write_bytes(docker.call("GET", f"/images/{BOX}/get"))
+        for name, archive in self.boxes.items():
+            archive.write_bytes(docker.call("GET", f"/images/{name}/get"))
         if not self.given_storage:
             subprocess.run(docker.inside("docker", f"--host={docker.address}", "push", PULLED_BOX), check=True, capture_output=True)
         docker.call("DELETE", f"/images/{PULLED_BOX}")
 
     def load_into(self, engine: Engine) -> None:
         """Gives an engine all archives."""
-        for archive in [self.box, *self.archives]:
+        for archive in [*self.boxes.values(), *self.archives]:
             engine.load(archive)

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import PurePosixPath
 
-from facts import DEPLOY, Aspect, Facts, Key
+from facts import DEPLOY, UNKNOWN, Aspect, Facts, Key
 
 DEPLOYS = ("launch", "update")
 NONE = "none"
@@ -125,9 +125,11 @@ def _differing(expected: Facts, seen: Facts) -> Iterator[Key]:
 
 
 def _differs(key: Key, one: Facts, other: Facts) -> bool:
+    if UNKNOWN in (one.get(key), other.get(key)):
+        return False
     if key not in one or key not in other:
-        # A missing content or time follows from another fact, which is compared itself.
-        return key.aspect not in (Aspect.CONTENT, Aspect.MODIFIED, Aspect.SECONDS)
+        # A missing content, time or address follows from another fact, which is compared itself.
+        return key.aspect not in (Aspect.CONTENT, Aspect.MODIFIED, Aspect.SECONDS, Aspect.ADDRESS)
     if key.aspect is Aspect.SECONDS:
         shorter, longer = sorted(max(0, int(facts[key])) for facts in (one, other))
         return longer > shorter + TOLERATED_SECONDS and longer > shorter * TOLERATED_FACTOR

@@ -43,6 +43,20 @@ class Model:
                     found |= {(number, port.get("protocol", "tcp")) for number in range(ends[0], ends[-1] + 1)}
         return found
 
+    def declared_ports(self, service: str) -> set[tuple[int, str]]:
+        """The container's side of `ports`, and those of `expose`. A range of `expose` counts by its two ends."""
+        settings = self.services.get(service, {})
+        found = {(int(port["target"]), port.get("protocol", "tcp")) for port in settings.get("ports", [])}
+        for port in settings.get("expose", []):
+            numbers, _, protocol = str(port).partition("/")
+            found |= {(int(number), protocol or "tcp") for number in numbers.split("-")}
+        return {port for port in found if port[1] in ("tcp", "udp")}
+
+    def fixed_addresses(self, service: str) -> list[str]:
+        """The `ipv4_address` of each of a service's networks that has one."""
+        networks = self.services.get(service, {}).get("networks", {}).values()
+        return [network["ipv4_address"] for network in networks if "ipv4_address" in (network or {})]
+
     @property
     def claims(self) -> set[str]:
         """The things of a host that two projects cannot have at once."""

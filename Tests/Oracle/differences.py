@@ -138,7 +138,36 @@ ACCEPTED = [
         "the name of a service with replicas",
         "has the address of each",
         "has one address, which [outlasts updates and moves](names.md#replicas) and leads to the healthy replicas",
-        {"name-of-replicas": ["output addresses 3: 1 -> none", "output addresses 1: none -> 1"]},
+        {"name-of-replicas": [r"address count of \S+: \d+ -> 1", "output addresses 3: 1 -> none", "output addresses 1: none -> 1"]},
+        is_general=True,
+    ),
+    Listed(
+        "a replica's own name", "leads to its own address, among the others",
+        "leads to the service's one address, so a replica [cannot listen there](names.md#its-own-name)",
+        {"replicas": [r"address of shared name \S+: own -> other"]}, is_general=True,
+    ),
+    Listed(
+        "the name of a file's only service", "leads to its own address",
+        "leads to its loopback, because a single service gets [names](names.md) only by `x-megam: {names: true}`",
+        {"plain": [r"address of lone name \S+: own -> loopback"]}, is_general=True,
+    ),
+    Listed(
+        "`ipv4_address`", "gives the container that address", "has no effect, with a warning, because [each node has its own subnet](names.md#containers-addresses)",
+        {"address-fixed": [r"address [\d.]+: own -> other"]}, is_general=True,
+    ),
+    Listed(
+        "a published port on the node itself", "answers at `127.0.0.1` too",
+        "answers only at [the node's address](containers.md#networks), unless the node is behind NAT",
+        {"port-published": [r"published \S+ on loopback: open -> none"]}, is_general=True,
+    ),
+    Listed(
+        "a port at `127.0.0.1`", "is published on loopback", "is only exposed, with a warning, because a node's loopback is not yours",
+        {"port-on-loopback": ["published 8103/tcp on loopback: open -> none"]},
+    ),
+    Listed(
+        "an unchanged update while an image's registry does not answer", "succeeds, because it does not ask for an image that it has",
+        "exits with 1 and leaves the containers alone, because it cannot tell whether [the tag has moved](containers.md#pinned-builds)",
+        {"update-without-registry": ["exit: success -> failed look-up"]}, is_general=True,
     ),
     Listed(
         "`pre_stop` at an update", "skips it, in Compose 5.5", "runs it before every stop, as the specification says",
@@ -146,7 +175,7 @@ ACCEPTED = [
     ),
     Listed(
         "an alias in `links`", "is known to the service that links", "is known to all services, like every other name",
-        {"names": [r"main-db\.0 name linked: none -> known", r"main-db\.0 reaches linked:8000/tcp: none -> open"]},
+        {"names": [r"main-db\.0 name linked: none -> known", r"main-db\.0 reaches linked:\d+/tcp: none -> (open|refused at 9)"]},
     ),
     Listed(
         "busybox's `ping`, also as root", "is answered", "is denied, because it knows only raw sockets; a `ping` that uses ICMP sockets works",

@@ -9,7 +9,7 @@ import urllib.parse
 from compose_model import Model, component_name
 from compose_projects import Project
 from engines import Engine, Run
-from facts import DEPLOY, DONE, Facts
+from facts import DEPLOY, DONE, FAILURE, SUCCESS, UNKNOWN, Aspect, Facts
 from harness import ROOT
 from hosts import Host
 from side import Deployment, Instance, Side
@@ -65,6 +65,13 @@ class DockerSide(Side):
 
         wait_until(has_verdicts, f"the health checks of {deployment.project.name}", seconds=900)
         return done
+
+    def outcome(self, deployment: Deployment, facts: Facts) -> str:
+        """As with `--wait`, an unhealthy container fails the deploy. One that crashes does so only if it is quick, so then either exit is right."""
+        states = {value for key, value in facts.items() if key.aspect in (Aspect.STATE, Aspect.HEALTH)}
+        if deployment.exit == FAILURE or "failing" in states:
+            return FAILURE
+        return SUCCESS if states <= {"running", "good", "exited with 0"} else UNKNOWN
 
     def down(self, deployment: Deployment) -> None:
         """Stops without grace."""

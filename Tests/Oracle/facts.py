@@ -5,9 +5,10 @@ from typing import NamedTuple
 
 
 class Aspect(StrEnum):
-    """The kinds of facts. The first two describe a whole project, and the others one container."""
+    """The kinds of facts. The first three describe a whole project, and the others one container."""
 
     DEPLOY = "deploy"
+    EXIT = "exit"
     PUBLISHED = "published"
     STATE = "state"
     STARTS = "starts"
@@ -27,6 +28,7 @@ class Aspect(StrEnum):
     LISTENS = "listens"
     NAME = "name"
     LONE_NAME = "lone-name"
+    ADDRESS = "address"
     REACHES = "reaches"
 
 
@@ -44,3 +46,7 @@ ContainerFacts = dict[tuple[Aspect, str], str]
 PROJECT = "project"
 DEPLOY = Key(PROJECT, Aspect.DEPLOY)
 DONE, REFUSED = "done", "refused"
+EXIT = Key(PROJECT, Aspect.EXIT)
+SUCCESS, FAILURE, FAILED_LOOKUP = "success", "failure", "failed look-up"
+# The value of a fact that a probe cannot tell. It differs from no other value.
+UNKNOWN = "(unknown)"

@@ -1,13 +1,15 @@
 """Runs projects by `megam launch` and `megam update` on a secure cluster of two nodes."""
 
 import json
+import re
 import subprocess
 from datetime import datetime
 from pathlib import Path
 
 from builder_image import builder_archive
 from compose_projects import Project
-from engines import Engine, Run
+from engines import REGISTRY, Engine, Run
+from facts import FAILED_LOOKUP
 from harness import Processes
 from hosts import Host
 from launch_harness import Programs
@@ -18,6 +20,7 @@ INSTANCE = "io.megam.instance"
 # A project that is not up by then is observed as it is.
 OWN_WAIT, OTHER_WAIT = "150s", "600s"
 TRUSTED = "trusted"
+LOOKUP_REFUSAL = re.compile(r"is up to date, because the look-up of image (\S+) has failed")
 POWERFUL_KEYS = {"cap_add", "devices", "ipc", "pid", "privileged", "security_opt", "sysctls"}
 
 
@@ -48,6 +51,13 @@ class MegamSide(Side):
         patience = OWN_WAIT if deployment.project.is_own else OTHER_WAIT
         verb = ["launch", "--organisation", TRUSTED if needs_privileges(deployment) else "default"] if is_first else ["update"]
         return self._megam(deployment.folder, *verb, ".", "--name", deployment.project.name, "--wait", "--wait-timeout", patience)
+
+    def exit_of(self, done: subprocess.CompletedProcess[str]) -> str:
+        """An update that changes nothing fails if it cannot ask an image's registry, and the hosts reach only their own."""
+        refusal = LOOKUP_REFUSAL.search(done.stderr)
+        if done.returncode == 1 and refusal and not refusal[1].startswith((f"{REGISTRY}/", "localhost/")):
+            return FAILED_LOOKUP
+        return super().exit_of(done)
 
     def down(self, deployment: Deployment) -> None:
         """Waits, because the next project may need the ports."""

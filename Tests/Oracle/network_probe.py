@@ -3,6 +3,7 @@
 import contextlib
 import ctypes
 import os
+import re
 import select
 import socket
 import struct
@@ -21,6 +22,11 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 # The kernel chooses ports from here on by chance.
 FIRST_RANDOM_PORT = 32768
 LISTENING_STATES = {"tcp": "0A", "udp": "07"}
+# A port with several listeners counts by the last of these that it has.
+LISTENING_PLACES = ("loopback", "own", "any")
+PROTOCOLS = {"tcp": socket.IPPROTO_TCP, "udp": socket.IPPROTO_UDP}
+TCP_SYN = 2
+OPEN = "open"
 SYSCTLS = ("ipv4/ip_unprivileged_port_start", "ipv4/ping_group_range", "core/somaxconn")
 # The kernel carries and answers these packets, however busy the programs are.
 PACKET_SECONDS = 4
@@ -44,7 +50,7 @@ def network_of(pid: int) -> Iterator[None]:
 
 
 def listeners(pid: int) -> dict[Port, str]:
-    """The ports on which a container's own processes listen, each at `loopback` or `any` address."""
+    """The ports on which a container's own processes listen, each at `loopback`, at its `own` address or at `any`."""
     sockets = set()
     for member in (cgroup_folder(pid, "pids") / "cgroup.procs").read_text().split():
         for descriptor in paths_in(Path(f"/proc/{member}/fd"), "*"):
@@ -57,8 +63,15 @@ def listeners(pid: int) -> dict[Port, str]:
             port = (int(number, 16), table[:3])
             if row[3] == LISTENING_STATES[port[1]] and f"socket:[{row[9]}]" in sockets and port[0] < FIRST_RANDOM_PORT:
                 is_loopback = address.endswith("7F") or address == "0" * 24 + "01000000"
-                found[port] = found.get(port, "loopback") if is_loopback else "any"
+                place = "loopback" if is_loopback else "own" if int(address, 16) else "any"
+                found[port] = max(place, found.get(port, place), key=LISTENING_PLACES.index)
     return found
+
+
+def own_addresses(pid: int) -> set[str]:
+    """The IPv4 addresses of a container's network, without loopback."""
+    local = re.findall(r"(\S+)\n\s+/32 host LOCAL", Path(f"/proc/{pid}/net/fib_trie").read_text())
+    return {address for address in local if not address.startswith("127.")}
 
 
 def network_facts(pid: int) -> ContainerFacts:
@@ -68,11 +81,10 @@ def network_facts(pid: int) -> ContainerFacts:
         return facts | {(Aspect.SYSCTL, name): " ".join(Path("/proc/sys/net", name).read_text().split()) for name in SYSCTLS}
 
 
-def resolve(pid: int, name: str) -> str | None:
-    """The IPv4 address of a name, as a container's C library finds it: in /etc/hosts, or else at the first name server."""
-    for words in _lines(pid, "/etc/hosts"):
-        if name.lower() in map(str.lower, words[1:]) and "." in words[0]:
-            return words[0]
+def resolve(pid: int, name: str) -> list[str]:
+    """The IPv4 addresses of a name, as a container's C library finds them: in /etc/hosts, or else at the first name server."""
+    if listed := [words[0] for words in _lines(pid, "/etc/hosts") if name.lower() in map(str.lower, words[1:]) and "." in words[0]]:
+        return listed
     servers = [words[1] for words in _lines(pid, "/etc/resolv.conf") if words[:1] == ["nameserver"]]
     labels = b"".join(bytes([len(label)]) + label for label in name.encode().split(b"."))
     question = struct.pack(">6H", 1, 0x100, 1, 0, 0, 0) + labels + struct.pack(">B2H", 0, 1, 1)
@@ -80,11 +92,10 @@ def resolve(pid: int, name: str) -> str | None:
         asker.settimeout(NAME_SERVER_SECONDS)
         asker.connect((servers[0] if servers else "127.0.0.1", 53))
         asker.send(question)
-        answer = asker.recv(4096)
-        # An answer to this question ends with an address.
-        if answer[6:8] != b"\0\0":
-            return socket.inet_ntoa(answer[-4:])
-    return None
+        records = asker.recv(4096)[len(question) :]
+        # An address follows its type A, its class IN, its time to live and its length.
+        return [socket.inet_ntoa(address) for address in re.findall(rb"(?s)\x00\x01\x00\x01.{4}\x00\x04(.{4})", records)]
+    return []
 
 
 def _lines(pid: int, path: str) -> list[list[str]]:
@@ -93,25 +104,43 @@ def _lines(pid: int, path: str) -> list[list[str]]:
     return [line.partition("#")[0].split() for line in text.splitlines()]
 
 
-def reaches(caller: int, address: str, port: Port, receivers: list[int]) -> bool:
-    """Whether a connection is accepted, or a datagram arrives in the network of one of the processes `receivers`."""
+def call(caller: int, address: str, port: Port, receivers: list[int]) -> str | None:
+    """Tries a port from the network of `caller`. The answer is OPEN if a connection is accepted, or a datagram arrives in the network of
+    one of the processes `receivers`. It is like `refused at 8000` if a connection arrives there and finds no listener, and else None.
+    """
     number, protocol = port
-    if protocol == "tcp":
-        with network_of(caller), socket.socket() as connection:
-            connection.settimeout(PACKET_SECONDS)
-            return connection.connect_ex((address, number)) == 0
-    # A server need not answer a stranger's datagram, but a raw socket gets a copy of each that is delivered.
-    token = uuid.uuid4().bytes
     with contextlib.ExitStack() as stack:
+        # A raw socket gets a copy of each packet that is delivered, also if no program listens or answers.
         taps = []
         for receiver in receivers:
             with network_of(receiver):
-                taps.append(stack.enter_context(socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_UDP)))
-        with network_of(caller), socket.socket(type=socket.SOCK_DGRAM) as sender, contextlib.suppress(OSError):
-            sender.sendto(token, (address, number))
-        # Other traffic must not keep the probe here.
-        for _ in range(1000):
-            ready = select.select(taps, [], [], PACKET_SECONDS)[0]
-            if not ready or any(tap.recv(65536).endswith(token) for tap in ready):
-                return bool(ready)
-    return False
+                taps.append(stack.enter_context(socket.socket(type=socket.SOCK_RAW, proto=PROTOCOLS[protocol])))
+        with network_of(caller):
+            sender = stack.enter_context(socket.socket(type=socket.SOCK_STREAM if protocol == "tcp" else socket.SOCK_DGRAM))
+        sender.settimeout(PACKET_SECONDS)
+        sender.bind(("", 0))
+        if protocol == "udp":
+            token = uuid.uuid4().bytes
+            with contextlib.suppress(OSError):
+                sender.sendto(token, (address, number))
+            return OPEN if any(packet.endswith(token) for packet in _packets(taps, PACKET_SECONDS)) else None
+        # Address translation keeps the source port, so that tells this connection from all others.
+        own_port = sender.getsockname()[1]
+        if sender.connect_ex((address, number)) == 0:
+            return OPEN
+        for packet in _packets(taps, 0):
+            source, target, flags = struct.unpack_from(">2H9xB", packet)
+            if source == own_port and flags & TCP_SYN:
+                return f"refused at {target}"
+    return None
+
+
+def _packets(taps: list[socket.socket], seconds: float) -> Iterator[bytes]:
+    """The packets without their IP headers, until none has come for `seconds`. Other traffic must not keep the probe here, so it counts them."""
+    for _ in range(1000):
+        ready = select.select(taps, [], [], seconds)[0]
+        if not ready:
+            return
+        for tap in ready:
+            packet = tap.recv(65536)
+            yield packet[(packet[0] & 0xF) * 4 :]

@@ -34,7 +34,7 @@ from megam_side import MegamSide, TwoNodes
 
 PODMAN_VERSIONS = ("4.3", "5.4")
 # Docker's facts depend on these modules.
-OBSERVERS = "base_images compose_model compose_projects docker_side engines facts file_probe network_probe process_probe side".split()
+OBSERVERS = "base_images compose_model compose_projects docker_side engines facts file_probe network_probe process_probe reach_probe side".split()
 
 
 @dataclass(frozen=True)

@@ -4,7 +4,7 @@ import os
 import re
 from pathlib import Path
 
-from facts import Aspect, ContainerFacts
+from facts import UNKNOWN, Aspect, ContainerFacts
 
 CGROUPS = Path("/sys/fs/cgroup")
 CAPABILITIES = """CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE NET_BIND_SERVICE NET_BROADCAST
@@ -45,7 +45,8 @@ def process_facts(pid: int, configured: list[str]) -> ContainerFacts:
     variables = (folder / "environ").read_text(errors="replace").split("\0")
     # Servers such as nginx write their title over the variables.
     if not any(variable.startswith("PATH=") for variable in variables):
-        variables = configured
+        # Docker adds HOME and HOSTNAME at the start, and reports them only if the project or the image sets them.
+        variables = [f"HOME={UNKNOWN}", f"HOSTNAME={UNKNOWN}", *configured]
     facts |= {(Aspect.VARIABLE, name): value for name, has_value, value in (each.partition("=") for each in variables) if has_value}
 
     for name, soft, hard in re.findall(r"(?m)^Max (.+?)  +(\w+) +(\w+)", (folder / "limits").read_text()):

@@ -9,18 +9,18 @@ import time
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
 from compose_model import Model
 from compose_projects import Project
 from engines import Engine, Run
-from facts import DEPLOY, DONE, PROJECT, REFUSED, Aspect, ContainerFacts, Facts, Key
+from facts import DEPLOY, DONE, EXIT, FAILED_LOOKUP, FAILURE, REFUSED, SUCCESS, Aspect, ContainerFacts, Facts, Key
 from file_probe import file_facts
-from hosts import Host, network_of
-from network_probe import listeners, network_facts, reaches, resolve
+from hosts import Host
+from network_probe import listeners, network_facts
 from process_probe import command_of, process_facts
+from reach_probe import ReachProbe
 from waiting import wait_until
 
 COMMAND_SECONDS = 1800
@@ -39,6 +39,7 @@ class Deployment:
     folder: Path
     began: float = 0
     is_done: bool = False
+    exit: str = FAILURE
     log: str = ""
 
 
@@ -89,6 +90,14 @@ class Side(ABC):
     def instances(self, deployment: Deployment) -> dict[str, Instance]:
         """The containers that belong to the project now."""
 
+    def exit_of(self, done: subprocess.CompletedProcess[str]) -> str:
+        """The meaning of the exit code of `up`."""
+        return FAILURE if done.returncode else SUCCESS
+
+    def outcome(self, deployment: Deployment, facts: Facts) -> str:
+        """The exit of a deploy that waits for its containers. `facts` are those of the containers at rest."""
+        return deployment.exit
+
     def folder_of(self, project: Project) -> Path:
         """The place of the project's copy."""
         return self.nodes[0].directory / "projects" / project.name
@@ -119,7 +128,7 @@ class Side(ABC):
             self._claims_changed.notify_all()
 
     def deploy(self, deployment: Deployment) -> None:
-        """A deploy whose containers fail is done too. The facts of those containers tell the rest."""
+        """A deploy whose containers fail is done too. Its exit and the facts of those containers tell the rest."""
         is_first = not deployment.began
         deployment.began = time.time()
         done = self.up(deployment, is_first)
@@ -127,7 +136,8 @@ class Side(ABC):
         for engine in self.engines:
             engine.catch_up()
         has_started = any(run.started > deployment.began for runs in self.runs(deployment.project).values() for run in runs)
-        deployment.is_done = done.returncode == 0 or has_started
+        deployment.exit = self.exit_of(done)
+        deployment.is_done = deployment.exit in (SUCCESS, FAILED_LOOKUP) or has_started
 
     def observe(self, deployment: Deployment, is_patient: bool = False) -> Facts:
         """Waits until the project is at rest, and returns its facts."""
@@ -171,33 +181,8 @@ class Side(ABC):
                     pids[name] = runs[-1].pid
             for (aspect, item), value in own.items():
                 facts[Key(name, aspect, item)] = value.replace(str(deployment.folder), "PROJECT")
-        return facts | self._reach_facts(deployment.model, pids)
-
-    def _reach_facts(self, model: Model, pids: dict[str, int]) -> Facts:
-        """Tries every name from every container, at each port that has a listener behind the name."""
-        facts: Facts = {}
-        ports = {pid: [port for port, at in listeners(pid).items() if at == "any"] for pid in pids.values()}
-        questions = [(caller, name) for caller in pids for name in model.names]
-        with ThreadPoolExecutor(16) as pool:
-            addresses = list(pool.map(lambda question: resolve(pids[question[0]], question[1]), questions))
-            calls = []
-            for (caller, name), address in zip(questions, addresses):
-                own = [pid for each, pid in pids.items() if each.rpartition(".")[0] == model.names[name]]
-                if address and not own:
-                    facts[Key(caller, Aspect.NAME, f"{name} (not running)")] = "known"
-                elif address and len(model.services) == 1:
-                    facts[Key(caller, Aspect.LONE_NAME, name)] = "known"
-                elif address:
-                    facts[Key(caller, Aspect.NAME, name)] = "known"
-                    # Containers may share a network, and then one name leads to the listeners of all.
-                    behind = [pid for pid in ports if network_of(pid) in map(network_of, own)]
-                    for port in {port for pid in behind for port in ports[pid]}:
-                        calls.append((Key(caller, Aspect.REACHES, f"{name}:{port[0]}/{port[1]}"), (pids[caller], address, port, behind)))
-            for port in model.published:
-                key = Key(PROJECT, Aspect.PUBLISHED, f"{port[0]}/{port[1]}")
-                calls += [(key, (self.outsider.holder.pid, node.address, port, list(ports))) for node in self.nodes]
-            answers = pool.map(lambda call: reaches(*call[1]), calls)
-            return facts | {key: "open" for (key, _), is_open in zip(calls, answers) if is_open}
+        facts[EXIT] = self.outcome(deployment, facts)
+        return facts | ReachProbe(deployment.model, pids, self.nodes, self.outsider).facts()
 
 
 def _starts(runs: list[Run], deployment: Deployment) -> int:

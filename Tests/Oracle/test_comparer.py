@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 from comparer import Listed, compare, judge
-from facts import DEPLOY, DONE, REFUSED, Aspect, Facts, Key
+from facts import DEPLOY, DONE, REFUSED, UNKNOWN, Aspect, Facts, Key
 
 STATE = Key("web.0", Aspect.STATE)
 RUNNING: Facts = {DEPLOY: DONE, STATE: "running"}
@@ -32,10 +32,15 @@ def test_another_value_is_found(aspect: Aspect) -> None:
     assert lines([web(aspect, "x", "1")], [web(aspect, "x", "500")]) == [f"launch web.0 {aspect} x: 1 -> 500"]
 
 
-@pytest.mark.parametrize("aspect", sorted(set(Aspect) - {Aspect.CONTENT, Aspect.MODIFIED, Aspect.SECONDS}))
+@pytest.mark.parametrize("aspect", sorted(set(Aspect) - {Aspect.CONTENT, Aspect.MODIFIED, Aspect.SECONDS, Aspect.ADDRESS}))
 def test_a_fact_of_one_side_is_found(aspect: Aspect) -> None:
     assert lines([web(aspect, "x", "1")], [RUNNING]) == [f"launch web.0 {aspect} x: 1 -> none"]
     assert lines([RUNNING], [web(aspect, "x", "1")]) == [f"launch web.0 {aspect} x: none -> 1"]
+
+
+def test_a_fact_that_one_side_cannot_tell_is_left_out() -> None:
+    unknown, known = web(Aspect.VARIABLE, "HOME", UNKNOWN), web(Aspect.VARIABLE, "HOME", "/root")
+    assert lines([unknown], [known]) == lines([known], [unknown]) == lines([unknown], [RUNNING]) == []
 
 
 def test_only_the_cause_is_named() -> None:

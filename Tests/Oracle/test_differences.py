@@ -40,6 +40,7 @@ def test_each_entry_names_a_project_that_can_prove_it_stale() -> None:
 def test_no_general_entry_excuses_a_failure() -> None:
     """Such an entry would hide the failures of all projects."""
     failures = ["launch project deploy: done -> refused", "launch web.0 state: running -> exited with 1", "update web.0 content /app: a -> b"]
+    failures += ["launch project exit: success -> failure", "launch project published 80/tcp: open -> none", "launch web.0 address of name web: own -> other"]
     patterns = [pattern for entry in ACCEPTED + FAULTS if entry.is_general for each in entry.shown_by.values() for pattern in each]
     assert [pattern for pattern in patterns for line in failures if re.search(pattern, line)] == []
 

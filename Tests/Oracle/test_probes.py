@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from comparer import compare
 from compose_projects import Project
-from facts import Aspect
+from facts import Aspect, Key
 from oracle import Oracle
 
 pytestmark = pytest.mark.long("oracle")
@@ -17,6 +17,10 @@ services:
   db: {image: localhost/box:1, healthcheck: {test: "sleep 4", interval: 1s}, command: httpd -f -p 8000, ports: ["8201:8000"]}
   udp: {image: localhost/box:1, volumes: ["./udp.conf:/udp.conf"], command: udhcpd -f /udp.conf}
   bare: {build: ., depends_on: {db: {condition: service_healthy}}, environment: {A: one}}
+  idle: {image: localhost/box:1, ports: ["8202:9229", "127.0.0.1:8203:9229"], networks: {default: {ipv4_address: 172.29.8.8}}}
+  peer: {image: localhost/box:1, scale: 2}
+  bound: {image: localhost/box:1, command: httpd -f -p 8000}
+networks: {default: {ipam: {config: [{subnet: 172.29.8.0/24, ip_range: 172.29.8.128/25}]}}}
 -- Dockerfile --
 FROM scratch
 COPY --from=localhost/box:1 /bin/busybox /sleep
@@ -43,10 +47,21 @@ services:
     pids_limit: 9
     cap_drop: [CHOWN]
     sysctls: {net.core.somaxconn: 9}
+  idle: {image: localhost/box:1, ports: ["8202:9230"], extra_hosts: ["idle:127.0.0.1"]}
+  peer: {image: localhost/box:1}
+  bound: {image: localhost/box:1, command: [sh, -c, "exec httpd -f -p $$(hostname -i):8000"]}
 networks: {apart: }
 """ + ONE[ONE.index("-- Dockerfile") :].replace("0644 --\none", "0600 --\nother")
 FOUND = [
+    "project exit: success -> failure",
     "project published 8201/tcp: open -> none",
+    "project published 8202/tcp: refused at 9229 -> refused at 9230",
+    "project published 8203/tcp on loopback: open -> none",
+    "idle.0 address of name idle: own -> loopback",
+    "bound.0 listens 8000/tcp: any -> own",
+    "bare.0 address count of peer: 2 -> 1",
+    "bare.0 reaches idle:9229/tcp: refused at 9229 -> none",
+    "bare.0 reaches the address of udp.0: refused at 9 -> none",
     "job.0 state: exited with 0 -> exited with 3",
     "db.0 health: good -> failing",
     "db.0 listens 8000/tcp: any -> loopback",
@@ -62,7 +77,7 @@ FOUND = [
     "bare.0 file /note: -rw-r--r-- 0:0 -> -rw------- 0:0",
     "bare.0 content /note: 2c8b08da5ce6 -> 7e4fa2eb8c7a",
     "bare.0 name udp: known -> none",
-    "bare.0 reaches db:8000/tcp: open -> none",
+    "bare.0 reaches db:8000/tcp: open -> refused at 8000",
     "bare.0 reaches udp:67/udp: open -> none",
 ]
 
@@ -74,3 +89,4 @@ def test_each_planted_difference_is_found(oracle: Oracle, tmp_path: Path) -> Non
     found = [str(difference).removeprefix("launch ") for difference in compare(one, other)]
     assert [line for line in FOUND if line not in found] == [], found
     assert {Aspect.SECONDS, Aspect.MODIFIED, Aspect.STARTS} <= {key.aspect for key in one[0]}
+    assert one[0][Key("idle.0", Aspect.ADDRESS, "172.29.8.8")] == "own"
