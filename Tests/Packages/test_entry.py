@@ -97,6 +97,12 @@ def test_a_new_database_is_never_open_to_other_clients(scene: Scene) -> None:  #
     assert ask(db, "wiki", "SELECT 1", "latin") == db.sql("SELECT 1", "latin") == "1"
     assert "permission denied for database" in ask(db, "blog", "SELECT 1", "latin")
 
+    # A replica cannot run the check at the level serializable.
+    level = "?options=-cdefault_transaction_isolation%3D"
+    assert ask(db, "shop", "SELECT 1", options=f"{level}serializable") == "1"
+    assert "serializable mode in a hot standby" in ask(replica, "shop", "SHOW port", options=f"{level}serializable")
+    assert ask(replica, "shop", "SELECT 1", options=f"{level}repeatable%5C%20read") == "1"
+
     assert "megam_check_login" not in db.run("pg_dump", "--username=shop", "shop").stdout + db.run("pg_dumpall").stdout
     db.run("sh", "-ec", "pg_dump -Fc shop | database import wiki")
     assert ask(db, "wiki", NOTES) == "first"
