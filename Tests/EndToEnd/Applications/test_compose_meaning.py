@@ -12,7 +12,7 @@ from doors import no_request_fails
 from harness import Processes
 from hosts import Host
 from launch_harness import Programs
-from waiting import wait_until
+from waiting import Complaint, wait_until
 
 pytestmark = [
     pytest.mark.long("launches"), pytest.mark.needs_root("it makes hosts and runs engines"), pytest.mark.gulpd_only("it runs no other store"),
@@ -127,3 +127,25 @@ def test_options_names_and_the_images_own_declarations_reach_the_container(world
     world.megam("restart", "shop.app")
     wait_until(lambda: world.shell("app", "test -e /tmp/well || cat /state/seed") == "first\nsecond", "a new run with the old data")
     assert world.places()["app.0"] == home
+
+
+def test_a_service_that_binds_another_learns_each_replica(world: World) -> None:
+    peer = service(command=["sh", "-c", "mkdir /tmp/www; hostname >/tmp/www/index.html; exec httpd -f -h /tmp/www -p 7000"], ports=["7000"], scale=3)
+    binds = {"x-megam": {"binds": ["peer"]}}
+    world.write({"services": {"peer": peer, "restarted": service(restart="always", **binds), "kept": service(**binds)}})
+    world.megam("launch", "./shop", "--wait")
+
+    def reaches(finder: str, addresses: str, count: int) -> bool | Complaint:
+        answers = world.shell(finder, f"for address in $(echo {addresses} | tr , ' '); do timeout 10 wget -qO- $address; done")
+        return answers.split() == [f"peer-{index}" for index in range(count)] or Complaint(answers)
+
+    def await_replicas(count: int) -> None:
+        wait_until(lambda: reaches("restarted", "$PEER_ADDRESSES", count), f"the variable to lead to {count} replicas")
+        # A service without `restart` keeps its first variables, so it reads the file.
+        from_file = "$(sed -n s/^PEER_ADDRESSES=//p $MEGAM_BINDINGS)"
+        wait_until(lambda: reaches("kept", from_file, count), f"the file to lead to {count} replicas")
+
+    await_replicas(3)
+    assert {node for instance, node in world.places().items() if instance.startswith("peer.")} == {host.name for host in world.nodes}
+    world.megam("scale", "shop", "peer=2", "--wait")
+    await_replicas(2)
