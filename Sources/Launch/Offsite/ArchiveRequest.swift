@@ -81,18 +81,6 @@ package struct ArchiveAnswer: Record {
     }
 }
 
-extension Record {
-    /// Returns the value's JSON, a zero byte and a body, as an archive's requests and answers travel between agents.
-    package func message(with body: [UInt8]) -> [UInt8] { json + [0] + body }
-
-    /// Splits such a message; nil if it is none.
-    package static func split(message: [UInt8]) -> (head: Self, body: [UInt8])? {
-        guard let end = message.prefix(16 << 10).firstIndex(of: 0), let head = try? Self(json: Array(message[..<end]))
-        else { return nil }
-        return (head, Array(message[(end + 1)...]))
-    }
-}
-
 extension XMLTree {
     var document: [UInt8] { Array(("<?xml version=\"1.0\" encoding=\"UTF-8\"?>" + markup).utf8) }
 

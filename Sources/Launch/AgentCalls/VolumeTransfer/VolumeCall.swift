@@ -65,15 +65,12 @@ package struct VolumeCall: Record {
     /// Whether a text may name an export or an import. It becomes part of a path.
     package static func isID(_ text: String) -> Bool { text.utf8.count >= 8 && Names.complaint(about: text) == nil }
 
-    package func message(_ payload: [UInt8]) -> [UInt8] { json + [0] + payload }
-
-    /// Splits a message; nil if it is none.
+    /// Splits a message, and checks its call. Returns nil if either is malformed.
     package static func parse(_ message: [UInt8]) -> (call: VolumeCall, payload: [UInt8])? {
-        guard let end = message.prefix(4_096).firstIndex(of: 0),
-            let call = try? VolumeCall(json: Array(message[..<end])),
+        guard let (call, payload) = split(message: message, mostHeadBytes: 4_096),
             (0...1 << 56).contains(call.offset), (0...1 << 56).contains(call.length),
             [call.volume, call.organisation].allSatisfy({ Names.complaint(about: $0 ?? "none") == nil })
         else { return nil }
-        return (call, Array(message[(end + 1)...]))
+        return (call, payload)
     }
 }

@@ -72,7 +72,8 @@ package struct VolumeLink: Sendable {
     @discardableResult
     package func send(_ call: VolumeCall, _ payload: [UInt8] = []) async throws -> [UInt8] {
         do {
-            return try await client.unary(path: method.rawValue, message: call.message(payload), timeout: .hours(1))
+            return try await client.unary(
+                path: method.rawValue, message: call.message(with: payload), timeout: .hours(1))
         } catch let error as RPCError {
             throw Failure(code: error.code, description: "\(node): \(error.message)")
         }

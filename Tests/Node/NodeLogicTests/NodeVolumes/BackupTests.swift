@@ -126,7 +126,7 @@ private func nightly(isStopped: Bool = false) throws -> BackupAgenda {
         #expect(RepositoryLayout.place(of: name) == nil)
     }
     let call = VolumeCall(.writeFile, try #require(VolumeRecord.ID("a.db.0:data")), name: "keys/\(hash)")
-    let message = call.message([0, 1])
+    let message = call.message(with: [0, 1])
     #expect(VolumeCall.parse(message)?.call == call && VolumeCall.parse(message)?.payload == [0, 1])
     var random = SplitMix64(seed: 1)
     for _ in 0..<1_000 {
