@@ -20,7 +20,7 @@ from harness import Processes
 from hosts import Namespace
 from laptop import PATIENCE
 from local_cloud import own_network
-from minio_harness import PROGRAM as MINIO
+from minio_harness import MinIO
 from waiting import wait_until
 
 HOST = "10.99.0.1"
@@ -38,42 +38,21 @@ def image_layers() -> str:
     return ":".join(map(str, built_layers()))
 
 
-class Bucket:
-    """MinIO with TLS. It has one key, which a restart changes."""
+class Bucket(MinIO):
+    """The bucket `databases` behind TLS, and the inputs that lead an archive there."""
 
     def __init__(self, processes: Processes) -> None:
-        self.processes, self.folder = processes, processes.directory / "minio"
-        self.identity = Authority(self.folder / "authority").issue("bucket", (f"IP:{HOST}", f"DNS:{HOST}"))
-        self.files = self.folder / "data/databases"
-        self.files.mkdir(parents=True)
-        shutil.copy(self.identity.cert, self.folder / "public.crt")
-        shutil.copy(self.identity.key, self.folder / "private.key")
-        self.secret = "first-secret"
-        self.start()
-
-    def start(self) -> None:
-        keys = {"MINIO_ROOT_USER": "archive-user", "MINIO_ROOT_PASSWORD": self.secret}
-        environment = {"PATH": "/usr/bin", "HOME": str(self.folder), "MINIO_BROWSER": "off", "MINIO_UPDATE": "off"} | keys
-        words = ["server", "--quiet", "--address", f"{HOST}:9443", "--certs-dir", self.folder, self.folder / "data"]
-        self.process = self.processes.start([MINIO, *words], "minio", env=environment)
-        ready = ["curl", "-sf", "--noproxy", "*", "--cacert", str(self.identity.ca), f"https://{HOST}:9443/minio/health/cluster"]
-        wait_until(lambda: subprocess.run(ready).returncode == 0, "MinIO to serve")
-
-    def stop(self) -> None:
-        self.process.kill()
-        self.process.wait()
-
-    def change_key(self) -> None:
-        self.stop()
-        self.secret += "-next"
-        self.start()
+        identity = Authority(processes.directory / "bucket-authority").issue("bucket", (f"IP:{HOST}", f"DNS:{HOST}"))
+        super().__init__(processes, host=HOST, identity=identity)
+        self.authority, self.files = identity.ca.read_text(), self.folder / "data/databases"
+        self.make_bucket("databases")
 
     @property
     def inputs(self) -> dict[str, str]:
         return {
-            "ARCHIVE_URL": f"https://{HOST}:9443/databases/prod", "ARCHIVE_REGION": "us-east-1", "ARCHIVE_DAYS": "14",
-            "ARCHIVE_ACCESS_KEY": "archive-user", "ARCHIVE_SECRET_KEY": self.secret, "ARCHIVE_PASSWORD": "open-sesame",
-            "ARCHIVE_AUTHORITY": self.identity.ca.read_text(),
+            "ARCHIVE_URL": f"{self.url}/databases/prod", "ARCHIVE_REGION": self.region, "ARCHIVE_DAYS": "14",
+            "ARCHIVE_ACCESS_KEY": self.access_key, "ARCHIVE_SECRET_KEY": self.secret_key, "ARCHIVE_PASSWORD": "open-sesame",
+            "ARCHIVE_AUTHORITY": self.authority,
         }  # fmt: skip
 
 
