@@ -468,7 +468,7 @@ addWing(
                 AtomicFiles ChildProcess CloudModel ClusterPlanning Controllers Digests EtcdClient GatewayClient
                 HostPort LaunchModel Logging MachineBoot NIOCore NIOPosix Offsite Provisioners Waiting
                 """,
-            embedding: "claim close collect describe find forget listen ports probe remove root session store"
+            embedding: "claim close collect describe find forget listen ports probe remove root session store undo"
                 .split(separator: " ").map { "Scripts/\($0).sh" }),
         .library("ClusterPlanning", imports: "CloudModel HostModel HostPort LaunchRecords"),
         .library(

@@ -1,4 +1,4 @@
-"""The scripts for a person's own server, which travel alone and so cannot share their code."""
+"""The scripts for a person's own server, which travel alone and so cannot read a package's files."""
 
 import os
 import re
@@ -35,8 +35,29 @@ def test_a_server_is_rid_of_the_tools_that_it_was_given() -> None:
     assert packages(r"grep -vx((?: -e \S+)+)", (SCRIPTS / "remove.sh").read_text()) - {"-e"} == podmans - LASTING_TOOLS
 
 
-def test_a_removal_undoes_the_set_up_as_a_purge_does() -> None:
-    assert function("undo_setup", SCRIPTS / "remove.sh") == function("undo_setup", ROOT / "cluster/debian/gulpd/postrm")
+def test_a_removal_and_a_purge_share_one_text_that_undoes_the_set_up() -> None:
+    users = [(SCRIPTS / "remove.sh").read_text(), (ROOT / "cluster/debian/gulpd/postrm").read_text()]
+    assert function("undo_setup", SCRIPTS / "undo.sh")
+    assert all(re.search(r"(?m)^ *undo_setup$", text) and "undo_setup()" not in text for text in users)
+    assert "\n@UNDO_SETUP@\n" in users[1]
+    assert f"/^@UNDO_SETUP@$/{{r {SCRIPTS.relative_to(ROOT)}/undo.sh" in (ROOT / "cluster/debian/build.sh").read_text()
+
+
+@pytest.mark.parametrize(("tools", "has_podman", "is_deleted"), [("restic\npodman\n", False, True), ("podman\n", True, False), ("restic\n", False, False)])
+def test_a_removal_deletes_podmans_table_only_with_the_podman_that_it_has_installed(tmp_path: Path, tools: str, has_podman: bool, is_deleted: bool) -> None:
+    (tmp_path / "tools").write_text(tools)
+    (tmp_path / "grep").symlink_to("/bin/grep")
+    for name, text in {"nft": 'echo "$*"', "podman": ":"}.items():
+        (tmp_path / name).write_text(f"#!/bin/sh\n{text}\n")
+        (tmp_path / name).chmod(0o755)
+    purge = "" if has_podman else f"/bin/rm {tmp_path}/podman;"
+    script = f"{function('remove_podman_table', SCRIPTS / 'remove.sh')}; podman; {purge} remove_podman_table"
+    called = subprocess.check_output(["/bin/sh", "-ec", script], env={"PATH": str(tmp_path), "tools_file": f"{tmp_path}/tools"}, text=True)
+    assert called == "delete table inet netavark\n" * is_deleted
+
+
+def test_the_first_machines_locale_is_a_string_as_the_schema_of_debian_12_demands() -> None:
+    assert re.findall(r"(?m)^ +locale: (.*)", (SCRIPTS.parent / "Founder.swift").read_text()) == ['"false"']
 
 
 @pytest.mark.parametrize("addition", ["", "# mine\n"])

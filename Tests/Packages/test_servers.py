@@ -203,7 +203,7 @@ def test_the_journey_on_three_bare_servers(internet: Internet, laptop: Laptop, t
         assert not machine.processes("gulp-guard") + machine.processes("haproxy")
         # podman keeps one for a while after each health command.
         wait_until(lambda machine=machine: not machine.processes("conmon"), "all containers to end", seconds=PATIENCE)
-        assert not re.search("gulp|2390:", machine.run("sh", "-c", "nft list tables; ip link; ip rule").stdout)
+        assert not re.search("gulp|2390:|netavark", machine.run("sh", "-c", "nft list tables; ip link; ip rule").stdout)
         assert paths_in(machine.path("/var/lib/megam-kept"), "shop-*/var/lib/gulpd/member")
     assert any(paths_in(machine.path("/var/lib/megam-kept"), "**/PG_VERSION") for machine in machines)
     assert [path.name for path in paths_in(laptop.folder / ".config/megam") if path.is_file()] == ["here.json"]

@@ -38,7 +38,7 @@ PACK = """
     install -D /source/setup.sh usr/bin/gulp-setup
     printf 'Package: gulpd\\nVersion: 1\\nArchitecture: all\\nMaintainer: a\\nDescription: a\\n' >DEBIAN/control
     sed 's/^@DISARM@$/disarm_old_package() { :; }/' /source/postinst >DEBIAN/postinst
-    cp /source/postrm DEBIAN/postrm
+    sed -e '/^@UNDO_SETUP@$/{r /source/undo.sh' -e 'd}' /source/postrm >DEBIAN/postrm
     chmod 755 DEBIAN/post*
     dpkg-deb --build . /gulpd.deb
 """
@@ -50,7 +50,8 @@ class Machine:
         self.mirror = prepare_mirror(image) if image.endswith("-bare") else folder / "empty"
         for name in ("layer", "work", "root", "empty"):
             (folder / name).mkdir()
-        for path in ("Sources/Clouds/MachineBoot/Files/setup.sh", "cluster/debian/gulpd/postinst", "cluster/debian/gulpd/postrm"):
+        scripts = ("Sources/Clouds/MachineBoot/Files/setup.sh", "Sources/Clouds/ClusterBuilding/Scripts/undo.sh")
+        for path in (*scripts, "cluster/debian/gulpd/postinst", "cluster/debian/gulpd/postrm"):
             self.write(f"/source/{Path(path).name}", (ROOT / path).read_text())
         self.write("/etc/apt/sources.list", "deb [trusted=yes] file:/mirror ./\n")
         self.write("/etc/dpkg/dpkg.cfg.d/quick", "force-unsafe-io\n")

@@ -95,7 +95,8 @@ pack() {
     (cd "$root" && find etc -type f -printf '/%p\n' >DEBIAN/conffiles)
     for file in preinst postinst prerm postrm config; do
         [ -e "$scripts/$file" ] || continue
-        sed "s|@PACKAGE@|$package|g; /^@DISARM@$/{r $source/gulpd/disarm.sh"$'\n'"d}" "$scripts/$file" >"$root/DEBIAN/$file"
+        sed -e "s|@PACKAGE@|$package|g; /^@DISARM@$/{r $source/gulpd/disarm.sh"$'\n'"d}" \
+            -e "/^@UNDO_SETUP@$/{r Sources/Clouds/ClusterBuilding/Scripts/undo.sh"$'\n'"d}" "$scripts/$file" >"$root/DEBIAN/$file"
         chmod 755 "$root/DEBIAN/$file"
     done
     for file in templates triggers; do

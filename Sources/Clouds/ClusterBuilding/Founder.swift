@@ -18,11 +18,13 @@ package struct Founder: Sendable {
     }
 
     /// Returns the user data, whose only secret is the first host key.
+    ///
+    /// The schema of Debian 12's cloud-init wants a string for `locale`. The string "false" skips that module too.
     static func userData(name: String, client: ShellKeys.Pair, host: ShellKeys.Pair) -> String {
         """
         #cloud-config
         hostname: \(name.quotedForYAML)
-        locale: false
+        locale: "false"
         ssh_pwauth: false
         disable_root: false
         users: [{name: root, ssh_authorized_keys: [\(client.line.quotedForYAML)]}]

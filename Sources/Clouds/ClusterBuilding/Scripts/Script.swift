@@ -73,7 +73,7 @@ struct Script {
 
     static func removing(_ record: ClusterRecord, deletingData: Bool) -> Script {
         Script(
-            PackageResources.remove_sh,
+            PackageResources.undo_sh, PackageResources.remove_sh,
             variables: [
                 "mark": record.serverMark, "mark_file": markFile, "tools_file": ServerBoot.toolsFile,
                 "packages_folder": MachineBoot.standardFolder, "data_folders": dataFolders,

@@ -20,20 +20,6 @@ known() {
     done
 }
 
-# As in gulpd's postrm. That of release 0.4 lacks it, although a copy of gulp-setup may have set the server up.
-undo_setup() {
-    state=/var/lib/gulpd-setup
-    find $state/written -type f -printf '/%P\n' 2>/dev/null | while read -r file; do
-        if cmp -s "$file" "$state/written$file"; then rm "$file"; fi
-    done
-    find $state/set-aside -type f -printf '/%P\n' 2>/dev/null | while read -r file; do
-        # Its own package may have been purged first.
-        if [ ! -e "$file" ] && dpkg-query --search "$file" >/dev/null 2>&1; then install -D -m 644 "$state/set-aside$file" "$file"; fi
-    done
-    [ ! -e $state/masked-haproxy ] || systemctl --quiet unmask haproxy.service || true
-    rm -rf $state
-}
-
 # Release 0.4 has kept no copies of its settings. Any other text is the owner's.
 # Its networks/podman.json stays: that text differs between machines, so nothing shows that it is unchanged.
 undo_old_setup() {
@@ -41,6 +27,14 @@ undo_old_setup() {
     if printf '%s\n' '[engine]' service_timeout=0 exit_command_delay=30 | cmp -s - $file; then rm $file; fi
     file=/etc/containers/registries.conf.d/00-megam.conf
     if echo 'unqualified-search-registries=["docker.io"]' | cmp -s - $file; then rm $file; fi
+}
+
+# podman leaves its table in nftables. That is ours only if we have installed podman, and no podman is left for the owner.
+remove_podman_table() {
+    # The shell remembers the path of a program that it has run.
+    hash -r
+    grep -qx podman "$tools_file" && ! command -v podman >/dev/null || return 0
+    nft delete table inet netavark 2>/dev/null || true
 }
 
 # debconf fails at once while another program installs packages, and apt would wait in silence.
@@ -60,6 +54,7 @@ ours=$(printf '%s\n' megam-analytics megam-gateway megam gulpd | known)
 # shellcheck disable=SC2086 # It is a list of words.
 [ -z "$ours" ] || apt-get -q -y -o DPkg::Lock::Timeout=300 purge $ours || dpkg --purge $ours
 nft list tables 2>/dev/null | grep -E '^table (inet|bridge) gulp_' | while read -r _ family table; do nft delete table "$family" "$table"; done
+# From undo.sh. The postrm of release 0.4 does not call it, although a copy of gulp-setup may have set the server up.
 undo_setup
 undo_old_setup
 
@@ -76,6 +71,7 @@ if echo "$tools" | grep -qx podman; then
 fi
 # shellcheck disable=SC2086
 [ -z "$tools" ] || dpkg --purge $tools || echo "megam-warning: dpkg has kept some tools; dpkg --list shows them" >&2
+remove_podman_table
 if grep -qx haproxy "$tools_file"; then systemctl --quiet unmask haproxy.service || true; fi
 rm -rf "$packages_folder"
 rmdir /var/lib/megam 2>/dev/null || true
