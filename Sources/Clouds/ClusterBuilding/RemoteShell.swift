@@ -42,11 +42,9 @@ package struct RemoteShell: Sendable {
         try read(await run("list the nodes", "\(Self.localMegam) nodes -o json"))
     }
 
-    /// Returns the fingerprint of the key whose packages the cluster takes; nil while it knows none.
-    package func releaseKey() async throws(BuildProblem) -> String? {
-        struct Answer: Record { var releaseKey: String? }
-        let answer: Answer = try read(await run("name its release key", "\(Self.localMegam) upgrade -o json"))
-        return answer.releaseKey
+    /// Asks for the key whose packages the cluster takes.
+    package func releaseKey() async throws(BuildProblem) -> ReleaseKeyReport {
+        try read(await run("name its release key", "\(Self.localMegam) upgrade -o json"))
     }
 
     /// Runs `megam nodes forget`, which refuses a node that runs, and a voter that the quorum needs.

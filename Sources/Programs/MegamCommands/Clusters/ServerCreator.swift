@@ -129,14 +129,13 @@ struct ServerCreator {
             }
             record.jump = desk.jump ?? record.jump
             record.order.packages = LaptopCreator.packages(packages, after: record)
-            // An upgrade may have given the cluster a key, or another one, since the record was written.
-            let key = try await explaining { try await self.builder(for: record).voterShell().releaseKey() }
-            if let key, key != record.order.releaseKey {
-                if packages == nil {
-                    desk.tell("note: the cluster has a new release key; --packages names its release")
-                }
-                record.order.releaseKey = key
+            // Since the record was written, the cluster may have got a key, changed it or forgotten it.
+            let report = try await explaining { try await self.builder(for: record).voterShell().releaseKey() }
+            let key = report.key(replacing: record.order.releaseKey)
+            if key != nil, key != record.order.releaseKey, packages == nil {
+                desk.tell("note: the cluster has a new release key; --packages names its release")
             }
+            record.order.releaseKey = key
             record.order = try await desk.trusting(record.order, as: trust)
             var builder = try builder(for: record)
             progress.tell("checking and installing \(some(choice.destinations))")
