@@ -12,8 +12,6 @@ import Waiting
 /// It keeps nothing of its own, and compares a record's revision when it writes. So a new leader goes on from the
 /// record, and a former one stops at its next step. Without orders it only holds a watch.
 package struct ClusterManager: Sendable {
-    private struct RecordChanged: Error {}
-
     private static let blockedPause = Duration.seconds(60)
 
     private let client: EtcdClient
@@ -79,13 +77,16 @@ package struct ClusterManager: Sendable {
     private func attempt(_ key: String, _ shell: SecureShell, onStep: @escaping () -> Void) async throws -> Bool {
         guard let stored = try await client.get(.key(key)).first else { return true }
         var record = try ClusterRecord(json: stored.value)
-        var revision = stored.modRevision
+        record.founderStep = nil
+        let writer = ClusterRecordWriter(record, at: key, revision: stored.modRevision, by: client)
+        let (steps, feed) = AsyncStream<String>.makeStream(bufferingPolicy: .bufferingNewest(1))
+        var shell = shell
+        shell.onNews = { _, news in
+            if case .step(let text) = news { feed.yield(text) }
+        }
+        async let _: Void = writer.noteFounderSteps(steps)
         func save(_ next: ClusterRecord) async throws {
-            let answer = try await client.commit(
-                Transaction.if(.modRevision(.key(key), .equal, revision))
-                    .then(next.step == .destroyed ? .delete(.key(key)) : .put(key, next.json)))
-            guard answer.succeeded else { throw RecordChanged() }
-            revision = answer.header.revision
+            try await writer.save(next)
             record = next
             onStep()
             let summary = ClusterSummary(next)

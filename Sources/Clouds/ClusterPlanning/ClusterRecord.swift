@@ -105,6 +105,8 @@ package struct ClusterRecord: Record, CustomStringConvertible {
     package var fullZones = 0
     package var founder: CloudMachine?
     package var readyMachines = 0
+    /// The last step that the first machine has reported while it installs. Only a platform keeps it, for its callers.
+    package var founderStep: String?
     /// The certificates of the cluster's authority, as PEM.
     package var authority: String?
     /// The link of the first login.

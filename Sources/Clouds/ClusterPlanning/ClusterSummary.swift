@@ -73,7 +73,8 @@ package struct ClusterSummary: Record {
         case .discarding: "deleting \(founder), because its zone is full"
         case .connecting: "waiting for SSH at \(record.host ?? founder)"
         case .rekeying: "replacing the host key"
-        case .installing: "installing the packages and founding the cluster"
+        case .installing:
+            "installing the packages and founding the cluster" + (record.founderStep.map { ": \($0)" } ?? "")
         case .handingOver: "handing over the cloud and the pools"
         case .growing: "the cluster makes its machines: \(record.readyMachines) of \(record.order.machineCount) joined"
         case .loggingIn: "trying the login at \(record.url ?? founder)"

@@ -59,9 +59,15 @@ struct LaptopCreator: ClusterCreator {
         // Once the first machine runs, it has the packages for the others.
         if !start.hasStore { start.order = try await desk.trusting(start.order, as: given.wishedTrust) }
         if former != nil { try save(start) }
-        let (record, builder) = try await carryOut(start)
+        // A repeated command prints the recovery key only for a record that is not ready, so that step is saved last.
+        let (record, builder) = try await carryOut(start, savesReadiness: false)
         if let failure = record.failure { throw CommandFailure(failure: failure) }
+        let note = builder.recoveryKey.map { _ in
+            InterruptNote("\nmegam: \(order.name) is installed; repeat the command to get its recovery key\n")
+        }
+        defer { note?.withdraw() }
         try await welcome(to: order.name, after: builder, recoveryKey: builder.recoveryKey)
+        try save(record)
     }
 
     /// Returns the place of the packages: the given one, that of an interrupted command, those of `make deb`, or that of install.sh.
@@ -154,26 +160,33 @@ struct LaptopCreator: ClusterCreator {
         }
     }
 
-    func builder(for record: ClusterRecord) throws -> ClusterBuilder {
+    /// - Parameter progress: gets the steps that a machine reports.
+    func builder(for record: ClusterRecord, progress: StepPrinter? = nil) throws -> ClusterBuilder {
         let credentials = try findCloud(record.cloud.name, settings: record.cloud.settings).credentials
-        return try ClusterBuilder(record, credentials: credentials, shell: desk.shell(of: record.name))
+        let shell = try desk.shell(of: record.name, progress: progress)
+        return try ClusterBuilder(record, credentials: credentials, shell: shell)
     }
 
     /// Works until the cluster is ready or gone, and then deletes the files of one that is gone.
-    func carryOut(_ start: ClusterRecord) async throws -> (record: ClusterRecord, builder: ClusterBuilder) {
-        let tell = StepPrinter(desk.console).tell
+    ///
+    /// - Parameter savesReadiness: false if the caller saves the record of a ready cluster itself.
+    func carryOut(_ start: ClusterRecord, savesReadiness: Bool = true) async throws
+        -> (record: ClusterRecord, builder: ClusterBuilder)
+    {
+        let progress = StepPrinter(desk.console)
+        let tell = progress.tell
         func show(_ record: ClusterRecord) {
             if !record.step.isEnding { for warning in record.warnings { tell("warning: \(warning)") } }
             if record.failure != nil, record.step != .failed { tell("the creation has failed, so it is undone") }
             if !record.step.isFinal { tell(ClusterSummary(record).doing) }
         }
-        var builder = try builder(for: start)
+        var builder = try builder(for: start, progress: progress)
         if desk.canAsk, !mayCopyCredentials {
             builder.consent = { [desk] in desk.agrees(to: $0, prompt: "Type yes to give the cluster a copy") }
         }
         show(start)
         let record = try await builder.run(start) { record in
-            try save(record)
+            if savesReadiness || record.step != .ready { try save(record) }
             show(record)
         } warn: { problem in
             // A machine that boots refuses connections, which is no news.
