@@ -66,6 +66,18 @@ extension Bucket {
         try await list(BackupLabel.folder).compactMap { BackupLabel.Name($0.name) }.sorted()
     }
 
+    /// Lists and reads the backups, and writes and deletes a file. Returns the newest backup, if there is one.
+    ///
+    /// - Throws: if one of these fails, or the newest backup is another cluster's.
+    @discardableResult
+    package func test(key: SecretKey) async throws -> BackupLabel.Name? {
+        let newest = try await backups().last
+        if let newest { _ = try await label(newest, key: key) }
+        try await write([0], as: "probe")
+        try await delete("probe")
+        return newest
+    }
+
     /// Throws if the key does not open it. The name is sealed with it, so an old label cannot pose as a new one.
     package func label(_ name: BackupLabel.Name, key: SecretKey) async throws -> BackupLabel {
         let sealed = try await read("\(BackupLabel.folder)/\(name)") ?? []

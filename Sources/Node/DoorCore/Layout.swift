@@ -48,6 +48,9 @@ package struct Layout: Record {
     /// The ports at which it listens on IPv6 too; nil for none.
     package private(set) var sixPorts: [Int]?
 
+    /// The addresses and ranges of the trusted proxies.
+    package var proxyRanges: [String] { proxies?.ranges ?? [] }
+
     static let fewestSlots = 64
     static let redirect = "redirect"
     /// The backends that answer 404 and 503.

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import shutil
 import signal
 import sys
 import urllib.parse
@@ -118,6 +119,20 @@ def test_a_port_that_only_a_default_closes_is_named(shop: Shop) -> None:
     with shop.dropping(shop.first, "input", "policy drop; iif lo accept; ct state established,related accept"):
         wait_until(lambda: '"gulp"' in inside(shop.first, "nft", "list table inet own"), "gulp's rule")
         shop.await_fault("vm1", "policy drop")
+
+
+@pytest.mark.parametrize("is_declared", [False, True])
+def test_a_tunnel_on_the_door_ends_the_incident_of_its_closed_port(shop: Shop, is_declared: bool) -> None:
+    with shop.dropping(shop.first, "input", "iif != lo tcp dport 80 drop"), contextlib.ExitStack() as tunnel:
+        shop.await_fault("vm1", "tcp dport 80 drop")
+        if is_declared:
+            shop.megam("domain", "set", "--trusted-proxies", "127.0.0.1")
+            tunnel.callback(shop.megam, "domain", "set", "--trusted-proxies", "none")
+        else:
+            program = shutil.copy("/bin/sleep", shop.processes.directory / "cloudflared")
+            tunnel.callback(shop.processes.start(["nsenter", f"--target={shop.first.holder.pid}", "--net", program, "600"], "tunnel").kill)
+        shop.await_calm()
+        assert "so visitors need the tunnel on vm1" in shop.megam("doctor", check=False)
 
 
 def test_doctor_starts_a_container_on_each_node_and_names_the_rule_before_a_door(shop: Shop) -> None:

@@ -1,6 +1,7 @@
 """`megam doctor` looks at a cluster now: docs/operate/doctor.md."""
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -10,6 +11,7 @@ from certificates import Authority
 from doors import Door, echo, site_with_doors
 from harness import Processes, Server
 from launch_harness import Programs, freeze, thaw
+from minio_harness import MinIO
 from waiting import Complaint, wait_until
 
 pytestmark = pytest.mark.gulpd_only("the checks need nothing of the store that other tests do not try")
@@ -64,3 +66,24 @@ def test_a_certificate_passes_only_if_this_computer_trusts_what_the_door_shows(d
     wait_until(lambda: is_judged("ok"), "the door to show the certificate")
     monkeypatch.delenv("SSL_CERT_FILE")
     assert is_judged("warning") is True
+
+
+@pytest.mark.long("buckets")
+def test_doctor_tries_the_bucket_although_its_last_backup_is_good(door: Door, processes: Processes, monkeypatch: pytest.MonkeyPatch) -> None:
+    site, minio = door.agent.site, MinIO(processes)
+
+    def bucket() -> list[str]:
+        return results(json.loads(site.megam("doctor", "-o", "json", expect=None).out), "bucket")
+
+    monkeypatch.setenv("MEGAM_S3_ACCESS_KEY", minio.access_key)
+    monkeypatch.setenv("MEGAM_S3_SECRET_KEY", minio.secret_key)
+    site.megam("offsite", "set", f"s3:{minio.make_bucket('offsite')}/shop")
+    wait_until(lambda: set(found := bucket()) == {"ok"} or Complaint(found), "a backup in a working bucket")
+    for label in re.findall("<Key>(shop/backups/.*?)</Key>", minio.call("GET", "/offsite", "list-type=2")):
+        minio.call("DELETE", f"/offsite/{label}")
+    assert "it is not there any more" in site.megam("doctor", expect=1).out
+    minio.change_key()
+    said = site.megam("doctor", expect=1).out
+    assert "cannot use the bucket" in said and MinIO.secret_key not in said
+    minio.stop()
+    assert "cannot be reached" in site.megam("doctor", expect=1).out

@@ -56,10 +56,7 @@ extension CloudStore {
     private static func tried(_ given: BucketAccess, key: SecretKey) async throws -> BucketAccess {
         do {
             let access = try await Bucket(given).located()
-            let bucket = try Bucket(access)
-            if let newest = try await bucket.backups().last { _ = try await bucket.label(newest, key: key) }
-            try await bucket.write([0], as: "probe")
-            try await bucket.delete("probe")
+            try await Bucket(access).test(key: key)
             return access
         } catch let error as OffsiteError { throw OperationError(.refused, "\(given.to) cannot be used: \(error)") }
     }

@@ -83,16 +83,3 @@ package struct DoorSighting: Record {
         }
     }
 }
-
-extension ServerFacts.Firewall {
-    fileprivate func advice(toOpen ports: [Int]) -> String {
-        let list = ports.map(String.init).joined(separator: ",")
-        let options = ports.map { "--add-port=\($0)/tcp" }.joined(separator: " ")
-        return switch self {
-        case .ufw: "run ufw allow \(list)/tcp there"
-        case .firewalld: "run firewall-cmd --permanent \(options) and firewall-cmd --reload there"
-        case .iptables: "put -p tcp -m multiport --dports \(list) -j ACCEPT into its chain INPUT"
-        case .nftables: "put tcp dport { \(list) } accept into its input chain"
-        }
-    }
-}

@@ -75,6 +75,10 @@ package struct NodeCheck: Record {
     package var ports: [PortVerdict] = []
     /// nil on a node without a container engine.
     package var container: ContainerTest?
+    /// nil unless the node is a voter, and the cluster has a bucket.
+    package var bucket: BucketTest?
+    /// True if a tunnel on the node, such as cloudflared, may bring visitors to its door.
+    package var hasLocalTunnel: Bool?
 
     package init(at time: Timestamp) { (askedAt, answeredAt) = (time, time) }
 

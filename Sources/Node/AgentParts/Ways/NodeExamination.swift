@@ -3,10 +3,11 @@ import Glibc
 import HostPort
 import LaunchModel
 import NodeKit
+import Offsite
 import Synchronization
 import Waiting
 
-/// The parts of a full check that a node makes only on request: a real container, and its owner's rules for ports.
+/// The parts of a full check that a node makes only on request: a real container, the bucket, and its owner's rules for ports.
 final class NodeExamination: Sendable {
     private struct Tests {
         var isRunning = false
@@ -20,11 +21,13 @@ final class NodeExamination: Sendable {
     private static let patience = Duration.seconds(15)
     private static let longestOwed = Duration.seconds(120)
 
+    private let context: NodeContext
     private let container: TestContainer?
     private let firewall: NodeFirewall?
     private let tests = Mutex(Tests())
 
     init(_ context: NodeContext, parts: [any AgentPart], engine: ContainerEngine?) {
+        self.context = context
         // A developer's machine gets no bridge that no application has asked for.
         let usesBridge = geteuid() == 0 && !HostAndPort.isLoopback(context.configuration.advertiseHost)
         container = engine.map { TestContainer(context, engine: $0, usesBridge: usesBridge) }
@@ -53,6 +56,23 @@ final class NodeExamination: Sendable {
             tests.isRunning = false
             tests.last = result
             tests.lastEndedAt = .now
+        }
+    }
+
+    /// Tries the cluster's bucket. Returns nil without one, and on a node that is no voter and so lacks its keys.
+    func testBucket() async -> BucketTest? {
+        guard context.configuration.trust?.machine.role == .voter else { return nil }
+        let client = context.client
+        guard let kit = try? await within(.seconds(5), { try await client.recoveryKit() }) ?? nil,
+            let access = kit.bucket
+        else { return nil }
+        do {
+            let test = try await within(Self.patience) {
+                BucketTest(newestBackup: try await Bucket(access).test(key: kit.secret())?.number)
+            }
+            return test ?? BucketTest(failure: "no answer has come within \(Self.patience.components.seconds) s")
+        } catch {
+            return BucketTest(failure: "\(error)".printable(limit: 400))
         }
     }
 

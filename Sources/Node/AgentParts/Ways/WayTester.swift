@@ -52,7 +52,7 @@ final class WayTester: Sendable {
                 results.append(WayResult(probe.way, .unknown))
                 continue
             case (.filter(let hosts), _):
-                results.append(await judge(probe.way, listeningAt: hosts, in: network))
+                results.append(await judge(probe.way, listeningAt: hosts, in: network, of: sight))
                 continue
             case (.known(let found, let words), _): (failure, detail) = (found, words)
             case (.engine, _), (.store, _):
@@ -135,7 +135,9 @@ final class WayTester: Sendable {
     }
 
     /// Judges a port of the door. Callers from outside count for more than the rules.
-    private func judge(_ way: Way, listeningAt hosts: [String], in network: MachineNetwork?) async -> WayResult {
+    private func judge(_ way: Way, listeningAt hosts: [String], in network: MachineNetwork?, of sight: NodeSight) async
+        -> WayResult
+    {
         guard let firewall, let network, let port = way.port else { return WayResult(way, .unknown) }
         var exposures: [(gate: MachineNetwork.Gate, exposure: PortExposure)] = []
         var trusted = AddressSet()
@@ -165,8 +167,21 @@ final class WayTester: Sendable {
             let insiders = firewall.insiders.union(network.ownAddresses)
             let visitors = verdict.visitors(trusted: trusted, insiders: insiders)
             if await entrances.isServed(key, visitors: visitors) { return WayResult(way, .ok) }
-            return WayResult(way, key.isClosed ? .broken : .unknown, obstacle: await describe(.rule(rule)))
+            // No probe passes a tunnel, so behind one it is unknown whether visitors get in.
+            let isBroken = key.isClosed ? await !hasLocalTunnel(in: sight, on: network) : false
+            return WayResult(way, isBroken ? .broken : .unknown, obstacle: await describe(.rule(rule)))
         }
+    }
+
+    /// Whether the node is a door, and a tunnel on it may bring the visitors.
+    func hasLocalTunnel(in sight: NodeSight) async -> Bool {
+        guard sight.door != nil, let network = await inspect(sight) else { return false }
+        return await hasLocalTunnel(in: sight, on: network)
+    }
+
+    private func hasLocalTunnel(in sight: NodeSight, on network: MachineNetwork) async -> Bool {
+        if LocalTunnel.isAmong(proxies: sight.door?.layout.proxyRanges ?? [], own: network.ownAddresses) { return true }
+        return (try? await DispatchQueue.global().result { LocalTunnel.isRunning() }) == true
     }
 
     private static func addInterfaces(to network: inout MachineNetwork) {

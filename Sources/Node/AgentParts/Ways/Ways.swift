@@ -103,6 +103,7 @@ package final class Ways: AgentPart {
             isBehind = survey.doorRevision < revision
         }
         async let container = query.assembly == nil ? examination.testContainer() : nil
+        async let bucket = query.assembly == nil ? examination.testBucket() : nil
         async let ports = examination.judge(query.ports ?? [])
         let sight = await survey.sight(doubtingRing: false, renewingRing: query.assembly == nil)
         let probes = sight.probes(for: query.assembly.map(NodeSight.Purpose.visitors) ?? .everything)
@@ -110,7 +111,11 @@ package final class Ways: AgentPart {
         // A door without the routes has not tested them, so its answer must not pass for a success.
         if isBehind, check.report.broken.isEmpty { return nil }
         check.omitted = probes.count - check.ways.count
-        if query.assembly == nil { check.disks = await disks() }
+        if query.assembly == nil {
+            check.disks = await disks()
+            check.hasLocalTunnel = await tester.hasLocalTunnel(in: sight) ? true : nil
+        }
+        check.bucket = await bucket
         check.container = await container
         check.ports = await ports
         check.answeredAt = .now

@@ -54,12 +54,15 @@ extension Inventory {
     fileprivate var outerDoors: [ClusterCheck.Door] {
         if hasCloudEntrance, let entrance = hosts.entrance, let first = checkedDoors.first?.value {
             let ports = [first.httpsPort, first.httpPort] + (entrance.openPorts ?? [])
-            return entrance.addresses.map { ClusterCheck.Door(node: entrance.holder, address: $0, ports: ports) }
+            return entrance.addresses.map {
+                ClusterCheck.Door(node: entrance.holder, address: $0, ports: ports, httpsPort: first.httpsPort)
+            }
         }
         return checkedDoors.flatMap { door -> [ClusterCheck.Door] in
             let addresses: [String?] = [outerAddress(of: door.key), outerIPv6Address(of: door.key)]
             return addresses.compactMap { $0 }.map {
-                ClusterCheck.Door(node: door.key, address: $0, ports: door.value.allPorts)
+                ClusterCheck.Door(
+                    node: door.key, address: $0, ports: door.value.allPorts, httpsPort: door.value.httpsPort)
             }
         }
     }

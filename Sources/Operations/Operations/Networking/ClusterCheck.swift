@@ -45,6 +45,11 @@ package struct ClusterCheck: Codable, Sendable {
         /// An IP address, or a node's host name.
         package var address: String
         package var ports: [Int]
+        /// The one of ``ports`` that serves HTTPS; nil from release 0.5, which lists it first.
+        package var httpsPort: Int?
+
+        /// Whether the door serves HTTPS at a port.
+        package func servesHTTPS(at port: Int) -> Bool { port == (httpsPort ?? ports.first) }
     }
 
     package struct Node: Codable, Sendable {
@@ -61,6 +66,10 @@ package struct ClusterCheck: Codable, Sendable {
         package var ports: [Port] = []
         /// nil on a node without a container engine.
         package var container: ContainerTest?
+        /// nil unless the node is a voter, and has tried the cluster's bucket.
+        package var bucket: BucketTest?
+        /// True if a tunnel on the node, such as cloudflared, may bring visitors to its door.
+        package var hasLocalTunnel: Bool?
         /// How far its clock is ahead of the one that ``ClusterCheck/time`` is from, and the largest error of that.
         package var clockAheadMilliseconds, clockErrorMilliseconds: Int64?
     }
@@ -83,7 +92,7 @@ struct NodeAnswer: Sendable {
 extension LaunchStore {
     private static let mostCallsAtOnce = 32
 
-    /// Lets each node test all its ways now, and start a container. It adds their clocks, disks and ports.
+    /// Lets each node test all its ways now, and start a container. Voters try the bucket. It adds their clocks, disks and ports.
     package func checkNodes() async throws -> ClusterCheck {
         let inventory = try await inventory(
             Inventory.clusterRanges + [.prefix(Keys.doors)] + Inventory.entranceRanges)
@@ -148,6 +157,10 @@ extension ClusterCheck {
             guard let check = answer.check else { return Node(name: name, gap: .noAnswer, detail: answer.failure) }
             var node = Node(name: name, omitted: check.omitted, disks: Array(check.disks.prefix(Self.mostDisks)))
             node.container = check.container.map { ContainerTest($0.outcome, detail: $0.detail) }
+            node.bucket = check.bucket.map {
+                BucketTest(failure: $0.failure?.printable(limit: 400), newestBackup: $0.newestBackup)
+            }
+            node.hasLocalTunnel = check.hasLocalTunnel
             node.ways = check.ways.prefix(NodeCheck.mostWays).map { result in
                 Result(result, on: name, faults[name]?.first { $0.result == result })
             }

@@ -16,7 +16,7 @@ extension Launches {
                 "A feature goes `on` only from a `preview` without problems or crossings, unless `force` is set."),
             .json(
                 .get, "/v2/checks",
-                "Lets all nodes test their ways and a container, and shows their clocks, disks and ports.",
+                "Lets all nodes test their ways, a container and the bucket, and shows their clocks, disks and ports.",
                 access: .admin
             ) {
                 call in

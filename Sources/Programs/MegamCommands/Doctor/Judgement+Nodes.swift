@@ -112,12 +112,7 @@ extension Judgement {
         }
     }
 
-    /// A node's answer does not say which program keeps its firewall.
-    static func advice(toAdmit port: NetworkPort) -> String {
-        "admit it in that firewall, as by ufw allow \(port), or firewall-cmd --permanent --add-port=\(port) and a reload"
-    }
-
-    /// An owner may close a published port on purpose. A door that is closed to IPv4 serves nobody.
+    /// An owner may close a published port on purpose. A door that is closed to IPv4 serves nobody, except by a tunnel.
     private func finding(about port: ClusterCheck.Port, of node: ClusterCheck.Node) -> Finding? {
         let (name, place) = (node.name, port.verdict.place)
         let holder = port.instance?.description ?? "the door"
@@ -134,7 +129,11 @@ extension Judgement {
         }
         guard node.gap == nil, !(isDoorsOwn && isNamedByWay) else { return nil }
         let rule = port.verdict.rule ?? "a rule"
-        let admit = Self.advice(toAdmit: place.port)
+        let admit = ServerFacts.Firewall.advice(toAdmit: place.port.number, protocolName: place.port.protocolName)
+        if isDoorsOwn, node.hasLocalTunnel == true, port.verdict.state == .closed {
+            let text = "the firewall of \(name) closes \(subject) by \(rule), so visitors need the tunnel on \(name)"
+            return Finding(.warning, .firewall, text, fix: "if some must come directly, \(admit)", node: name)
+        }
         let fix = isDoorsOwn ? admit : "if visitors need it, \(admit)"
         let start = "the firewall of \(name)"
         let (result, text): (Checkup.Result, String) =

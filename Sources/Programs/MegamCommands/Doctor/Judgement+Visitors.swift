@@ -40,8 +40,9 @@ extension Judgement {
         if let broken = node?.ways.first(where: { $0.way.hop == .door && $0.state == .broken }) {
             return because(result, "HAProxy does not serve", fix: broken.next)
         }
+        if node?.hasLocalTunnel == true { return because(.unknown, "visitors may come through the node's tunnel") }
         if let node, let verdict = self.verdict(onDoorOf: node, at: port, ipv6: isSix), let rule = verdict.rule {
-            let fix = Self.advice(toAdmit: NetworkPort(port))
+            let fix = ServerFacts.Firewall.advice(toAdmit: port)
             if verdict.state == .limited {
                 return because(.warning, "the node's firewall admits only some addresses", fix: fix)
             }

@@ -1,9 +1,7 @@
-import CloudModel
-import CloudOperations
 import LaunchModel
 import Operations
 
-/// Turns observations into findings, without I/O. Its extensions judge the nodes, and the way from outside.
+/// Turns observations into findings, without I/O. Its extensions judge the nodes, the way from outside and the bucket.
 struct Judgement {
     typealias Finding = Checkup.Finding
 
@@ -51,36 +49,5 @@ struct Judgement {
             findings.append(Finding(.warning, .incident, text, fix: "read megam incidents"))
         }
         return findings
-    }
-
-    private var bucket: [Finding] {
-        guard !facts.gaps.contains(where: { $0.part == .bucket }) else { return [] }
-        guard let status = facts.bucket else {
-            let fix = "run megam offsite set s3:https://HOST/BUCKET/PREFIX"
-            return [Finding(.todo, .bucket, "the cluster has no bucket for its backups", fix: fix)]
-        }
-        if let failure = status.failure {
-            var finding = Finding(
-                .failed, .bucket, "the last backup to the bucket has failed on \(status.node ?? "a voter")",
-                fix: "correct the bucket or its keys by megam offsite set, or try again by megam offsite run")
-            finding.detail = failure
-            return [finding]
-        }
-        guard let time = status.time else {
-            return [Finding(.unknown, .bucket, "no backup has reached the bucket yet", fix: "run megam offsite run")]
-        }
-        let text = "the last backup reached the bucket \(Words.age(since: time, now: now)) ago"
-        // A backup may take a while, and one may be missed during an election.
-        let ageSeconds = (Double(now.milliseconds) - Double(time.milliseconds)) / 1_000
-        if ageSeconds > 2 * Double(status.everySeconds) + 600 {
-            return [Finding(.failed, .bucket, "\(text), and the next is overdue", fix: "megam offsite run shows why")]
-        }
-        if let loss = status.loss, now.milliseconds - loss.noticedAt.milliseconds < 86_400_000 {
-            let lack = "\(text), but those up to \(Words.time(loss.newest)) have vanished from it"
-            return [Finding(.warning, .bucket, lack, fix: "find out what deletes them, such as a lifecycle rule")]
-        }
-        guard let missing = status.missingFiles else { return [Finding(.ok, .bucket, text)] }
-        let lack = "\(text), but lacks \(Words.count(missing, "bundle")) of files or images that no node has"
-        return [Finding(.warning, .bucket, lack, fix: "megam update FILE sends those of the present revision again")]
     }
 }

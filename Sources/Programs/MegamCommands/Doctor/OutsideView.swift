@@ -46,23 +46,23 @@ extension OutsideView {
         let ofDoors = facts.domain.addresses.filter { !IPNetwork.isAddress($0) }
         addresses = await Self.resolve(Array((ofDoors + facts.hosts).prefix(Self.mostNames)))
         var calls: [(sighting: DoorSighting, ip: String)] = []
+        var httpsCalls: [(sighting: DoorSighting, ip: String)] = []
         for door in facts.check?.doors ?? [] where !skipped.contains(door.address) {
             let all = ips(of: door.address)
             guard let ip = all.first(where: { !$0.contains(":") }) ?? all.first,
                 Self.mayCall(ip, isLocal: isLocal)
             else { continue }
             for port in door.ports where (1...65_535).contains(port) {
-                calls.append(
-                    (DoorSighting(server: door.node ?? "", address: door.address, port: port, answer: .silent), ip))
+                let sighting = DoorSighting(server: door.node ?? "", address: door.address, port: port, answer: .silent)
+                calls.append((sighting, ip))
+                if door.servesHTTPS(at: port) { httpsCalls.append((sighting, ip)) }
             }
         }
         doors = await Self.knock(Array(calls.prefix(Self.mostConnections)))
-        // A door's first port is that of HTTPS.
-        let open = calls.filter { call in
+        let open = httpsCalls.filter { call in
             var accepted = call.sighting
             accepted.answer = .accepted
             return doors.contains(accepted)
-                && facts.check?.doors.first { $0.address == accepted.address }?.ports.first == accepted.port
         }
         // No browser trusts the cluster's own authority, so its certificates need no look.
         let hosts = facts.certificates.filter { ($0.certificate?.source ?? .authority) != .authority }

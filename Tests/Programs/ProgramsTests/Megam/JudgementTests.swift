@@ -59,6 +59,14 @@ private struct Scene {
         nodes[0].ports = [ClusterCheck.Port(instance: instance, verdict: verdict)]
     }
 
+    /// Sets a bucket with a backup of ten minutes ago, which the node has just found there.
+    mutating func backUp() {
+        facts.bucket = OffsiteStatus(to: "s3:https://s3.test/b", everySeconds: 3_600)
+        facts.bucket?.time = later(-600)
+        facts.bucket?.number = 7
+        nodes[0].bucket = BucketTest(newestBackup: 7)
+    }
+
     mutating func serve(_ source: CertificateFacts.Source, until end: Timestamp) {
         let facts = CertificateFacts(
             source, id: "1", hosts: ["a.shop.test"], issuer: "CA", validity: later(-7_000_000)...end)
@@ -198,11 +206,12 @@ private struct Scene {
     @Test func aBucketNeedsARecentBackupAndItsErrorsAreNotSaved() throws {
         var scene = Scene()
         scene.facts.bucket = OffsiteStatus(to: "s3:https://s3.test/b", everySeconds: 3_600)
-        #expect(scene.results(.bucket) == [.unknown])
-        scene.facts.bucket?.time = later(-600)
-        #expect(scene.results(.bucket) == [.ok])
+        scene.nodes[0].bucket = BucketTest()
+        #expect(scene.results(.bucket) == [.ok, .unknown])
+        scene.backUp()
+        #expect(scene.results(.bucket) == [.ok, .ok])
         scene.facts.bucket?.time = later(-86_400)
-        #expect(scene.results(.bucket) == [.failed])
+        #expect(scene.results(.bucket) == [.ok, .failed])
         scene.facts.bucket?.failure = "the key AKIA123 is wrong"
         let saved = String(decoding: try JSONEncoder().encode(scene.checkup.withoutDetails), as: UTF8.self)
         #expect(scene.checkup.table.contains("AKIA123") && !saved.contains("AKIA123") && saved.contains("has failed"))
@@ -245,10 +254,47 @@ private struct Scene {
 
     @Test func aBackupThatLacksFilesIsAWarning() {
         var scene = Scene()
-        scene.facts.bucket = OffsiteStatus(to: "s3:https://s3.test/b", everySeconds: 3_600)
-        scene.facts.bucket?.time = later(-600)
+        scene.backUp()
         scene.facts.bucket?.missingFiles = 2
-        #expect(scene.results(.bucket) == [.warning])
+        #expect(scene.results(.bucket) == [.ok, .warning])
+    }
+
+    @Test func aGoodLastBackupDoesNotVouchForTheBucket() {
+        var scene = Scene()
+        scene.backUp()
+        scene.nodes[0].bucket = BucketTest(failure: "the key is wrong")
+        #expect(scene.results(.bucket) == [.failed, .ok] && scene.says("the key is wrong"))
+        scene.nodes[0].bucket = BucketTest(newestBackup: nil)
+        #expect(scene.results(.bucket) == [.ok, .failed] && scene.says("not there any more"))
+        scene.nodes[0].bucket = nil
+        #expect(scene.results(.bucket) == [.unknown, .ok])
+    }
+
+    @Test func aFailedBackupIsOnlyAWarningIfTheBucketWorksAgainAndHasARecentOne() {
+        var scene = Scene()
+        scene.backUp()
+        scene.facts.bucket?.failure = "the store was down"
+        #expect(scene.results(.bucket) == [.ok, .warning])
+        scene.facts.bucket?.time = later(-86_400)
+        #expect(scene.results(.bucket) == [.ok, .failed])
+    }
+
+    @Test func aDoorNamesItsPortOfHTTPSAndOneOfRelease05ListsItFirst() throws {
+        let door = ClusterCheck.Door(node: "a", address: four, ports: [80, 8443], httpsPort: 8443)
+        #expect(door.ports.filter(door.servesHTTPS) == [8443])
+        let json = Data(#"{"address": "203.0.113.1", "ports": [443, 80]}"#.utf8)
+        let old = try JSONDecoder().decode(ClusterCheck.Door.self, from: json)
+        #expect(old.ports.filter(old.servesHTTPS) == [443])
+    }
+
+    @Test func aClosedDoorBehindATunnelIsNoFailure() {
+        var scene = Scene()
+        scene.judge(443, .closed)
+        scene.knock(at: four, .silent)
+        #expect(scene.checkup.count(.failed) == 2)
+        scene.nodes[0].hasLocalTunnel = true
+        #expect(scene.results(.firewall) == [.warning] && scene.results(.door) == [.unknown])
+        #expect(scene.checkup.servers == .ok)
     }
 
     @Test func onlyACallerWhoSeesThatACMEIsMissingIsToldToSetIt() {
