@@ -10,6 +10,8 @@ public struct DeploymentPlan: Codable, Sendable {
     public var notes: [SettingNote]
     /// The last open deployment of the assembly. It comes first, so the effect may differ from ``plan``.
     public var waitsFor: Int?
+    /// Whether the assembly follows a repository; nil if that was not read, as by a gateway of release 0.5.
+    public var hasGitSource: Bool?
 
     public init(organisation: String, plan: Plan?, notes: [SettingNote]) {
         self.organisation = organisation

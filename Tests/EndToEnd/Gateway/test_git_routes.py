@@ -203,7 +203,9 @@ def test_the_commands_show_and_change_a_source(scene: GitSite, tmp_path: Path) -
         (tmp_path / "shop" / path).write_text(text)
     planning = ("deploy", tmp_path / "shop", "--name", name, "--plan")
     assert "the next push replaces these files" in megam(*planning).err
+    assert megam(*planning, "--json").json["hasGitSource"] is True
     megam("git", "remove", name)
+    wait_until(lambda: megam(*planning, "--json").json["hasGitSource"] is False, "the plan to say that no source needs a request")
     assert "the next push" not in megam(*planning).err and scene.file(name, "index.txt").strip() == b"three"
     assert "follows no repository" in megam("git", "show", name, expect=1).err
     megam("destroy", name, "--wait")

@@ -29,6 +29,8 @@ extension LaunchStore {
         let earlier = try await storedDeployments(of: name, in: organisation).first { !$0.hasEnded }
         var answer = try await preview(order, of: name, in: organisation, replacing: current, behind: earlier).answer
         answer.waitsFor = earlier?.number
+        let source = GitSourceID(organisation: organisation, assembly: name)
+        answer.hasGitSource = try await client.get(.key(source.key)).first != nil
         return answer
     }
 

@@ -180,7 +180,7 @@ struct DeployOptions: ParsableArguments {
             throw error
         }
         try show(planned, of: reading, in: session)
-        await warnIfFollowing(reading.name, in: session)
+        if planned.hasGitSource != false { await warnIfFollowing(reading.name, in: session) }
         if onlyPlans { return }
 
         let stored = try await session.cluster.deploy(order, reading: reading, organisation: organisation) {
@@ -195,6 +195,7 @@ struct DeployOptions: ParsableArguments {
             of: stored, limit: waitTimeout, hasShownPlan: planned.plan != nil,
             shownWarnings: planned.plan?.warnings ?? [])
         try session.reportEnd(of: ended)
+        if planned.plan?.revision == nil, ended.addresses?.isEmpty == false { await session.noteUntestedOutside() }
     }
 
     /// Throws for a plan that the cluster will refuse, before any files are sent.

@@ -73,13 +73,15 @@ struct StatusCommand: StoreCommand {
             "\(status.assembliesRunning) of \(status.assemblies) assembl\(status.assemblies == 1 ? "y" : "ies") running"
         let address =
             status.addresses.prefix(mostRows).joined(separator: ", ") + (status.domain.map { " (*.\($0))" } ?? "")
+        var addressLines = [status.addresses.isEmpty ? "none, because no node is a door" : address]
+        if let notice = Words.untestedOutside(ofDoorsAt: status.addresses) { addressLines.append(notice) }
         return [
             ("cluster", ["\(status.nodesUp) of \(Words.count(status.nodes, "node")) up, \(assemblies)"]),
             (
                 "engine",
                 status.engine == nil ? ["none leads, so nothing is healed and no incident is opened; start megamd"] : []
             ),
-            ("address", [status.addresses.isEmpty ? "none, because no node is a door" : address]),
+            ("address", addressLines),
             ("incidents", first(incidents, else: "none open")),
             ("network", status.addressProblems.map { first($0, else: "") } ?? []),
             (

@@ -75,6 +75,7 @@ struct RoutesCommand: ParsableCommand {
             order.log = log ? true : nil
             try await session.finish(session.cluster.addRoute(order, to: parts[0]), waiting)
             for line in Words.addresses(try? await session.cluster.show(parts[0]).addresses) { session.progress(line) }
+            await session.noteUntestedOutside()
         }
     }
 
