@@ -159,6 +159,8 @@ public struct Report: Record {
     public var isPrimary: Bool?
     /// The run was still healthy when its agent learned that its trial's time is over; nil for false.
     public var isStable: Bool?
+    /// The age of the run at which Docker would have seen it pass its image's `HEALTHCHECK`; nil unless it passes that.
+    public var imageProbeAgeMilliseconds: Int64?
 
     /// Whether the report stays true when the node is lost. Such a report is not under the agent's lease.
     public var isFinal: Bool { state == .completed || (state == .failed && hasFailedForGood == true) }

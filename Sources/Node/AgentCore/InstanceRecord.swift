@@ -108,6 +108,10 @@ package struct InstanceRecord: Record {
         report.refusals = refusals
         report.isOpenRun = isOpenRun
         report.hasImageData = image?.dataPaths.isEmpty == false ? true : nil
+        if state == .running, image?.hasPassed == true, let startedAt {
+            let age: Int64 = since.milliseconds - startedAt.milliseconds
+            report.imageProbeAgeMilliseconds = image?.check?.dockersProbe(from: age)
+        }
         addPortHolders(to: &report)
         return report
     }

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct ComposeDependantTests {
     /// Returns a cluster in which `migrate` waits for the health of `db`, whose check passes at once.
-    private func launch(followsCompose: Bool) -> SimulatedCluster {
+    private func launch(followsCompose: Bool, isCheckOfImage: Bool = false) -> SimulatedCluster {
         var (database, migration) = (part("db"), part("migrate"))
         (database.kind, database.container) = (.container, ContainerSpecification(image: "db"))
         database.container?.inherits = followsCompose ? [.volumes] : nil
@@ -14,6 +14,10 @@ import Testing
         migration.dependsOn = ["db"]
         var cluster = SimulatedCluster.calm()
         for index in cluster.agents.indices { cluster.agents[index].addContainerEngine() }
+        if isCheckOfImage {
+            for index in cluster.agents.indices { cluster.agents[index].machine.imageCheck = database.health }
+            database.health = nil
+        }
         cluster.launch("a", [database, migration])
         return cluster
     }
@@ -23,6 +27,15 @@ import Testing
         var cluster: SimulatedCluster = launch(followsCompose: followsCompose)
         cluster.run(atMost: 25_000)
         #expect(cluster.runs("a").count == (followsCompose ? 1 : 2))
+        cluster.run(atMost: 10_000)
+        #expect(cluster.runs("a").count == 2)
+        cluster.expect(.done)
+    }
+
+    @Test func theCheckOfAnImageIsAwaitedToo() {
+        var cluster: SimulatedCluster = launch(followsCompose: true, isCheckOfImage: true)
+        cluster.run(atMost: 25_000)
+        #expect(cluster.runs("a").count == 1)
         cluster.run(atMost: 10_000)
         #expect(cluster.runs("a").count == 2)
         cluster.expect(.done)

@@ -29,7 +29,7 @@ extension AssemblySpecification {
 extension HealthCheck {
     private static let dockersStartIntervalMilliseconds: Int64 = 5_000
     /// Release 0.5 waited for no interval, so a long one must not hold a launch up for hours.
-    private static let longestAwaitedIntervalMilliseconds: Int64 = 60_000
+    package static let longestAwaitedIntervalMilliseconds: Int64 = 60_000
 
     /// Returns the age of a run at Docker's first probe from this age on. Docker probes once in each interval, and not at the start.
     package func dockersProbe(from age: Int64) -> Int64 {

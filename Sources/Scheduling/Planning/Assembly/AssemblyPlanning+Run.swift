@@ -52,12 +52,15 @@ extension AssemblyPlanning {
     ///
     /// A database's image first runs a server for its own setup, which passes the usual check. Docker's first probe comes later.
     private mutating func awaitsDockersProbe(of component: ComponentSpecification, _ instances: [InstanceID]) -> Bool {
-        guard component.followsCompose, let check = component.health else { return false }
+        guard component.followsCompose else { return false }
         var awaits = false
         for holding in instances.flatMap({ roster[$0] }) where holding.isSatisfied && !holding.isCompleted {
             guard let report = holding.report, let start = report.startedAt?.milliseconds else { continue }
             let age: Int64 = max(0, report.since.milliseconds - start)
-            let due: Int64 = check.dockersProbe(from: age)
+            // Only the node knows the check of an image.
+            guard let probe = component.health?.dockersProbe(from: age) ?? report.imageProbeAgeMilliseconds, probe > age
+            else { continue }
+            let due: Int64 = age + min(probe - age, HealthCheck.longestAwaitedIntervalMilliseconds)
             // The engine's own clock ends the wait also if the node's is ahead.
             let passing = Clocks.Condition.passing(holding.instance, token: holding.token, since: report.since)
             if draft.now.milliseconds - start < due, !draft.clocks.hasHeld(passing, for: due - age) { awaits = true }

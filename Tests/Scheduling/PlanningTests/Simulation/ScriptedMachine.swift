@@ -37,6 +37,8 @@ struct ScriptedMachine {
         }
     }
 
+    /// The `HEALTHCHECK` of the images of Compose's services.
+    var imageCheck: HealthCheck?
     /// An instance whose check fails here.
     var sick: InstanceID?
     /// An instance that passes the check `primary` here.
@@ -146,7 +148,12 @@ struct ScriptedMachine {
             lastPort += 1
             ports[port.name] = port.number ?? preparation.ports[port.name] ?? lastPort
         }
-        return events + [.prepared(instance, ports: ports)]
+        guard let check = imageCheck, preparation.component.followsCompose else {
+            return events + [.prepared(instance, ports: ports)]
+        }
+        var image = ImageTraits()
+        image.check = check
+        return events + [.prepared(instance, ports: ports, image: image)]
     }
 
     private mutating func start(_ key: RunKey, _ assignment: Assignment, _ deadline: BootTime?, at now: Int64)
