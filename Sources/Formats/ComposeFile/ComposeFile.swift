@@ -49,14 +49,21 @@ public struct ComposeFile {
 
         /// The files to merge over it, in order.
         public var overlays: [String] = []
-        /// The rules of the release that has kept the file: 1 for release 0.3, and 2 for 0.4. The file keeps the meaning
-        /// that it had then, so that a new input changes nothing else.
-        public var reading = 3
+        /// The folder above whose `COMPOSE_FILE` has chosen this file; nil for any other. Its `.env` counts first.
+        package var listFolder: String?
+        /// False if the caller explains why `COMPOSE_FILE` has no effect.
+        package var warnsOfList = true
+        /// The rules of the release that has kept the file: 1 for release 0.3, 2 for 0.4, and 3 for 0.5. The file keeps
+        /// the meaning that it had then, so that a new input changes nothing else.
+        public var reading = 4
 
         var isFirstReading: Bool { reading < 2 }
         /// Whether terminals, modes, networks, ranges of ports, a lone service's `expose`, `cpu_shares` and containers' names count,
         /// and whether `read_only`, `tmpfs` and `volumes_from` are as strict as on Docker.
         var isThirdReading: Bool { reading >= 3 }
+        /// Whether a later file's `null`, a later device, secret or config at the same path, a tmpfs's `read_only` and a bare
+        /// `COMPOSE_PROJECT_NAME` count as in Compose.
+        var isFourthReading: Bool { reading >= 4 }
 
         public init() {}
     }

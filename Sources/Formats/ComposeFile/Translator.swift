@@ -57,6 +57,8 @@ final class Translator {
     var lenders: Set<String> = []
     /// The services that have a volume without a name.
     var ownersOfUnnamed: Set<String> = []
+    /// The first service that mounts each named volume of the type tmpfs.
+    var usersOfMemory: [String: String] = [:]
     var networks: [String: Set<String>] = [:]
     /// The `build` of each image that a service builds.
     var builds: [String: Element] = [:]
@@ -75,8 +77,7 @@ final class Translator {
 
     /// Returns the fields of our own form after `name` and `inputs`.
     func translate(_ first: Element, name: String?) throws -> OwnForm {
-        let dotenv: [EnvFile.Entry] = try envFile(".env", at: first.place) ?? []
-        try variables.readDotenv(dotenv)
+        let dotenv: [EnvFile.Entry] = try readDotenv(at: first.place)
         let root: Element
         do { root = try project(of: first, overlays: around.overlays) } catch is UnknownValue {
             throw variables.missing.min { $0.key < $1.key }?.value ?? first.error("a variable is missing")
@@ -172,7 +173,8 @@ final class Translator {
         let folder = around.folderName?.lowercased().filter {
             $0.isASCII && ($0.isLetter || $0.isNumber || "-_".contains($0))
         }
-        let chosen = variables.value(of: "COMPOSE_PROJECT_NAME") ?? own?.string ?? folder
+        let candidates: [String?] = [variables.value(of: "COMPOSE_PROJECT_NAME"), own?.string, folder]
+        let chosen: String? = candidates.compactMap(\.self).first { !$0.isEmpty }
         variables.projectName = chosen.map(Self.ownName).flatMap { $0.isEmpty ? nil : $0 }
     }
 

@@ -19,6 +19,7 @@ final class Variables {
     private let settings: [String: String]
     private let shell: (String) -> String?
     private let advice: ValueAdvice
+    private let passesProjectName: Bool
     /// The kept values of the names that `.env` lacks.
     private var kept: [String: String]
     /// The kept values that were read.
@@ -45,6 +46,7 @@ final class Variables {
         settings = around.settings
         shell = around.variable
         advice = around.advice
+        passesProjectName = around.isFourthReading
         kept = around.kept.variables
     }
 
@@ -198,6 +200,7 @@ final class Variables {
         guard !name.isEmpty, name.unicodeScalars.allSatisfy(Template.isInName), !isOfPlatform(name) else {
             return value(of: name).map { Text($0) }
         }
+        if name == "COMPOSE_PROJECT_NAME", passesProjectName, let projectName { return Text(projectName) }
         let found = value(of: name)
         let text = use(name, value: found ?? "", isFromOutside: true)
         return found == nil ? nil : text

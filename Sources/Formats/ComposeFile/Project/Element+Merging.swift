@@ -12,9 +12,9 @@ extension Element {
     /// Returns this value with a later one over it. Lists are joined, and their readers let the later item of a kind win.
     ///
     /// - Parameter path: the keys that lead to it from a service; nil outside of one.
-    func merged(with later: Element, at path: [String]?) -> Element {
+    func merged(with later: Element, at path: [String]?, in around: ComposeFile.Surroundings) -> Element {
         if later.tag == .override { return later }
-        if later.isNull { return path?.dropLast().last.map(Self.keyed.contains) == true ? later : self }
+        if later.isNull { return Self.isClearedByNull(path ?? [], in: around) ? later : self }
         let key = path?.last ?? ""
         if Self.replaced.contains(key), path?.count ?? 0 <= 2 { return later }
         // The lists of megam's own fields, such as a command, are not meant to grow.
@@ -28,8 +28,9 @@ extension Element {
                     entries.append((name, value))
                     continue
                 }
+                let inner: [String]? = path.map { $0 + [name] }
                 entries[index].value =
-                    value.tag == .reset ? value : entries[index].value.merged(with: value, at: path.map { $0 + [name] })
+                    value.tag == .reset ? value : entries[index].value.merged(with: value, at: inner, in: around)
             }
             result.content = .map(entries)
         case (.list(let items), .list(let more)): result.content = .list(items + more)
@@ -37,6 +38,16 @@ extension Element {
         }
         result.weight += weight
         return result
+    }
+
+    /// Whether a later key without a value takes the place of the earlier value.
+    private static func isClearedByNull(_ path: [String], in around: ComposeFile.Surroundings) -> Bool {
+        if around.isFourthReading {
+            if path == ["command"] || path == ["entrypoint"] { return true }
+            // A network that is named again keeps its aliases.
+            if path.dropLast() == ["networks"] { return false }
+        }
+        return path.dropLast().last.map(keyed.contains) == true
     }
 
     /// Returns the value without the keys that `!reset` takes away.
@@ -65,8 +76,11 @@ extension Element {
         case .scalar where Self.listed.contains(key): result.content = .list([self])
         case .map(let entries) where key == "extra_hosts":
             result.content = .list(
-                entries.map { name, value in
-                    Element(content: .scalar("\(name)=\((try? value.written()) ?? "")"), place: value.place)
+                entries.flatMap { name, value -> [Element] in
+                    let addresses: [Element] = value.isList ? (try? value.items()) ?? [] : [value]
+                    return addresses.map {
+                        Element(content: .scalar("\(name)=\((try? $0.written()) ?? "")"), place: $0.place)
+                    }
                 })
         case .list(let items) where Self.keyed.contains(key):
             var seen: Set<Substring> = []

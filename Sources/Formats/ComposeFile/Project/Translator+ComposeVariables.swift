@@ -7,9 +7,14 @@ extension ComposeFile {
     /// A fault of `.env` is left to the reading of the project.
     package static func listedFiles(in around: Surroundings) -> [String] {
         let translator = Translator(file: "", given: [:], around: around)
-        let entries: [EnvFile.Entry]? = try? translator.envFile(".env", at: Place(file: ".env", path: ""))
-        try? translator.variables.readDotenv(entries ?? [])
+        _ = try? translator.readDotenv(at: Place(file: ".env", path: ""))
         return translator.listedFiles
+    }
+
+    /// Whether the first of the listed files is in a subfolder, which is then the project's folder.
+    package static func beginsInSubfolder(_ list: [String]) -> Bool {
+        guard let first = list.first, first.contains("/") else { return false }
+        return !["/", "~", "../"].contains(where: first.hasPrefix)
     }
 }
 
@@ -24,6 +29,19 @@ extension Translator {
         return list.split(separator: chosen.isEmpty ? ":" : chosen).map {
             FileRequest.cleaned(String($0)) ?? String($0)
         }
+    }
+
+    /// Reads the project's `.env`, and returns its lines. As in Compose, that of the folder with the list wins.
+    func readDotenv(at place: Place) throws -> [EnvFile.Entry] {
+        let outer: [EnvFile.Entry] = try around.listFolder.flatMap { try envFile("\($0)/.env", at: place) } ?? []
+        let taken = Set(outer.filter { $0.value != nil }.map(\.name))
+        let own: [EnvFile.Entry] = try envFile(".env", at: place) ?? []
+        let entries: [EnvFile.Entry] = outer + own.filter { !taken.contains($0.name) }
+        try variables.readDotenv(entries)
+        if around.listFolder != nil, listedFiles.isEmpty {
+            throw place.error("COMPOSE_FILE leads to this file through a link; list its real path")
+        }
+        return entries
     }
 
     /// Warns of those that have no effect.
@@ -52,15 +70,17 @@ extension Translator {
     private func reasonAgainstFileList(of file: String) -> String? {
         let wanted: [String] = listedFiles
         let read: [String] = [String(file.split(separator: "/").last ?? "")] + around.overlays
-        guard !wanted.isEmpty, wanted != read else { return nil }
+        guard around.warnsOfList, around.listFolder == nil, !wanted.isEmpty, wanted != read else { return nil }
         return
             "megam reads \(read.joined(separator: " and ")); name the files instead, as in \(ComposeFile.command(naming: wanted))"
     }
 }
 
 extension ComposeFile {
-    /// Returns the command that deploys exactly these files.
+    /// Returns the command that deploys exactly the listed files.
     package static func command(naming files: [String]) -> String {
-        "megam deploy " + files.joined(separator: " -f ").prefix(300)
+        // Without the folder, its `.env` would not count for a file below it.
+        let words: [String] = beginsInSubfolder(files) ? ["."] + files : files
+        return "megam deploy " + words.joined(separator: " -f ").prefix(300)
     }
 }

@@ -24,20 +24,23 @@ extension Translator {
 
     private func merge(_ later: Element, over root: Element) throws -> Element {
         guard !root.isNull else { return later }
-        guard let own = root["services"], let more = later["services"] else { return root.merged(with: later, at: nil) }
+        guard let own = root["services"], let more = later["services"] else {
+            return root.merged(with: later, at: nil, in: around)
+        }
         var entries = try own.entries()
         try variables.spend(entries.count, at: more.place)
         let positions = Dictionary(zip(entries.map(\.key), entries.indices)) { first, _ in first }
         for (name, service) in try more.entries() {
             if let index = positions[name] {
                 entries[index].value =
-                    service.tag == .reset ? service : entries[index].value.merged(with: service, at: [])
+                    service.tag == .reset ? service : entries[index].value.merged(with: service, at: [], in: around)
             } else {
                 entries.append((name, service))
             }
         }
         let services = Element(content: .map(entries), place: own.place)
-        return root.merged(with: later.setting("services", to: nil), at: nil).setting("services", to: services)
+        return root.merged(with: later.setting("services", to: nil), at: nil, in: around).setting(
+            "services", to: services)
     }
 
     /// Returns the folder from which the relative paths at a place start, with a slash at its end unless it is empty.
@@ -125,6 +128,7 @@ extension Translator {
         }
         if base.isNull { return service.setting("extends", to: nil) }
         try variables.spend(base.weight / 16, at: link.place)
-        return try extended(base, in: other, depth: depth + 1).merged(with: service.setting("extends", to: nil), at: [])
+        return try extended(base, in: other, depth: depth + 1).merged(
+            with: service.setting("extends", to: nil), at: [], in: around)
     }
 }

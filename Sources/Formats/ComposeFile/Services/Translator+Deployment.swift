@@ -7,7 +7,7 @@ extension Translator {
                 throw mode.error("cannot be kept; write `replicas`, and a policy `apart: node` in x-megam")
             }
         }
-        if let count = deploy["replicas"] ?? service.keys["scale"] {
+        if let count = prefer(deploy["replicas"], to: service.keys["scale"]) {
             attempt {
                 _ = try number(count)
                 set("count", to: .init(try text(count)), of: service, from: count)
@@ -16,6 +16,14 @@ extension Translator {
         attempt { try readResources(deploy["resources"], of: service) }
         attempt { try readRestart(deploy["restart_policy"], of: service) }
         attempt { try deploy["update_config"].map { try readUpdate($0, of: service) } }
+    }
+
+    /// Returns the value under `deploy`, or else the service's own key of the same meaning.
+    private func prefer(_ value: Element?, to other: Element?) -> Element? {
+        if let value, let other, (try? value.written()) != (try? other.written()) {
+            warn(other, "has no effect beside \(value.place.path); remove one")
+        }
+        return value ?? other
     }
 
     /// Returns 1 if the number cannot be read.
@@ -43,17 +51,21 @@ extension Translator {
             ("limits", "limits", "mem_limit"), ("reservations", "requirements", "mem_reservation"),
         ] {
             let keys = try groups[group].map { try self.keys(of: $0, .resourceGroup) } ?? [:]
-            if let cores = keys["cpus"] ?? (group == "limits" ? service.keys["cpus"] : nil) {
+            if let cores = prefer(keys["cpus"], to: group == "limits" ? service.keys["cpus"] : nil) {
                 set(field, "cores", to: .init(try string(cores)), of: service, from: cores)
             }
             if let pids = keys["pids"], let limit = try pidsLimit(pids) {
+                _ = prefer(pids, to: service.keys["pids_limit"])
                 set("options", "pids-limit", to: limit, of: service, from: pids)
             }
-            if let memory = keys["memory"] ?? service.keys[shortKey] {
+            if let memory = prefer(keys["memory"], to: service.keys[shortKey]) {
                 set(field, "memory", to: try size(memory), of: service, from: memory)
             }
         }
-        if let memory = service.keys["shm_size"] { set("shm-size", to: try size(memory), of: service, from: memory) }
+        // Docker reads 0 as its default.
+        if let memory = service.keys["shm_size"], try string(memory) != "0" {
+            set("shm-size", to: try size(memory), of: service, from: memory)
+        }
     }
 
     /// Compose restarts nothing unless it is told to, and then without a limit.

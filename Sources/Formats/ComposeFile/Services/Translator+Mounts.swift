@@ -33,13 +33,24 @@ extension Translator {
                 try variables.spend(64, at: item.place)
                 var mount = try item.isMap ? longMount(item) : shortMount(item)
                 mount.target = try path(inContainer: mount.target, at: item)
-                if case .volume(let name) = mount.source { mount.source = try source(ofVolume: name, usedAt: item) }
+                if case .volume(let name) = mount.source {
+                    mount.source = try source(ofVolume: name, usedAt: item)
+                    if case .memory = mount.source { noteMemory(name, of: service, at: item) }
+                }
                 if mount.source == .anonymous, lenders.contains(service.name) { mount.source = .lent(by: service.name) }
                 all.append(mount)
             }
         }
         var targets: Set<String> = []
         return all.reversed().filter { targets.insert($0.target).inserted }.reversed()
+    }
+
+    /// Docker shares a named tmpfs between its services. Here each container has its own.
+    private func noteMemory(_ volume: String, of service: Service, at item: Element) {
+        let first: String = usersOfMemory[volume] ?? service.name
+        usersOfMemory[volume] = first
+        guard first != service.name else { return }
+        warn(item, "is not shared with \(first), because each container has its own tmpfs; remove its `driver_opts`")
     }
 
     /// Returns the services that `volumes_from` names. ``mounts(of:depth:)`` reports the faults of that list.

@@ -116,7 +116,10 @@ extension Translator {
 
     /// Writes the networks, the aliases and the exposed ports, when all services are read.
     func writeNames(of active: [Service]) {
-        guard needsNames else { return writePortsForRoutes(of: active) }
+        guard needsNames else {
+            for service in active { warnOfLostNames(of: service) }
+            return writePortsForRoutes(of: active)
+        }
         for service in active { writeNetworks(of: service) }
         var owners: [String: String] = [:]
         for service in active {
@@ -135,6 +138,19 @@ extension Translator {
             guard let ports = exposed[service.name], !ports.isEmpty else { continue }
             let origin = service.keys["expose"] ?? Element(content: .null, place: service.place)
             set("expose", to: .list(ports.sorted().map { .text($0.description) }), of: service, from: origin)
+        }
+    }
+
+    /// Without names, a container finds only its component's name and its `hostname`.
+    private func warnOfLostNames(of service: Service) {
+        // Docker gives no names on the host's network either.
+        guard exposed[service.name] != nil else { return }
+        let hostname: String? = try? service.keys["hostname"].map(string)
+        let known: [String] = ["", service.component, hostname?.lowercased() ?? ""]
+        // The names that follow from the service's own are not written in the file.
+        for (name, origin) in aliases[service.name] ?? []
+        where origin.path != service.place.path && !known.contains(name.lowercased()) {
+            warn(at: origin, "has no effect without names; write `x-megam: {names: true}` at the top to call it so")
         }
     }
 

@@ -31,7 +31,7 @@ extension Translator {
         read("pids_limit", pidsLimit)
         read("security_opt") { list(try $0.items().compactMap(securityOption)) }
         read("extra_hosts") { list(try hosts($0)) }
-        read("devices") { list(try $0.items().map(device)) }
+        read("devices") { list(lastOfEachPath(try $0.items().map(device), path: Self.target(ofDevice:))) }
         read("sysctls") { element in
             var values = OwnForm()
             for (name, value, origin) in try assignments(element) {
@@ -135,6 +135,17 @@ extension Translator {
             ? try element.entries().flatMap { name, value in try value.oneOrMore().map { try name + "=" + string($0) } }
             : try element.items().map(string)
         return lines.map { $0.replacing("=", with: ":").filter { !"[]".contains($0) } }
+    }
+
+    /// Of two items at one path in the container the later one counts, as when files are merged.
+    func lastOfEachPath<Item>(_ items: [Item], path: (Item) -> String?) -> [Item] {
+        guard around.isFourthReading else { return items }
+        var seen: Set<String> = []
+        return items.reversed().filter { path($0).map { seen.insert($0).inserted } ?? true }.reversed()
+    }
+
+    private static func target(ofDevice text: String) -> String? {
+        text.split(separator: ":").last { $0.hasPrefix("/") }.map(String.init)
     }
 
     private func device(_ item: Element) throws -> String {

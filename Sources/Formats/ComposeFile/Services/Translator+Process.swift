@@ -42,6 +42,9 @@ extension Translator {
             guard !program.isEmpty else { throw entrypoint.error("is empty, so the service needs a `command`") }
             set("command", to: .list(program.map { .init($0) }), of: service, from: entrypoint)
         }
+        if let command, command.isIdle, arguments.isEmpty, entrypoint == nil {
+            warn(command, "has no effect; the image's CMD runs, unless the service has an `entrypoint`")
+        }
         if let command, !arguments.isEmpty {
             set("arguments", to: .list(arguments.map { .init($0) }), of: service, from: command)
         }

@@ -9,9 +9,7 @@ extension Translator {
         let use = item.isMap ? try keys(of: item, .grant) : ["source": item]
         guard let name = try use["source"].map(string) else { throw item.error("needs a `source`") }
         let isSecret = section == "secrets"
-        let written = try use["target"].map(string) ?? name
-        let target = try path(
-            inContainer: written.hasPrefix("/") ? written : (isSecret ? "/run/secrets/" : "/") + written, at: item)
+        let target = try target(ofGrant: item, in: section)
         let declared = try declaration(of: name, in: section, usedAt: item)
         let keys = try keys(of: declared, isSecret ? .secret : .config)
         let variable = "FILE_OF" + Names.variable(target)
@@ -42,6 +40,13 @@ extension Translator {
         }
         set("mounts", target, "variable", to: .text(variable), of: service, from: item)
         return []
+    }
+
+    /// Returns the path in the container of a service's secret or config.
+    func target(ofGrant item: Element, in section: String) throws -> String {
+        let written: String = try string(item["target"] ?? item["source"] ?? item)
+        let folder: String = section == "secrets" ? "/run/secrets/" : "/"
+        return try path(inContainer: written.hasPrefix("/") ? written : folder + written, at: item)
     }
 
     /// Returns our own form of a `mode`, `uid` or `gid`; nil if it is none.

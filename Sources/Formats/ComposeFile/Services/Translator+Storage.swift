@@ -90,7 +90,8 @@ extension Translator {
                 uses.append(
                     Use(volume: Self.ownName(String(mount.target.suffix(63))), origin: mount.source, mount: mount))
             case .volume(let name): uses.append(Use(volume: Self.ownName(name), origin: mount.source, mount: mount))
-            case .memory(let options):
+            case .memory(var options):
+                if mount.isReadOnly, around.isFourthReading { options += options.isEmpty ? "ro" : ",ro" }
                 attempt { try addTmpfs(at: mount.target, options: options, to: service, from: mount.item) }
             case .node(let path):
                 let isZone = ["/etc/localtime", "/etc/timezone"].contains(path)
@@ -119,7 +120,8 @@ extension Translator {
             }
         }
         for section in ["secrets", "configs"] {
-            for item in items(of: service.keys[section]) {
+            let grants = lastOfEachPath(items(of: service.keys[section])) { try? target(ofGrant: $0, in: section) }
+            for item in grants {
                 attempt { files += try grant(item, in: section, to: service) }
             }
         }

@@ -26,6 +26,42 @@ private func translate(_ text: String, files: [String: String] = [:], overlays: 
         #expect(warnings.map(\.line) == [3, 4])
     }
 
+    /// Returns our own form of the service `app` with a later file's keys over its own.
+    private func merging(_ later: String, over first: String, reading: Int = 4) throws -> String {
+        let top = "networks: {back: }, configs: {one: {content: first}, two: {content: second}}"
+        let text = "{services: {app: {image: box, \(first)}, db: {image: box}}, \(top)}"
+        var around = ComposeFile.Surroundings()
+        around.read = { $0 == "later.yaml" ? Array("services: {app: {\(later)}}".utf8) : nil }
+        around.overlays = ["later.yaml"]
+        around.reading = reading
+        let file = try ComposeFile(Array(text.utf8), file: "compose.yaml", name: "shop", inputs: [:], in: around)
+        if let error = file.errors.first { throw error }
+        return file.converted().text
+    }
+
+    @Test(arguments: [
+        ("command: serve", "command: null", "user: ''"),
+        ("entrypoint: serve", "entrypoint: null", "user: ''"),
+        ("networks: {back: {aliases: [api]}}", "networks: [back]", "networks: {back: {aliases: [api]}}"),
+        ("devices: ['/dev/a:/dev/disk']", "devices: ['/dev/b:/dev/disk:r']", "devices: ['/dev/b:/dev/disk:r']"),
+        (
+            "configs: [{source: one, target: /c, uid: '7'}]", "configs: [{source: two, target: /c}]",
+            "configs: [{source: two, target: /c}]"
+        ),
+    ])
+    func aLaterFileIsMergedAsInComposeUnlessAnEarlierReleaseHasReadIt(first: String, later: String, whole: String)
+        throws
+    {
+        #expect(try merging(later, over: first) == merging("", over: whole))
+        #expect(try merging(later, over: first, reading: 3) != merging("", over: whole))
+    }
+
+    @Test func aHostKeepsAllItsAddressesInAMerge() throws {
+        let merged: String = try merging(
+            "extra_hosts: [db=192.0.2.3]", over: "extra_hosts: {mail: [192.0.2.1, 192.0.2.2]}")
+        #expect(["mail:192.0.2.1", "mail:192.0.2.2", "db:192.0.2.3"].allSatisfy { merged.contains($0) })
+    }
+
     @Test func anEmptyDockerfileIsTheUsualOne() throws {
         let file = try translate("services: {app: {build: {context: ., dockerfile: '${RECIPE:-}'}}}")
         #expect(file.errors.isEmpty && !file.converted().text.contains("dockerfile"))

@@ -35,6 +35,7 @@ struct ComposeVerdicts: Sendable {
             section: "file", project: "{@}", usual: ["services: {app: {image: box}}"],
             rows: """
                 effect name: other
+                same name: ''
                 effect services: {web: {image: box}}
                 effect include: [two.yaml]
                 effect include: [{path: two.yaml}]
@@ -69,6 +70,8 @@ struct ComposeVerdicts: Sendable {
                 effect COMPOSE_FILE=compose.yaml:two.yaml
                 effect COMPOSE_PROFILES=tools
                 effect COMPOSE_PROJECT_NAME=other
+                same COMPOSE_PROJECT_NAME=
+                same COMPOSE_FILE=
                 warns COMPOSE_ENV_FILES=one.env
                 warns COMPOSE_DISABLE_ENV_FILE=1
                 warns COMPOSE_IGNORE_ORPHANS=1
@@ -122,10 +125,16 @@ struct ComposeVerdicts: Sendable {
                 effect command: serve --fast
                 effect command: [serve, --fast]
                 same command: null
+                warns command: []
+                warns command: ''
+                same entrypoint: null
+                refused entrypoint: []
                 effect entrypoint: /start now
                 effect entrypoint: [/start, now]
                 effect environment: {A: 1}
                 effect environment: [A=1]
+                effect environment: [OF_THE_SHELL]
+                effect environment: [COMPOSE_PROJECT_NAME]
                 effect env_file: one.env
                 effect env_file: [one.env, {path: two.env}]
                 effect user: '1:2'
@@ -157,6 +166,8 @@ struct ComposeVerdicts: Sendable {
                 effect ports: ['0.0.0.0:8080:80']
                 effect ports: [{target: 80}]
                 warns ports: ['127.0.0.1:8080:80']
+                warns ports: ['::1:8080:80', '[::1]:8081:81']
+                refused ports: ['80/sctp']
                 refused ports: ['192.0.2.1:8080:80']
                 effect expose: [80, '90-91/udp']
                 effect networks: [back]
@@ -176,6 +187,7 @@ struct ComposeVerdicts: Sendable {
                 effect dns_search: [example.test]
                 effect dns_opt: [use-vc]
                 effect extra_hosts: ['mail=192.0.2.1']
+                effect extra_hosts: ['mail:192.0.2.1', 'six=[::1]', 'other:::1']
                 effect extra_hosts: {mail: 192.0.2.1}
                 effect extra_hosts: {mail: [192.0.2.1, 192.0.2.2]}
                 warns domainname: example.test
@@ -207,11 +219,17 @@ struct ComposeVerdicts: Sendable {
                 warns storage_opt: {size: 1G}
 
                 effect cpus: 0.5
+                same cpus: 0.000
                 effect cpu_shares: 512
                 effect mem_limit: 64m
+                effect mem_limit: 1gb
+                effect mem_limit: 67108864b
+                same mem_limit: 0
                 effect mem_reservation: 64m
                 effect shm_size: 128m
+                same shm_size: 0
                 effect pids_limit: 100
+                same pids_limit: -1
                 effect ulimits: {nofile: 1024}
                 effect ulimits: {nofile: {soft: 1024, hard: 2048}}
                 warns cpuset: '0'
@@ -235,6 +253,7 @@ struct ComposeVerdicts: Sendable {
                 effect sysctls: {net.core.somaxconn: 1024}
                 effect sysctls: [net.core.somaxconn=1024]
                 effect devices: ['/dev/fuse:/dev/fuse']
+                refused devices: ['vendor.test/device=gpu']
                 effect devices: [{source: /dev/fuse}]
                 effect pid: host
                 refused pid: 'service:db'
@@ -267,6 +286,34 @@ struct ComposeVerdicts: Sendable {
         .init(
             section: "service", project: "{services: {app: {build: ., @}}}",
             rows: "same pull_policy: build\nwarns pull_policy: always\nwarns pull_policy: missing"),
+        .init(
+            section: "service", project: "{services: {app: {image: box, @}}}",
+            rows: """
+                effect hostname: shop
+                same container_name: app
+                warns container_name: shop
+                warns networks: {default: {aliases: [shop]}}
+                """),
+        .init(
+            section: "service", project: "{services: {app: {image: box, @}}, x-megam: {names: true}}",
+            rows: "effect container_name: shop\neffect networks: {default: {aliases: [shop]}}"),
+        .init(
+            section: "service",
+            project: app("deploy: {replicas: 2, resources: {limits: {cpus: 1, memory: 64m, pids: 50}}}, @"),
+            rows: """
+                same scale: 2
+                warns scale: 3
+                same cpus: 1
+                warns cpus: 2
+                warns mem_limit: 1g
+                warns pids_limit: 100
+                """),
+        .init(
+            section: "service",
+            project: """
+                {services: {app: {image: box, volumes: ['fast:/fast']}, other: {image: box, @}},
+                 volumes: {fast: {driver_opts: {type: tmpfs, device: tmpfs}}}}
+                """, rows: "warns volumes: ['fast:/fast']"),
         .init(
             section: "build", project: app("build: {@}", "secrets: {key: {file: one.txt}}"),
             rows: """
@@ -504,6 +551,8 @@ struct ComposeVerdicts: Sendable {
         .init(
             section: "mount-details", project: app("volumes: [{type: tmpfs, target: /run, tmpfs: {@}}]"),
             rows: "effect size: 1m\neffect mode: 0700"),
+        .init(
+            section: "mount", project: app("volumes: [{type: tmpfs, target: /run, @}]"), rows: "effect read_only: true"),
         .init(
             section: "volume", project: app("volumes: ['data:/data']", "volumes: {data: {@}}"),
             rows: """
