@@ -70,7 +70,7 @@ NO_PLACE = {
     "CommandRequest": "command instance",
     "ComponentSpecification": """aliases arguments awaitsStartOf command count dependsOn environment name networks restartedByRevision
         platformValues scriptInputs stopSignal templatedVariables user workingDirectory""",
-    "ComposeExcerpt": "absent files overlays reading variables workingFolder",
+    "ComposeExcerpt": "absent files listFolder overlays reading variables workingFolder",
     "ContainerHook": "command environment user workingDirectory",
     "ContainerOptions": "capAdd capDrop cpuShares devices dnsOpt dnsSearch groupAdd hostname nodeNamespaces pidsLimit securityOpt sysctls tmpfs",
     "ContainerOptionsLimit": "hard name soft",
@@ -79,6 +79,7 @@ NO_PLACE = {
     "DockerfileValues": "arguments secrets",
     "DrillCommand": "component words",
     "Excerpt": "content fileName",
+    "ExcerptNewer": "content fileName",
     "ExcerptTemplate": "entry existing files folders root",
     "FileBundle": "bytes digest",
     "GitChange": "branch file folder forge organisation tags token user",

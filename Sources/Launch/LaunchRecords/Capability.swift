@@ -143,9 +143,11 @@ public struct Capability: Hashable, Sendable {
 
     /// The engine keeps a setting within its `env_file`. Release 0.5 lacks this.
     public static let scopedSettings = Capability(name: "scoped-settings", program: .engine)
+    /// The engine reads a compose project whose `COMPOSE_FILE` begins in a subfolder. Release 0.5 lacks this too.
+    public static let listedFolders = Capability(name: "listed-folders", program: .engine)
 
     private static let all = [
-        scopedSettings,
+        scopedSettings, listedFolders,
         git, gitInEngine,
         trialCopies, trialCopiesInEngine,
         deployments, buildControl,

@@ -16,6 +16,9 @@ import Operations
 //
 // Every reading yields a `KeptFile`, which is stored with the revision. An update can read that file again with other
 // inputs, or read an edited text in its place (`EarlierRevision`).
+//
+// A compose project that `COMPOSE_FILE` or `${PWD}` would give other data is read without them until a person agrees
+// (`FormerReading`).
 
 /// An assembly that was read from its file and is not stored yet.
 public struct LoadedAssembly: Sendable {

@@ -16,6 +16,15 @@ public struct Excerpt: Codable, Hashable, Sendable {
         var existing: Set<String> = []
     }
 
+    /// A second reading of a compose project. Its fields are those of an excerpt.
+    struct Newer: Codable, Hashable {
+        var fileName: String
+        var content: Data
+        var compose: ComposeExcerpt?
+        var bundles: [String: FileBundle]
+        var dockerfiles: [String: DockerfileValues]?
+    }
+
     /// An excerpt, with the results of the reading that made it.
     public struct Reading: Sendable {
         public var excerpt: Excerpt
@@ -39,17 +48,37 @@ public struct Excerpt: Codable, Hashable, Sendable {
     var bundles: [String: FileBundle] = [:]
     /// By ``DockerfileValues/key(context:dockerfile:)``; nil if no Dockerfile asks for a value.
     var dockerfiles: [String: DockerfileValues]?
+    /// Set if the other fields hold a ``FormerReading``, which counts only while this one is refused or waits.
+    ///
+    /// An engine of release 0.5 drops this field, and so deploys the former reading.
+    var newer: Newer?
 
     /// The fields that megam adds by itself, and that a gateway of release 0.5 refuses.
-    package static let newerFields: [String] = ["dockerfiles", "fileRule", "workingFolder"]
+    package static let newerFields: [String] = ["dockerfiles", "fileRule", "listFolder", "newer", "workingFolder"]
+
+    /// Whether `COMPOSE_FILE` has chosen a file in a subfolder.
+    package var hasListedFolder: Bool { compose?.listFolder != nil }
 
     /// The excerpt as such a gateway takes it; nil if that gateway could change volumes or ports without a person's word.
     package var withoutNewerFields: Excerpt? {
-        guard compose?.fileRule != .listed, compose?.workingFolder == nil else { return nil }
+        guard compose?.fileRule != .listed, compose?.workingFolder == nil, !hasListedFolder else { return nil }
         var excerpt = self
+        excerpt.newer = nil
         excerpt.dockerfiles = nil
         excerpt.compose?.fileRule = nil
         return excerpt
+    }
+}
+
+extension Excerpt.Newer {
+    init(_ excerpt: Excerpt) {
+        self.init(
+            fileName: excerpt.fileName, content: excerpt.content, compose: excerpt.compose, bundles: excerpt.bundles,
+            dockerfiles: excerpt.dockerfiles)
+    }
+
+    var excerpt: Excerpt {
+        Excerpt(fileName: fileName, content: content, compose: compose, bundles: bundles, dockerfiles: dockerfiles)
     }
 }
 
@@ -69,6 +98,8 @@ final class ExcerptRecorder: Sendable {
     fileprivate let bundles = Mutex<[String: FileBundle]>([:])
     fileprivate let dockerfiles = Mutex<[String: DockerfileValues]>([:])
     fileprivate let compose = Mutex<ComposeExcerpt?>(nil)
+
+    fileprivate var packedBundles: [PackedBundle] { packed.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value) }
 
     func noteCompose(_ change: (inout ComposeExcerpt) -> Void) {
         var excerpt = compose.withLock { $0.take() } ?? ComposeExcerpt()
@@ -101,23 +132,44 @@ extension SourceFile {
     ///
     /// - Parameter lacksInputs: the other machine knows further inputs, so a missing one is no error here.
     public func excerpt(name: String?, inputs: [String: String], lacksInputs: Bool) throws -> Excerpt.Reading {
-        let recorder = ExcerptRecorder()
-        var source = self
-        source.recorder = recorder
-        let loaded = lacksInputs ? nil : try source.load(name: name, inputs: inputs)
-        let errors = lacksInputs ? source.check(name: name, inputs: inputs).errors : []
-        guard errors.isEmpty else { throw SourceError(errors) }
-        return try reading(recordedBy: recorder, name: name, loaded: loaded)
+        try recording(name: name) { source, name in
+            guard lacksInputs else { return try source.load(name: name, inputs: inputs) }
+            let errors: [Remark] = source.checkOwnFiles(name: name, inputs: inputs).errors
+            guard errors.isEmpty else { throw SourceError(errors) }
+            return nil
+        }
     }
 
     /// Reads the file for a deployment. A missing value is no error here, because the cluster may have it.
     public func excerptToDeploy(name: String?, inputs: [String: String]) throws -> Excerpt.Reading {
         guard isCompose else { return try excerpt(name: name, inputs: inputs, lacksInputs: true) }
+        return try recording(name: name) { source, name in
+            if source.isCompose {
+                try source.packCompose(name: name, inputs: inputs)
+            } else {
+                _ = source.checkOwnFiles(name: name, inputs: inputs)
+            }
+            return nil
+        }
+    }
+
+    /// Records a reading of the file, and of its ``offer``.
+    private func recording(name: String?, _ read: (SourceFile, _ name: String?) throws -> LoadedAssembly?) throws
+        -> Excerpt.Reading
+    {
         let recorder = ExcerptRecorder()
         var source = self
         source.recorder = recorder
-        try source.packCompose(name: name, inputs: inputs)
-        return try reading(recordedBy: recorder, name: name, loaded: nil)
+        guard let former = offer.flatMap(opened) else {
+            return try reading(recordedBy: recorder, name: name, loaded: read(source, name))
+        }
+        // The receiver reads this excerpt again, and finds the same errors.
+        _ = try? read(source, name)
+        var both: Excerpt.Reading = try former.recording(name: name ?? outline().name, read)
+        both.excerpt.newer = Excerpt.Newer(excerpt(recordedBy: recorder))
+        let known = Set(both.bundles.map(\.bundle))
+        both.bundles += recorder.packedBundles.filter { !known.contains($0.bundle) }
+        return both
     }
 
     private func reading(recordedBy recorder: ExcerptRecorder, name: String?, loaded: LoadedAssembly?) throws
@@ -130,7 +182,7 @@ extension SourceFile {
         }
         return try Excerpt.Reading(
             excerpt: excerpt, name: loaded?.specification.name ?? name ?? outline().name ?? "",
-            bundles: recorder.packed.withLock { $0 }.sorted { $0.key < $1.key }.map(\.value),
+            bundles: recorder.packedBundles,
             warnings: loaded?.warnings ?? recorder.advice.withLock { $0.sorted() })
     }
 
@@ -152,7 +204,8 @@ extension SourceFile {
     }
 
     /// Opens an excerpt as an upload. Its empty tree keeps it from the disk.
-    init(_ excerpt: Excerpt) throws {
+    init(_ sent: Excerpt) throws {
+        let excerpt: Excerpt = sent.newer?.excerpt ?? sent
         let names = [excerpt.fileName, excerpt.template?.root ?? "", excerpt.template?.entry ?? ""]
         guard names.allSatisfy({ $0.utf8.count <= 4_096 }) else {
             throw SourceError(
@@ -164,6 +217,11 @@ extension SourceFile {
         received = excerpt
         fileRule = excerpt.compose?.fileRule
         workingFolder = excerpt.compose?.workingFolder
+        listFolder = excerpt.compose?.listFolder
+        guard sent.newer != nil else { return }
+        var former = sent
+        former.newer = nil
+        openFormer = { [former] in try SourceFile(former) }
     }
 
     /// Returns the bundle for the value of a field `files`.

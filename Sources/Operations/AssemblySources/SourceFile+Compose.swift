@@ -19,6 +19,8 @@ struct ComposeExcerpt: Record {
     var fileRule: ComposeChoice.Rule?
     /// The folder for which `${PWD}` stands in a path; nil if the project has no `${PWD}`, and from release 0.5.
     var workingFolder: String?
+    /// See `ComposeFile.Surroundings.listFolder`.
+    var listFolder: String?
     /// See `ComposeFile.Surroundings.reading`; nil for 1.
     var reading: Int?
     /// The values of earlier deployments that replace missing ones; nil for none.
@@ -166,10 +168,12 @@ extension SourceFile {
         }
         fileRule = nil
         // The revision keeps these names, which must not depend on where the command is given.
-        overlays += paths.map { path in
-            let (place, name) = Self.split(path)
-            return (Self.steps(from: Self.split(own).folder, to: place) + [name]).joined(separator: "/")
-        }
+        overlays += paths.map { Self.wayOnDisk(from: Self.split(own).folder, toFile: $0) }
+    }
+
+    static func wayOnDisk(from folder: String, toFile path: String) -> String {
+        let (place, name) = split(path)
+        return (steps(from: folder, to: place) + [name]).joined(separator: "/")
     }
 
     /// Returns the way between two folders on disk.
@@ -219,6 +223,8 @@ extension SourceFile {
         }
         var found = ComposeFile.Surroundings()
         found.overlays = overlays
+        found.listFolder = listFolder
+        found.warnsOfList = !skipsList
         found.workingFolder = { [workingFolder] in workingFolder }
         found.settings = settings.valuesOfAssembly
         found.componentsWithSettings = Set(
@@ -246,7 +252,10 @@ extension SourceFile {
             found.isFolder = { access(whole($0), F_OK) == 0 ? Disk.isFolder(whole($0)) : nil }
             found.variable = Disk.variable
         }
-        recorder?.noteCompose { $0.fileRule = fileRule }
+        recorder?.noteCompose {
+            $0.fileRule = fileRule
+            $0.listFolder = listFolder
+        }
         return recorder.map { found.recorded(by: $0) } ?? found
     }
 }

@@ -16,6 +16,15 @@ extension SourceFile {
         name: String?, inputs: [String: String], resetting reset: [String], after earlier: EarlierRevision?,
         isEdit: Bool = false
     ) throws -> LoadedAssembly {
+        try loadOrWait(name: name, after: earlier) { source, name in
+            try source.loadRevision(name: name, inputs: inputs, resetting: reset, after: earlier, isEdit: isEdit)
+        }
+    }
+
+    private func loadRevision(
+        name: String?, inputs: [String: String], resetting reset: [String], after earlier: EarlierRevision?,
+        isEdit: Bool
+    ) throws -> LoadedAssembly {
         var kept = received?.compose?.kept ?? KeptValues()
         if settingOrder.deployment != nil { kept = isCompose ? earlier?.valuesToKeep() ?? KeptValues() : KeptValues() }
         var order = settingOrder
@@ -36,10 +45,6 @@ extension SourceFile {
             loaded.settingNotes = try SettingReport(loaded, outline: outline).notes(about: step)
             if let earlier, settingOrder.deployment == nil, !isKept {
                 try loaded.requireValuesOfMissingFiles(after: earlier, file: shownName)
-            }
-            if let earlier, !settingOrder.isOfPreview {
-                try loaded.requireSameFiles(as: earlier, rule: fileRule, file: shownName)
-                try loaded.requireSamePaths(as: earlier, file: shownName)
             }
             loaded.reportMissingFiles(after: earlier)
             if let earlier { loaded.reportStaleValues(in: step, after: earlier.specification) }
@@ -72,7 +77,7 @@ extension SourceFile {
             source.settingOrder = order
             return try source.load(name: name, inputs: inputs, resetting: [], after: nil)
         }
-        var loaded = try load(name: name, inputs: inputs)
+        var loaded = try loadOrWait(name: name, after: nil) { try $0.load(name: $1, inputs: inputs) }
         loaded.waitingSettings = order.waitingRecord
         return loaded
     }

@@ -23,7 +23,10 @@ extension SourceFile {
 
     /// Whether a folder on disk holds a project that ``init(path:)`` takes.
     public static func isProject(folder: String) -> Bool {
-        Disk.isFolder(folder) && (projectFile(among: Disk.files(in: folder)) != nil || exists(at: folder))
+        guard Disk.isFolder(folder) else { return false }
+        let files: TemplateFiles = Disk.files(in: folder)
+        return projectFile(among: files) != nil || ComposeChoice(among: files, shell: Disk.variable) != nil
+            || exists(at: folder)
     }
 
     /// Returns the folder whose project a path means: the path itself, or the folder of a project's file.
@@ -35,16 +38,16 @@ extension SourceFile {
         let (prefix, name) = split(path)
         let folder = prefix.isEmpty ? "." : prefix
         let files: TemplateFiles = Disk.files(in: folder)
-        let isOwn: Bool = projectFile(among: files) == name || ComposeFile.usualNames.first(where: files.exists) == name
+        let isOwn: Bool = projectFile(among: files) == name || ComposeChoice(among: files)?.main == name
         return isOwn ? folder : nil
     }
 
-    /// Returns the name of the project's file, which may be a Dockerfile.
+    /// Returns the name of the project's file, which may be a Dockerfile. `COMPOSE_FILE` does not count here.
     ///
     /// It is nil for an unpacked CSAR, and if no file or several could be meant.
     static func projectFile(among files: TemplateFiles) -> String? {
         guard !hasTemplateMetadata(exists: files.exists) else { return nil }
-        if let choice = ComposeChoice(among: files) { return choice.main }
+        if let compose = ComposeFile.usualNames.first(where: files.exists) { return compose }
         let names = yamlNames(among: files)
         if names.count > 1, let own = ownNames.first(where: files.exists) { return own }
         guard names.count <= mostCandidates else { return nil }

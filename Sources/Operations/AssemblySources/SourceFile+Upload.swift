@@ -13,12 +13,14 @@ extension SourceFile {
     }
 
     /// Finds the file to read in an archive.
-    init(archive bytes: [UInt8], unpacked tree: FileTree, shown: String, entry: String?) throws {
+    init(archive bytes: [UInt8], unpacked tree: FileTree, shown: String, entry: String?, followsList: Bool = true)
+        throws
+    {
         let wrapper = tree.wrapper
         let files = tree.templateFiles(in: wrapper)
         let hasMetadata = Self.hasTemplateMetadata(exists: files.exists)
         let names = Self.yamlNames(among: files)
-        let choice: ComposeChoice? = entry == nil ? ComposeChoice(among: files) : nil
+        let choice: ComposeChoice? = entry == nil ? ComposeChoice(among: files, followsList: followsList) : nil
         let entry = entry ?? choice?.main ?? Self.projectFile(among: files)
         guard entry != nil || hasMetadata || names.count == 1 else {
             let found = names.isEmpty ? "none" : names.sorted().prefix(10).joined(separator: ", ")
@@ -38,7 +40,11 @@ extension SourceFile {
                 self.init(bytes: content, shownName: shown, form: form, tree: tree)
             } else {
                 try self.init(content, at: path, in: tree)
-                if let choice { follow(choice) }
+                if let choice {
+                    follow(choice) {
+                        try SourceFile(archive: bytes, unpacked: tree, shown: shown, entry: nil, followsList: false)
+                    }
+                }
                 workingFolder = Self.wayBack(from: String(path.trimmingPrefix(wrapper)))
             }
         } else if !hasMetadata, let name = names.first, let content = tree.file(at: wrapper + name),

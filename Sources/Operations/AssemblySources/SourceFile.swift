@@ -32,6 +32,14 @@ public struct SourceFile: Sendable {
     var fileRule: ComposeChoice.Rule?
     /// The way from its folder to the one for which `${PWD}` stands. See `ComposeFile.Surroundings.workingFolder`.
     var workingFolder: String? = "."
+    /// See `ComposeFile.Surroundings.listFolder`.
+    var listFolder: String?
+    /// Opens the project without `COMPOSE_FILE`, or the former reading that its excerpt has brought. See ``FormerReading``.
+    var openFormer: (@Sendable () throws -> SourceFile)?
+    /// Whether it is read in place of the files of `COMPOSE_FILE`. The caller then says why.
+    var skipsList = false
+    /// The former reading that its excerpt takes along.
+    var offer: FormerReading?
     /// The folders for a template's imports by URL.
     public var importMap: ImportMap?
     /// Finds a bundle that the agents have already, for `files: bundle:DIGEST` in an upload.
@@ -58,6 +66,12 @@ public struct SourceFile: Sendable {
 
     /// Finds errors and warnings. A required input without a value is listed, and is no error.
     public func check(name: String?, inputs: [String: String]) -> CheckResult {
+        let result: CheckResult = checkOwnFiles(name: name, inputs: inputs)
+        return checkWithoutList(after: result, name: name, inputs: inputs) ?? result
+    }
+
+    /// Does the same, and tries no ``FormerReading``.
+    func checkOwnFiles(name: String?, inputs: [String: String]) -> CheckResult {
         var result = CheckResult(file: shownName)
         if let template {
             template.check(name: name, inputs: inputs, into: &result)
@@ -76,7 +90,12 @@ public struct SourceFile: Sendable {
     /// Reads only the name and the declared inputs.
     public func outline() throws -> AssemblyOutline {
         if let template { return template.outline }
-        if isCompose { return try composeFile(name: nil, inputs: [:]).outline }
+        if isCompose {
+            do { return try composeFile(name: nil, inputs: [:]).outline } catch {
+                guard let former = try? opened(as: .withoutList)?.outline() else { throw error }
+                return former
+            }
+        }
         do { return try AssemblyFile.outline(bytes, file: shownName) } catch { throw SourceError([Remark(error)]) }
     }
 
@@ -227,7 +246,7 @@ extension SourceFile {
             form = .template(root: folder, folder: folder, entry: name)
         }
         self.init(bytes: bytes, shownName: shown, form: form, tree: tree, isUpload: false)
-        if let choice { follow(choice) }
+        if let choice { follow(choice) { try SourceFile(path: given, followsList: false) } }
         let steps: [String] = Self.steps(from: Self.split(path).folder, to: ".")
         workingFolder = steps.isEmpty ? "." : steps.joined(separator: "/")
     }

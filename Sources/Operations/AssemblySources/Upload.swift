@@ -135,10 +135,12 @@ public struct Upload: Codable, Sendable {
 
     /// Reads the file for a deployment. See ``SourceFile/excerptToDeploy(name:inputs:)``.
     ///
-    /// - Parameter earlier: its kept files surround a text.
+    /// - Parameter earlier: the running revision, whose kept files surround a text.
     public func excerptToDeploy(among earlier: EarlierRevision?) async throws -> Excerpt.Reading {
         try await read(among: earlier) { source -> Excerpt.Reading in
-            do { return try source.excerptToDeploy(name: name, inputs: inputs ?? [:]) } catch let error as SourceError {
+            do {
+                return try source.excerptToDeploy(name: name, inputs: inputs ?? [:], after: earlier)
+            } catch let error as SourceError {
                 throw SourceError(try declaredRedaction(try? source.outline()).hide(in: error.errors))
             }
         }
@@ -224,6 +226,7 @@ public struct Upload: Codable, Sendable {
         if var sent = excerpt {
             // Only the cluster's own revisions supply kept values. A sender's would pass none of the limits.
             sent.compose?.kept = nil
+            sent.newer?.compose?.kept = nil
             return try reading(SourceFile(sent))
         }
         if let earlier, fileCount == 0 { return try reading(earlier.open(text: earlier.requireFile().text)) }

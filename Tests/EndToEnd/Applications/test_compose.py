@@ -2,10 +2,13 @@
 
 import base64
 import contextlib
+import http.client
+import http.server
 import io
 import json
 import shutil
 import tarfile
+import threading
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -137,17 +140,116 @@ def test_a_list_of_files_changes_a_running_assembly_only_at_a_persons_word(serve
         remote = Laptop(processes.directory / "listed", MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.admin.token)
         direct = Laptop(processes.directory / "listed", MEGAM_ENDPOINTS=site.store.endpoints)
         live = "{services: {app: {volumes: ['orders:/orders']}}, volumes: {orders: }}"
-        remote.write({"compose.yaml": "services: {app: {image: localhost/box:1}}", "live.yaml": live, "other.yaml": "name: other"})
+        remote.write(
+            {"compose.yaml": "services: {app: {image: localhost/box:1, scale: 0}}", "live.yaml": live, "other.yaml": "name: other"}
+        )
         remote("launch .")
         remote.write({".env": "COMPOSE_FILE=compose.yaml:other.yaml"})
         assert "give --name listed to update that" in remote("deploy --detach", expect=None).text
         remote.write({".env": "COMPOSE_FILE=compose.yaml:live.yaml"})
-        for laptop, command in [(remote, "deploy --detach"), (remote, "update ."), (direct, "update .")]:
-            assert "agree by megam deploy compose.yaml -f live.yaml --name listed" in laptop(command, expect=None).text
-        assert "volumes" not in component(direct, "listed")
+        ways = [(remote, "update ."), (direct, "update ."), (remote, "deploy --detach")]
+        for tag, (laptop, command) in enumerate(ways, start=2):
+            remote.write({"compose.yaml": f"services: {{app: {{image: localhost/box:{tag}, scale: 0}}}}"})
+            assert "agree by megam deploy compose.yaml -f live.yaml --name listed" in laptop(command).text
+            wait_until(lambda tag=tag: component(direct, "listed")["container"]["image"].endswith(f":{tag}"), "the update without the list")
+            assert "volumes" not in component(direct, "listed")
+        assert "agree by" in remote("deploy --plan").text
+        packed = archive({name: (remote.home / name).read_text() for name in ("compose.yaml", "live.yaml", ".env")})
+        assert "agree by" in str(platform.admin.ok("POST", "/v2/deployments/plan", json={"name": "listed", "base64": packed}))
         remote("deploy compose.yaml -f live.yaml --name listed --detach")
         wait_until(lambda: "volumes" in component(direct, "listed"), "the revision with the volume")
         assert not direct("update . -o json").json["changed"]
+        wait_until(lambda: all("endedAt" in each for each in platform.admin.items("/v2/deployments")), "the deployments' end")
+        remote.write({"live.yaml": "services: {app: {gpus: all}}"})
+        for laptop, command in [*ways[:2], (remote, "deploy --plan")]:
+            assert "services.app.gpus" in laptop(command, expect=2).err
+
+
+def test_a_list_that_is_refused_or_renames_leaves_a_project_as_it_was(server: Server, programs: Programs, processes: Processes) -> None:
+    with running_site(server, programs, processes, agents=1, engines=1, lease=30) as site, Platform(site) as platform:
+        megam = Laptop(processes.directory / "nested", MEGAM_GATEWAY=platform.url, MEGAM_KEY=platform.admin.token)
+        service = "services: {app: {image: 'localhost/box:${TAG}', scale: 0, %s}}"
+        listed = {".env": "COMPOSE_FILE=stack/compose.yaml\nTAG=7", "stack/compose.yaml": service % "gpus: all"}
+        megam.write({"compose.yaml": service % "", **listed})
+        for command in ("check .", "launch . --name nested"):
+            assert "because the listed files have an error" in megam(command).text
+        assert "give --name nested to update that" in megam("update .").text
+        megam.write({"stack/compose.yaml": service % "volumes: [/orders]"})
+        agreement = "deploy . -f stack/compose.yaml --name nested"
+        assert f"agree by megam {agreement}" in megam("plan . --name nested").text
+        megam(f"{agreement} --detach")
+        wait_until(lambda: "volumes" in component(megam, "nested"), "the revision with the volume")
+        assert component(megam, "nested")["container"]["image"] == "localhost/box:7"
+        assert not megam("update . --name nested -o json").json["changed"]
+
+
+@contextlib.contextmanager
+def older_gateway(url: str) -> Iterator[str]:
+    """Yields the URL of a front that refuses an excerpt's unknown fields as release 0.5 does, and passes all else on."""
+    known = {
+        "fileName",
+        "content",
+        "template",
+        "compose",
+        "bundles",
+        "files",
+        "folders",
+        "variables",
+        "overlays",
+        "reading",
+        "kept",
+        "absent",
+    }
+
+    class Front(http.server.BaseHTTPRequestHandler):
+        def answer(self) -> None:
+            body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            excerpt = json.loads(body or "{}").get("excerpt", {})
+            unknown = [f"excerpt.{name}" for name in excerpt if name not in known]
+            unknown += [f"excerpt.compose.{name}" for name in excerpt.get("compose", {}) if name not in known]
+            if unknown:
+                errors = [{"field": field, "message": "is an unknown field"} for field in unknown]
+                status, content = 422, json.dumps({"status": 422, "detail": "the body is wrong", "errors": errors}).encode()
+            else:
+                with contextlib.closing(http.client.HTTPConnection(url.removeprefix("http://"))) as connection:
+                    headers = {name: self.headers[name] for name in ("Authorization", "Content-Type") if name in self.headers}
+                    connection.request(self.command, self.path, body or None, headers)
+                    response = connection.getresponse()
+                    status, content = response.status, response.read()
+            self.send_response(status)
+            self.send_header("Content-Type", "application/json")
+            self.send_header("Content-Length", str(len(content)))
+            self.end_headers()
+            self.wfile.write(content)
+
+        do_GET = do_POST = do_PUT = answer
+
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Front) as front:
+        threading.Thread(target=front.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{front.server_port}"
+        finally:
+            front.shutdown()
+
+
+def test_an_older_gateway_gets_the_project_as_it_reads_it(server: Server, programs: Programs, processes: Processes) -> None:
+    with (
+        running_site(server, programs, processes, agents=1, engines=1, lease=30) as site,
+        Platform(site) as platform,
+        older_gateway(platform.url) as url,
+    ):
+        old, new = (
+            Laptop(processes.directory / "aged", MEGAM_GATEWAY=each, MEGAM_KEY=platform.admin.token) for each in (url, platform.url)
+        )
+        old.write({"compose.yaml": "services: {app: {image: localhost/box:1, scale: 0, environment: {HERE: '${PWD:-}'}}}"})
+        old.write({"live.yaml": "services: {app: {volumes: [/orders]}}", ".env": "COMPOSE_FILE=compose.yaml:live.yaml"})
+        for command in ("launch .", "plan .", "update .", "deploy --detach"):
+            assert "so they have no effect; upgrade the cluster" in old(command).text
+        assert "volumes" not in component(old, "aged")
+        new("deploy compose.yaml -f live.yaml --detach")
+        wait_until(lambda: "volumes" in component(new, "aged"), "the revision with the volume")
+        assert "this gateway is too old" in old("update .", expect=1).err
+        assert "volumes" in component(new, "aged")
 
 
 def test_a_warning_names_the_secrets_that_would_travel_unsealed(processes: Processes) -> None:

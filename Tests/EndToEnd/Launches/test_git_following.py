@@ -317,3 +317,16 @@ def test_a_hundred_idle_sources_write_nothing(scene: GitSite) -> None:
     for name in names:
         scene.admin.ok("DELETE", f"/v2/git/{name}")
     wait_until(lambda: no_complaint(list(scene.site.keys("/megam/git-"))), "all sources to go")
+
+
+def test_a_push_goes_on_without_a_list_of_files_that_would_change_volumes(scene: GitSite) -> None:
+    name, repository = scene.site.name("listed"), scene.forge().repository("acme/shop")
+    # Without instances, the project needs no container engine.
+    service = "services: {app: {image: 'localhost/box:%d', scale: 0}}"
+    repository.commit({"compose.yaml": service % 1, "live.yaml": "services: {app: {volumes: [/orders]}}"})
+    scene.follow(repository, name)
+    pushed = repository.commit({"compose.yaml": service % 2, ".env": "COMPOSE_FILE=compose.yaml:live.yaml"})
+    deployment = scene.wait_commit(name, pushed)
+    assert f"agree by megam deploy compose.yaml -f live.yaml --name {name}" in scene.log(name, deployment["number"])
+    component = scene.megam("show", name, "--json").json["specification"]["components"][0]
+    assert component["container"]["image"] == "localhost/box:2" and "volumes" not in component

@@ -33,6 +33,10 @@ extension Excerpt {
         }
         let git = GitClient(client, organisation: organisation)
         var excerpt = self
+        if let other = newer?.excerpt {
+            excerpt.newer = try await Newer(
+                other.fetchingRepositories(for: organisation, origin: origin, login: login, in: client))
+        }
         for source in groups.keys.sorted() {
             guard let group = groups[source], let context = group.first?.context else { continue }
             do {

@@ -8,15 +8,19 @@ extension FetchedCommit {
     /// Reads the project in a folder of the commit for a deployment. Its file can name any path of the commit, and
     /// nothing else. The warnings include the commit's.
     ///
-    /// - Parameter file: from that folder; nil to find it as in any folder.
+    /// - Parameters:
+    ///   - file: from that folder; nil to find it as in any folder.
+    ///   - earlier: the running revision; nil if the assembly is not launched.
     /// - Throws: ``SourceError``.
-    package func read(folder: String?, file: String?, name: String) async throws -> Excerpt.Reading {
+    package func read(folder: String?, file: String?, name: String, after earlier: EarlierRevision? = nil) async throws
+        -> Excerpt.Reading
+    {
         var reading = try await ReadingThreads.run { [files] () throws -> Excerpt.Reading in
             let cleaned: String = FileRequest.cleaned(folder ?? ".") ?? "."
             do {
                 return try CommitTree(files: files, focus: cleaned == "." ? "" : cleaned).read { tree in
                     let source = try SourceFile.project(in: folder ?? "", file: file, ofCommit: tree)
-                    var reading = try source.excerptToDeploy(name: name, inputs: [:])
+                    var reading = try source.excerptToDeploy(name: name, inputs: [:], after: earlier)
                     reading.ownName = (try? source.outline())?.name
                     return reading
                 }
@@ -46,7 +50,9 @@ extension SourceFile {
     }
 
     /// - Parameter prefix: empty, or a folder with its slash.
-    private static func project(below prefix: String, file: String?, in tree: FileTree, buildsFromRoot: Bool) throws
+    private static func project(
+        below prefix: String, file: String?, in tree: FileTree, buildsFromRoot: Bool, followsList: Bool = true
+    ) throws
         -> SourceFile
     {
         let files = tree.templateFiles(in: prefix)
@@ -55,7 +61,7 @@ extension SourceFile {
             let form = Form.template(root: root, folder: prefix, entry: nil)
             return SourceFile(bytes: [], shownName: root, form: form, tree: tree)
         }
-        let choice: ComposeChoice? = file == nil ? ComposeChoice(among: files) : nil
+        let choice: ComposeChoice? = file == nil ? ComposeChoice(among: files, followsList: followsList) : nil
         let names = yamlNames(among: files)
         var entry: String? = file ?? choice?.main
         if entry == nil { entry = projectFile(among: files) }
@@ -76,7 +82,11 @@ extension SourceFile {
             return try SourceFile(dockerfile: content, at: path, in: tree, buildsFromRoot: buildsFromRoot)
         }
         var source = try SourceFile(content, at: path, in: tree)
-        if let choice { source.follow(choice) }
+        if let choice {
+            source.follow(choice) {
+                try project(below: prefix, file: nil, in: tree, buildsFromRoot: buildsFromRoot, followsList: false)
+            }
+        }
         source.workingFolder = wayBack(from: entry)
         return source
     }

@@ -166,7 +166,8 @@ struct LeaderGitWorld: GitWorld {
         -> GitReading
     {
         let client = leading.client
-        let found = try await fetched.read(folder: facts.source.value.folder, file: file, name: id.assembly)
+        let found = try await fetched.read(
+            folder: facts.source.value.folder, file: file, name: id.assembly, after: runningRevision(facts))
         let excerpt = try await found.excerpt.fetchingRepositories(
             for: id.organisation, origin: url, login: facts.login, in: client)
         var order = DeploymentOrder(RevisionOrder(excerpt: excerpt))
@@ -182,6 +183,15 @@ struct LeaderGitWorld: GitWorld {
         let bundles = found.bundles
         reading.sendFiles = { @Sendable in _ = try await BundleUpload(client).send(bundles) }
         return reading
+    }
+
+    /// Returns nil if the assembly is not launched.
+    private func runningRevision(_ facts: GitFacts) async throws -> EarlierRevision? {
+        guard let launch = facts.assembly?.launch else { return nil }
+        let store = LaunchStore(client: leading.client)
+        let inventory = try await store.inventory(Assembly.ranges(id.assembly))
+        guard let assembly = Assembly(id.assembly, in: inventory), assembly.launch == launch else { return nil }
+        return try await EarlierRevision.forUpdate(of: assembly, in: store)
     }
 
     private func address(_ facts: GitFacts) throws -> GitURL {

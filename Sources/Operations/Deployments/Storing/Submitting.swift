@@ -147,6 +147,9 @@ extension LaunchStore {
         try await requireEngine(toScope: order.revision.settings)
         try DeploymentLimits.requireRoom(for: name, among: stored)
         if let excerpt = order.revision.excerpt {
+            if excerpt.hasListedFolder {
+                try await requireEngine(with: .listedFolders, for: "a COMPOSE_FILE that begins in a subfolder")
+            }
             order.revision.excerpt = try await excerpt.fetchingRepositories(
                 for: organisation, origin: nil, login: nil, in: client)
         }

@@ -164,8 +164,11 @@ extension Launches {
 
     /// An archive brings all its files. A text is read among the files that are kept with the current revision.
     private func readExcerpt(of upload: Upload, for grant: Grant, token: String?) async throws -> Excerpt.Reading {
-        guard upload.text != nil, let assembly = Assembly(grant.name, in: grant.snapshot.inventory) else {
+        guard let assembly = Assembly(grant.name, in: grant.snapshot.inventory) else {
             return try await upload.excerptToDeploy(among: nil)
+        }
+        guard upload.text != nil else {
+            return try await upload.excerptToDeploy(among: EarlierRevision.forUpdate(of: assembly, in: grant.store))
         }
         try await requireNoNewerFiles(than: assembly.specification.revisionNumber, for: grant, token: token)
         var earlier = try await EarlierRevision(assembly, in: grant.store)

@@ -45,6 +45,7 @@ struct ImportOptions: ParsableArguments {
     }
 
     func open(_ path: String) throws -> SourceFile {
+        if !files.isEmpty, let listed = try SourceFile.opening(listed: files, in: path) { return listed }
         var source = try SourceFile(path: path, followsList: files.isEmpty)
         source.importMap = try ImportMap(importMap)
         // As with Compose, the first -f may name the main file.

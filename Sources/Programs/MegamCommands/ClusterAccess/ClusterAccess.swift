@@ -102,7 +102,7 @@ public protocol Cluster: DeploymentAccess,
 
 /// A file on this machine, with the name and the inputs that a person has given beside it.
 public struct GivenFile: Sendable {
-    let source: SourceFile
+    var source: SourceFile
     let name: String?
     let inputs: [String: String]
     let reset: [String]

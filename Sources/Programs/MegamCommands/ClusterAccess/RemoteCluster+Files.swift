@@ -11,6 +11,46 @@ import Operations
 /// the secret inputs of earlier revisions (docs/decisions/gateway.md).
 extension RemoteCluster {
     func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
+        do { return try await launchExactly(file, organisation: organisation, warn: warn) } catch {
+            let (offer, warnings) = try await self.offer(of: file, organisation: organisation, after: error)
+            warnings.forEach(warn)
+            return try await launchExactly(offer, organisation: organisation, warn: warn)
+        }
+    }
+
+    func plan(_ file: GivenFile, organisation: String?) async throws -> Plan {
+        do { return try await planExactly(file, organisation: organisation) } catch {
+            let (offer, warnings) = try await self.offer(of: file, organisation: organisation, after: error)
+            var plan = try await planExactly(offer, organisation: organisation)
+            plan.warnings = warnings + plan.warnings
+            return plan
+        }
+    }
+
+    func update(_ file: GivenFile, warn: Warn) async throws -> Revised {
+        do { return try await updateExactly(file, warn: warn) } catch {
+            let (offer, warnings) = try await self.offer(of: file, organisation: nil, after: error)
+            var revised = try await updateExactly(offer, warn: warn)
+            revised.warnings = warnings + revised.warnings
+            return revised
+        }
+    }
+
+    /// Returns the file of an ``AcceptedOffer``, or throws the refusal again.
+    private func offer(of file: GivenFile, organisation: String?, after refusal: any Error) async throws -> (
+        file: GivenFile, warnings: [String]
+    ) {
+        var offered = file
+        let accepted: AcceptedOffer? = await AcceptedOffer(of: file.source, after: refusal) { source in
+            offered.source = source
+            return try await planExactly(offered, organisation: organisation)
+        }
+        guard let accepted else { throw refusal }
+        offered.source = accepted.source
+        return (offered, accepted.warnings)
+    }
+
+    private func launchExactly(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
         let read = try await excerpt(of: file, inputs: file.inputs, lacksInputs: false, organisation: organisation)
         read.warnings.forEach(warn)
         try await send(read.bundles, warn)
@@ -26,7 +66,7 @@ extension RemoteCluster {
         return launched
     }
 
-    func plan(_ file: GivenFile, organisation: String?) async throws -> Plan {
+    private func planExactly(_ file: GivenFile, organisation: String?) async throws -> Plan {
         var body = try await readNext(file, organisation: organisation).body
         body.upload.organisation = organisation
         body.upload.ownMachines = file.hasOwnMachines ? true : nil
@@ -36,7 +76,7 @@ extension RemoteCluster {
         }
     }
 
-    func update(_ file: GivenFile, warn: Warn) async throws -> Revised {
+    private func updateExactly(_ file: GivenFile, warn: Warn) async throws -> Revised {
         let (read, body) = try await readNext(file)
         try await send(read.bundles, warn)
         return try await sending(read.excerpt) { excerpt in

@@ -77,12 +77,7 @@ extension RemoteCluster {
         do { return try await call(excerpt) } catch let error as GatewayError
             where error.refuses(onlyFields: Excerpt.newerFields)
         {
-            guard let plain = excerpt?.withoutNewerFields else {
-                throw CommandFailure(
-                    .failed,
-                    "this gateway is too old for COMPOSE_FILE and ${PWD}; name the files by -f and write . for ${PWD}, or upgrade the cluster"
-                )
-            }
+            guard let plain = excerpt?.withoutNewerFields else { throw GatewayLacksReading() }
             return try await call(plain)
         }
     }

@@ -139,7 +139,8 @@ struct DeployOptions: ParsableArguments {
         let noted: String? = try name == nil ? note?.read() : nil
         if let noted { session.inform("using the name \(noted), which --name last gave to this folder") }
 
-        let source = try imports.open(place)
+        var source = try imports.open(place)
+        if name == nil, noted == nil { source = await session.keepingName(of: source) }
         let values = try inputs.values(for: source, on: session.console)
         let ownName: String? = (try? source.outline())?.name
         let folderName: String? = ownName == nil ? source.nameOfFolder : nil
@@ -149,36 +150,21 @@ struct DeployOptions: ParsableArguments {
             follower = await session.follower(ofClone: folder, named: own)
             if let follower { session.inform("using the name \(follower), which follows this repository") }
         }
-        let reading = try source.excerptToDeploy(name: name ?? noted ?? follower ?? folderName, inputs: values)
-        guard Names.complaint(about: reading.name) == nil else {
-            throw CommandFailure(.usage, "\(source.displayName) has no valid name; give --name NAME")
-        }
-        if name == nil, noted == nil, let former = source.nameWithoutList(in: place), former != reading.name,
-            await session.lacksAssembly(reading.name), await !session.lacksAssembly(former)
-        {
-            throw CommandFailure(
-                .usage,
-                "the files of COMPOSE_FILE name the project \(reading.name), and it may run as \(former); "
-                    + "give --name \(former) to update that, or --name \(reading.name) to launch another")
-        }
-        var order = DeploymentOrder(RevisionOrder(excerpt: reading.excerpt, inputs: values.isEmpty ? nil : values))
-        order.revision.resetInputs = resetInput.isEmpty ? nil : resetInput
-        order.revision.ownMachines = ownMachines ? true : nil
-        order.rehearses = rehearse
-        order.keepsFailedCopy = keep ? true : nil
-
-        let planned: DeploymentPlan
+        let chosen: String? = name ?? noted ?? follower ?? folderName
+        let own = Result { try read(source, name: chosen, inputs: values) }
+        let (reading, planned): (Excerpt.Reading, DeploymentPlan)
         do {
-            planned = try await session.cluster.planDeployment(order, of: reading.name, organisation: organisation)
+            (reading, planned) = try await plan(own, of: source, name: chosen, inputs: values, in: session)
         } catch {
             // A checkout may have another folder's name, or lack the `.env` that names the project.
             if name == nil, noted == nil, CommandFailure(known: error)?.status == .usage,
-                await session.lacksAssembly(reading.name)
+                let assembly = try? own.get().name, await session.lacksAssembly(assembly)
             {
-                session.inform("\(reading.name) would be a new assembly; to update one with another name, give --name")
+                session.inform("\(assembly) would be a new assembly; to update one with another name, give --name")
             }
             throw error
         }
+        let order: DeploymentOrder = self.order(of: reading, inputs: values)
         try show(planned, of: reading, in: session)
         if planned.hasGitSource != false { await warnIfFollowing(reading.name, in: session) }
         if onlyPlans { return }
@@ -196,6 +182,52 @@ struct DeployOptions: ParsableArguments {
             shownWarnings: planned.plan?.warnings ?? [])
         try session.reportEnd(of: ended)
         if planned.plan?.revision == nil, ended.addresses?.isEmpty == false { await session.noteUntestedOutside() }
+    }
+
+    private func read(_ source: SourceFile, name: String?, inputs: [String: String]) throws -> Excerpt.Reading {
+        let reading = try source.excerptToDeploy(name: name, inputs: inputs)
+        guard Names.complaint(about: reading.name) == nil else {
+            throw CommandFailure(.usage, "\(source.displayName) has no valid name; give --name NAME")
+        }
+        return reading
+    }
+
+    /// Asks the cluster for the plan of the project's own reading, or else for that of an ``AcceptedOffer``.
+    private func plan(
+        _ own: Result<Excerpt.Reading, any Error>, of source: SourceFile, name: String?, inputs: [String: String],
+        in session: Session
+    ) async throws -> (Excerpt.Reading, DeploymentPlan) {
+        func ask(_ reading: Excerpt.Reading) async throws -> DeploymentPlan {
+            let order: DeploymentOrder = self.order(of: reading, inputs: inputs)
+            return try await session.cluster.planDeployment(order, of: reading.name, organisation: organisation)
+        }
+        let answer: Result<DeploymentPlan, any Error>
+        do {
+            let planned: DeploymentPlan = try await ask(own.get())
+            answer = .success(planned)
+        } catch { answer = .failure(error) }
+        var refusal: (any Error)?
+        switch answer {
+        case .failure(let error): refusal = error
+        // Behind an open deployment, a refused file gets a note in place of its plan.
+        case .success(let planned): if planned.plan != nil { return (try own.get(), planned) }
+        }
+        let accepted: AcceptedOffer? = await AcceptedOffer(of: source, after: refusal) {
+            try await ask(read($0, name: name, inputs: inputs)).plan
+        }
+        guard let accepted else { return (try own.get(), try answer.get()) }
+        session.warn(accepted.warnings)
+        let reading: Excerpt.Reading = try read(accepted.source, name: name, inputs: inputs)
+        return (reading, try await ask(reading))
+    }
+
+    private func order(of reading: Excerpt.Reading, inputs: [String: String]) -> DeploymentOrder {
+        var order = DeploymentOrder(RevisionOrder(excerpt: reading.excerpt, inputs: inputs.isEmpty ? nil : inputs))
+        order.revision.resetInputs = resetInput.isEmpty ? nil : resetInput
+        order.revision.ownMachines = ownMachines ? true : nil
+        order.rehearses = rehearse
+        order.keepsFailedCopy = keep ? true : nil
+        return order
     }
 
     /// Throws for a plan that the cluster will refuse, before any files are sent.

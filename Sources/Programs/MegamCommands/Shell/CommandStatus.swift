@@ -54,6 +54,7 @@ struct CommandFailure: Error {
         case let error as GatewayError: self.init(error)
         case let error as EtcdError: self.init(error)
         case let problem as BuildProblem: self.init(problem)
+        case is GatewayLacksReading: self.init(.failed, "\(error)")
         case is AssemblyFileError: self.init(.usage, "\(error)")
         case is BundleError, is RecordError, is OffsiteError: self.init(.failed, "\(error)")
         default: return nil

@@ -64,6 +64,15 @@ import Testing
         #expect(packed == ["Dockerfile"])
     }
 
+    @Test func aCommitWithARefusedListBringsItsUsualFilesToo() async throws {
+        let files = [
+            "a/compose.yaml": "services: {web: {image: web}}", "a/.env": "COMPOSE_FILE=live/compose.yaml",
+            "a/live/compose.yaml": "services: {web: {image: web, gpus: all}}",
+        ]
+        let excerpt: Excerpt = try await read(files, folder: "a").excerpt
+        #expect(excerpt.fileName == "a/compose.yaml" && excerpt.newer?.fileName == "a/live/compose.yaml")
+    }
+
     @Test func aMissingProjectNamesTheFlagThatFixesIt() async throws {
         let files = ["shop/megam.yaml": app(files: ".")]
         // The folder around everything is not taken off, as it is for an archive.

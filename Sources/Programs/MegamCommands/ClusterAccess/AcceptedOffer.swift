@@ -1,0 +1,63 @@
+import AssemblySources
+import LaunchModel
+import Operations
+
+/// The gateway is of release 0.5, and would read a compose project without `COMPOSE_FILE` and `${PWD}`.
+struct GatewayLacksReading: Error, CustomStringConvertible {
+    static let cause = "this gateway is too old for COMPOSE_FILE and for ${PWD} in a path"
+
+    var description: String { "\(Self.cause); name the files by -f and write . for ${PWD}, or upgrade the cluster" }
+}
+
+/// A compose project with a former reading that the cluster takes, after it has refused the project alone.
+struct AcceptedOffer {
+    let source: SourceFile
+    /// Only for a gateway that cannot give the reason itself.
+    let warnings: [String]
+
+    /// Returns nil if no offer is accepted, or if the refusal is not about the file. It sends no bundles.
+    ///
+    /// - Parameters:
+    ///   - refusal: nil if the cluster has given neither a plan nor an error.
+    ///   - plan: asks the cluster what an offer would change.
+    init?(of refused: SourceFile, after refusal: (any Error)?, plan: (SourceFile) async throws -> Plan?) async {
+        let isTooOld: Bool = refusal is GatewayLacksReading
+        if let refusal, !isTooOld, CommandFailure(known: refusal)?.status != .usage { return nil }
+        for offer in refused.offers {
+            guard let planned = try? await plan(offer) else { continue }
+            // Such a gateway holds nothing back, and a newer one beside it may have deployed the present reading.
+            if isTooOld, planned.changesDataOrPorts { continue }
+            source = offer
+            warnings = isTooOld ? ["\(GatewayLacksReading.cause), so they have no effect; upgrade the cluster"] : []
+            return
+        }
+        return nil
+    }
+}
+
+extension Plan {
+    /// Whether it removes a running component, or changes the volumes, mounts or ports of one.
+    fileprivate var changesDataOrPorts: Bool {
+        guard revision != nil else { return false }
+        return changes.contains { change in
+            let path: [Substring] = change.field.split(separator: ".")
+            guard path.first == "components" else { return false }
+            guard path.count > 2 else { return change.new == nil }
+            return ["volumes", "mounts", "ports"].contains(path[2]) && !path.contains("from-folder")
+        }
+    }
+}
+
+extension Session {
+    /// Returns a project without its `COMPOSE_FILE` if that renames it, and it runs only under its other name.
+    func keepingName(of source: SourceFile) async -> SourceFile {
+        guard let (former, name, listedName) = source.withoutRenamingList(), await lacksAssembly(listedName),
+            (try? await cluster.specification(of: name)) != nil
+        else { return source }
+        warn([
+            "COMPOSE_FILE has no effect, because its files name the project \(listedName), which runs as \(name); "
+                + "give --name \(name) to update that by them, or --name \(listedName) to launch another"
+        ])
+        return former
+    }
+}
