@@ -165,7 +165,9 @@ extension SourceFile {
         }
         // The receiver reads this excerpt again, and finds the same errors.
         _ = try? read(source, name)
-        var both: Excerpt.Reading = try former.recording(name: name ?? outline().name, read)
+        // Listed files that cannot be read may be meant for another assembly than the former ones.
+        let assembly: String? = try name ?? composeFile(name: nil, inputs: [:]).outline.name
+        var both: Excerpt.Reading = try former.recording(name: assembly, read)
         both.excerpt.newer = Excerpt.Newer(excerpt(recordedBy: recorder))
         let known = Set(both.bundles.map(\.bundle))
         both.bundles += recorder.packedBundles.filter { !known.contains($0.bundle) }

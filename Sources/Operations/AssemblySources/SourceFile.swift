@@ -92,7 +92,7 @@ public struct SourceFile: Sendable {
         if let template { return template.outline }
         if isCompose {
             do { return try composeFile(name: nil, inputs: [:]).outline } catch {
-                guard let former = try? opened(as: .withoutList)?.outline() else { throw error }
+                guard let former = try? offer.flatMap(opened)?.outline() else { throw error }
                 return former
             }
         }

@@ -145,6 +145,16 @@ import Testing
         #expect(refusal(of: try open(harmless), after: running).contains("live.yaml:1"))
     }
 
+    @Test func aListThatCannotBeReadIsPassedOverOnlyForANamedAssembly() throws {
+        let files: [String: String] = listing.merging(["live.yaml": "name: ["]) { $1 }
+        let source: SourceFile = try open(files)
+        #expect(try mode(of: deploy(source, after: deployFormerly(files))) == "debug")
+        #expect(throws: SourceError.self) { try deploy(source) }
+        for each in [source] + source.offers {
+            #expect(throws: SourceError.self) { try each.excerptToDeploy(name: nil, inputs: [:]) }
+        }
+    }
+
     @Test func aMissingValueOfTheListStopsOnlyALaunch() throws {
         let files: [String: String] = listing.merging(["live.yaml": "services: {app: {user: '${WHO:?}'}}"]) { $1 }
         #expect(throws: SourceError.self) { try deploy(open(files)) }
