@@ -1,3 +1,4 @@
+import AgentCore
 import AgentParts
 import Containers
 import NodeKit
@@ -21,12 +22,15 @@ enum Parts {
         var always: [any AgentPart] = [
             files, VolumeContents(files: files), NodeMessaging(context, volumes: volumes), try Telemetry(context),
         ]
-        let ports = RunPorts(context) { await runtimes.of($0).processes(of: $0) }
+        let findProcesses: @Sendable (RunKey) async -> RunProcesses? = { await runtimes.of($0).processes(of: $0) }
+        let ports = RunPorts(context, processes: findProcesses)
         always.append(NodeCommands(context, commands: commands, ports: ports))
         always.append(Door(context))
         if let backups = OffsiteBackups(volumes: volumes, files: files) { always.append(backups) }
         if let maintenance = await Maintenance(context, files: files) { always.append(maintenance) }
-        if let firewall = NodeFirewall(context, beside: always) { always.append(firewall) }
+        if let firewall = NodeFirewall(context, beside: always, findProcesses: findProcesses) {
+            always.append(firewall)
+        }
         always.append(await NodeNames(context) { ContainerRuntime.locate($0, in: context.data) })
         guard let builds = ImageBuilds(context, files: files, walled: walled),
             let images = NodeImages(context, walled: walled)

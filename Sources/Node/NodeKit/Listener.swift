@@ -1,6 +1,6 @@
 import Glibc
 
-/// A TCP socket that listens, as /proc/net/tcp and tcp6 list it.
+/// A TCP socket that listens, or a UDP socket without a peer, as the tables in /proc/net list it.
 package struct Listener: Hashable, Sendable {
     /// 4 bytes for IPv4, and 16 for IPv6. All are zero if the socket listens on every address.
     package let address: [UInt8]
@@ -10,12 +10,14 @@ package struct Listener: Hashable, Sendable {
     package let user: UInt32
 
     private static let listeningState = "0A"
+    private static let unconnectedState = "07"
     private static let mappedPrefix: [UInt8] = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xFF, 0xFF]
 
     /// Parses a line of the kernel's table; nil if it is not about a listening socket.
-    package init?(line: String) {
+    package init?(line: String, isUDP: Bool = false) {
         let fields = line.split(whereSeparator: \.isWhitespace)
-        guard fields.count > 9, fields[3] == Self.listeningState, let inode = UInt64(fields[9]),
+        let state: String = isUDP ? Self.unconnectedState : Self.listeningState
+        guard fields.count > 9, fields[3] == state, let inode = UInt64(fields[9]),
             let user = UInt32(fields[7])
         else { return nil }
         let local = fields[1].split(separator: ":")
@@ -36,7 +38,7 @@ package struct Listener: Hashable, Sendable {
         self.user = user
     }
 
-    /// Lists the listeners on a port, or with nil on all. It blocks for a moment.
+    /// Lists the TCP listeners on a port, or with nil on all. It blocks for a moment.
     ///
     /// - Parameter pid: a process whose network namespace is meant; nil for the caller's.
     /// - Returns: nil if the kernel's tables cannot be read.
@@ -44,6 +46,11 @@ package struct Listener: Hashable, Sendable {
         let folder = "/proc/\(pid.map { String($0) } ?? "self")/net"
         guard let four = read("\(folder)/tcp", port: port) else { return nil }
         return (four + (read("\(folder)/tcp6", port: port) ?? [])).filter { port == nil || $0.port == port }
+    }
+
+    /// Lists the UDP sockets that take datagrams from anybody. It blocks for a moment.
+    package static func allOfUDP() -> [Listener] {
+        ["udp", "udp6"].flatMap { read("/proc/self/net/\($0)", port: nil, isUDP: true) ?? [] }
     }
 
     /// Returns the listeners of one port among which the kernel chooses for a connection to an address.
@@ -64,7 +71,7 @@ package struct Listener: Hashable, Sendable {
         address.map { accepting($0, among: listeners) } ?? listeners.filter { !$0.isOnLoopback }
     }
 
-    private var isOnLoopback: Bool {
+    package var isOnLoopback: Bool {
         address.count == 4 ? address.first == 127 : address == [UInt8](repeating: 0, count: 15) + [1]
     }
 
@@ -72,7 +79,7 @@ package struct Listener: Hashable, Sendable {
         address.starts(with: mappedPrefix) ? Array(address.dropFirst(mappedPrefix.count)) : address
     }
 
-    private static func read(_ path: String, port: Int?) -> [Listener]? {
+    private static func read(_ path: String, port: Int?, isUDP: Bool = false) -> [Listener]? {
         guard let file = fopen(path, "re") else { return nil }
         defer { fclose(file) }
         let line = UnsafeMutablePointer<CChar>.allocate(capacity: 512)
@@ -81,9 +88,9 @@ package struct Listener: Hashable, Sendable {
         // Each probe reads the table, so only the lines that may be about its port are parsed.
         let sign = (port.map { String($0, radix: 16, uppercase: true) } ?? "") + " "
         var listeners: [Listener] = []
-        // After the heading come the listeners, and then the connections, of which there may be very many.
-        while fgets(line, 512, file) != nil, strstr(line, " \(listeningState) ") != nil {
-            if strstr(line, sign) != nil, let listener = Listener(line: String(cString: line)) {
+        // In TCP's table the listeners come first, and then the connections, of which there may be very many.
+        while fgets(line, 512, file) != nil, isUDP || strstr(line, " \(listeningState) ") != nil {
+            if strstr(line, sign) != nil, let listener = Listener(line: String(cString: line), isUDP: isUDP) {
                 listeners.append(listener)
             }
         }

@@ -1,5 +1,7 @@
 """Containers work beside the firewall of their nodes' owner, and its closed ports stay closed. The tests share a cluster."""
 
+import contextlib
+import subprocess
 from collections.abc import Iterator
 
 import pytest
@@ -7,7 +9,7 @@ from container_harness import busybox_layer
 from harness import Processes
 from hosts import Host, HostsImpossible, make_hosts
 from launch_harness import Programs
-from network_fleet import INSIDE, MARKER, PAGES, NetworkFleet, component, inside
+from network_fleet import INSIDE, MARKER, PAGES, UNDECLARED, NetworkFleet, component, inside
 from waiting import wait_until
 
 pytestmark = [
@@ -23,6 +25,12 @@ BY_NFTABLES = f"""nft 'table inet own {{
 }}'"""
 BY_IPTABLES = f"""for rule in '-i lo' '-m conntrack --ctstate ESTABLISHED,RELATED' '-p tcp --dport {OPEN}'; do $0 -A INPUT $rule -j ACCEPT; done
     $0 -P INPUT DROP; $0 -P FORWARD DROP"""
+#: As firewalld's from release 2.2, once gulpd's interfaces are in the zone `trusted`.
+LOCKED = (
+    "table inet firewalld { flags owner; chain filter_INPUT { type filter hook input priority 10; iif lo accept; "
+    'ct state established,related accept; iifname { gulp0, "gulpv*", "gulpb*", podman0, cni-podman0 } accept; '
+    f"tcp dport {{ 2379, 2380, 2390, {OPEN} }} accept; udp dport 2390 accept; reject; }}; }}"
+)
 CALL_QUEUES = 'place=${MEGAM_QUEUES#*//}; place=${place%%/*}; busybox timeout 5 busybox nc "${place%:*}" "${place#*:}" -e busybox echo && echo connected'
 UNDO_IPTABLES = "$0 -P INPUT ACCEPT; $0 -P FORWARD ACCEPT; $0 -S INPUT | grep -v gulp | sed -n 's/^-A/-D/p' | xargs -L 1 $0"
 
@@ -41,7 +49,7 @@ class FirewallFleet(NetworkFleet):
         self.places = {"open": f"{self.server.address}:{OPEN}", "closed": f"{self.server.address}:{CLOSED}"}
         pages = self.processes.directory / "outside"
         pages.mkdir()
-        (pages / "index.html").write_text(MARKER)
+        (pages / "index.html").write_text(MARKER + "\n")
         for host, name in ((self.outsider, "outside"), (self.near, "owners")):
             self.processes.start(["nsenter", f"--target={host.holder.pid}", "--net", "busybox", "httpd", "-f", "-p", str(OUTSIDE), "-h", pages], name)
 
@@ -116,3 +124,37 @@ def test_dormant_tables_close_nothing_and_hide_no_other(fleet: FirewallFleet) ->
     finally:
         fleet.on_workers("nft", "flush ruleset")
     fleet.await_traffic({"open", "closed"})
+
+
+@contextlib.contextmanager
+def closed_by(kind: str, host: Host) -> Iterator[None]:
+    if kind == "nftables":
+        inside(host, "sh", "-ec", BY_NFTABLES)
+        try:
+            yield
+        finally:
+            inside(host, "nft", "delete table inet own")
+        return
+    # The table lasts as long as the program that has locked it.
+    with subprocess.Popen(["nsenter", f"--target={host.holder.pid}", "--net", "nft", "-i"], stdin=subprocess.PIPE, text=True) as holder:
+        print(LOCKED, file=holder.stdin, flush=True)
+        wait_until(lambda: "firewalld" in inside(host, "nft", "list", "tables"), "the locked table")
+        yield
+
+
+def test_the_private_network_opens_only_the_clusters_ports(fleet: FirewallFleet) -> None:
+    serve = f'd=$PWD/pages; {PAGES}; exec busybox httpd -f -p {UNDECLARED} -h "$d"'
+    fleet.launch("tool", {"app": component(serve, "vm2", False)})
+    pages = fleet.processes.directory / "outside"
+    fleet.processes.start(["nsenter", f"--target={fleet.near.holder.pid}", "--net", "busybox", "httpd", "-f", "-p", str(OPEN), "-h", pages], "opened")
+    ports = {"undeclared": UNDECLARED, "owners-open": OPEN, "owners-closed": OUTSIDE}
+    places = {name: f"{fleet.near.address}:{port}" for name, port in ports.items()}
+    fleet.megam("network", "private", "on", "--wait-timeout=3m")
+    try:
+        for kind in ("nftables", "firewalld"):
+            wait_until(lambda: fleet.reached("site.web", places) == set(places), "all ports of a node without a firewall")
+            with closed_by(kind, fleet.near):
+                wait_until(lambda: fleet.reached("site.web", places) == {"undeclared", "owners-open"}, f"{kind} to close the owner's port")
+                assert not fleet.reaches_owners_service()
+    finally:
+        fleet.megam("network", "private", "off")

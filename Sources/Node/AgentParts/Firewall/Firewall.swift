@@ -16,8 +16,8 @@
 /// - We change no rule or policy of the owner's. Ours have the comment `gulp`.
 /// - Ours overrule only a chain's default. A rule that names an address, a port or an interface comes first.
 /// - A port that is closed to the outside stays closed, also if a container publishes it.
-/// - At their node, containers get only gulp's own ports and the resolver's past the owner's default. The tunnel gets
-///   all ports, and so do containers beside a firewalld that locks its table.
+/// - Containers and the tunnel get past the owner's default only to the ports of gulp and of components. A node's own
+///   containers also reach its resolver.
 /// - A node on loopback is somebody's own computer, and keeps only gulp's tables.
 /// - While nothing changes, no program is started.
 ///

@@ -1,3 +1,4 @@
+import AgentCore
 import Containers
 import Dispatch
 import Glibc
@@ -19,6 +20,7 @@ struct FirewallKeeper {
     private struct Inputs: Equatable {
         var pulse: FilterPulse
         var runs: RunSurvey
+        var listening: HostFacts.Listening
         var nodes: [String]?
         var ownPorts: [Int]
         var requests: Int
@@ -56,6 +58,8 @@ struct FirewallKeeper {
     private var note: Note
     private var saved: Note
     private var runs = RunSurvey()
+    private var listeners: ListenerSurvey
+    private var listening = HostFacts.Listening()
     private var ownPorts: [Int] = []
     /// The inputs of the last look that has found nothing to do.
     private var settled: Inputs?
@@ -75,8 +79,9 @@ struct FirewallKeeper {
     /// Whether a container may start only after a look that knows of it.
     var concernsContainers: Bool { hasFirewall || carriesPorts || note.docker != nil }
 
-    init(_ context: NodeContext, servesOthers: Bool) {
+    init(_ context: NodeContext, servesOthers: Bool, findProcesses: @escaping ListenerSurvey.ProcessFinder) {
         self.context = context
+        listeners = ListenerSurvey(findProcesses: findProcesses)
         self.servesOthers = servesOthers
         engine = context.configuration.containerEngine.flatMap { $0.hasPrefix("unix://") ? ContainerEngine($0) : nil }
         note = (try? readSmallFile("\(context.data.path)/firewall")).flatMap { try? Note(json: $0) } ?? Note()
@@ -99,11 +104,18 @@ struct FirewallKeeper {
             await runs.refresh(
                 context, admitted: admitted, engine: engine, isThorough: carriesPorts || pulse != settled?.pulse)
         }
-        var inputs = Inputs(pulse: pulse, runs: runs, nodes: note.nodes, ownPorts: ownPorts, requests: requests)
+        if hasFirewall { try await surveyListeners() }
+        var inputs = Inputs(
+            pulse: pulse, runs: runs, listening: listening, nodes: note.nodes, ownPorts: ownPorts, requests: requests)
         var failure: AgentError?
         do { try restoreForwarding() } catch { failure = error }
         if inputs != settled || !pulse.isReadable { try await settle(&inputs) }
         if let failure { throw failure }
+    }
+
+    private mutating func surveyListeners() async throws {
+        let onNode: [LiveRun] = context.liveRuns.filter { runs.runs[$0.key.instance]?.isOnBridge == false }
+        listening = try await listeners.look(at: onNode)
     }
 
     /// A repair counts only when the next look finds nothing to do.
@@ -150,6 +162,12 @@ struct FirewallKeeper {
         await learnEngine()
         facts = facts(with: links)
         var plan = try await makePlan(beside: ruleset)
+        if plan.hasFirewall, !hasFirewall {
+            // The first rules for a firewall must admit the ports that are in use already.
+            try await surveyListeners()
+            facts.listening = listening
+            plan = try await makePlan(beside: ruleset)
+        }
         if await learnMasquerading(for: plan) { plan = try await makePlan(beside: ruleset) }
         (hasFirewall, lostBridges, carriesPorts) = (plan.hasFirewall, plan.lostBridges, !plan.lostMappings.isEmpty)
         needsNodes = plan.needsNodes
@@ -220,9 +238,13 @@ struct FirewallKeeper {
         let configuration = context.configuration
         var facts = HostFacts(engineBridges: note.engineBridges ?? [], nodes: note.nodes)
         facts.engineMasquerades = note.engineMasquerades ?? true
+        facts.listening = listening
         var own: [IPAddress] = []
         for link in links {
             guard let name = link.ifname else { continue }
+            if link.addresses?.contains(where: { $0.local == configuration.advertiseHost }) == true {
+                facts.uplink = name
+            }
             if [ContainerSubnet.bridgePrefix, ContainerSubnet.overlayPrefix].contains(where: name.hasPrefix) {
                 facts.usesSubnets = true
             }
@@ -235,14 +257,17 @@ struct FirewallKeeper {
             }
         }
         facts.address = own.first { $0.description == configuration.advertiseHost } ?? own.first
-        var served: [ClosedRange<Int>] = [configuration.portRange, configuration.listenPort...configuration.listenPort]
+        if facts.uplink.isEmpty {
+            facts.uplink = links.first { $0.ipv4.contains { $0.address == facts.address } }?.ifname ?? ""
+        }
+        let served: [ClosedRange<Int>] = [configuration.portRange, configuration.listenPort...configuration.listenPort]
         for run in runs.runs.values {
             facts.mappings.formUnion(run.mappings)
             if let address = run.address { facts.containers.insert(address) }
             if run.isOnBridge {
                 facts.published.formUnion(run.ports.union(run.mappings.map(\.port)))
             } else {
-                served += run.ports.map { $0.number...$0.number }
+                facts.declared.formUnion(run.ports)
             }
         }
         facts.nodePorts = Self.clusterPorts + served

@@ -1,3 +1,4 @@
+import AgentCore
 import Controllers
 import Dispatch
 import EtcdClient
@@ -33,13 +34,18 @@ package final class NodeFirewall: AgentPart {
     private let servesOthers: Bool
     private let door: Door?
     private let messaging: NodeMessaging?
+    private let findProcesses: ListenerSurvey.ProcessFinder
     private let shared = Mutex(Shared())
     private let listing = Mutex<Listing?>(nil)
 
     /// Returns nil unless gulpd is root, and may change the network.
-    package init?(_ context: NodeContext, beside parts: [any AgentPart]) {
+    package init?(
+        _ context: NodeContext, beside parts: [any AgentPart],
+        findProcesses: @escaping @Sendable (RunKey) async -> RunProcesses?
+    ) {
         guard geteuid() == 0, PacketFilter.isUsable else { return nil }
         self.context = context
+        self.findProcesses = findProcesses
         door = parts.compactMap { $0 as? Door }.first
         messaging = parts.compactMap { $0 as? NodeMessaging }.first
         servesOthers = !HostAndPort.isLoopback(context.configuration.advertiseHost)
@@ -147,7 +153,7 @@ package final class NodeFirewall: AgentPart {
     private var ownPorts: [Int] { (door?.sight?.ports ?? []) + (messaging?.ports ?? []) }
 
     package func run() async {
-        var keeper = FirewallKeeper(context, servesOthers: servesOthers)
+        var keeper = FirewallKeeper(context, servesOthers: servesOthers, findProcesses: findProcesses)
         var following: Task<Void, Never>?
         let loop = context.controllers.loop(
             .firewall, wakeup: context.tables.changes, retries: .seconds(1) ... .seconds(4))

@@ -49,6 +49,7 @@ private let byHand = """
     {"rule": {"family": "inet", "table": "filter", "chain": "in", "handle": 4, "expr": [{"reject": null}]}}]}
     """
 
+private let marking = "ct mark set ct mark | 0x10000000 accept"
 private let accepting = "-m connmark --mark 0x10000000/0x10000000 -m comment --comment gulp -j ACCEPT"
 
 private func saved(_ text: String) -> Ruleset {
@@ -267,6 +268,57 @@ private func listed(_ text: String) throws -> Ruleset {
         let text = byHand.replacing(#""name": "filter""#, with: #""name": "firewalld", "flags": ["owner", "persist"]"#)
             .replacing(#""table": "filter""#, with: #""table": "firewalld""#).replacing("eth1", with: "gulp0")
         #expect(FirewallEdit.all(for: try listed(text), facts) == [.trust(["gulpv+", "gulpb+", "podman0"])])
+    }
+
+    private func rules(of chain: String, beside ruleset: Ruleset) -> [String] {
+        HostPlan(ruleset, facts).chains.filter { $0.name == chain }.flatMap(\.rules)
+    }
+
+    @Test mutating func theTunnelGetsPastTheDefaultOnlyToTheClustersPorts() {
+        facts.nodePorts = [2379...2380]
+        facts.declared = [NetworkPort(6379, isUDP: true)]
+        facts.listening = .init(ofCluster: [NetworkPort(7000)], ofOwner: [NetworkPort(6379)])
+        let expected: [String] = [
+            "meta l4proto { tcp, udp } th dport { 2379-2380 } \(marking)",
+            "meta l4proto . th dport { tcp . 7000 } \(marking)",
+            "goto from_inside",
+            "meta l4proto { icmp, ipv6-icmp } \(marking)",
+            "meta l4proto . th dport { tcp . 8080, tcp . 8081, udp . 6379 } \(marking)",
+        ]
+        #expect(["from_tunnel", "from_inside"].flatMap { rules(of: $0, beside: saved(ufw)) } == expected)
+        #expect(rules(of: "input", beside: saved(ufw)).contains(#"iifname "gulp0" goto from_tunnel"#))
+        #expect(!rules(of: "from_containers", beside: saved(ufw)).joined().contains("7000"))
+    }
+
+    @Test mutating func theTunnelGetsThePortsThatTheOwnerOpensAtTheNodesInterface() throws {
+        facts.uplink = "eth1"
+        facts.listening.ofOwner = [NetworkPort(8050), NetworkPort(9000)]
+        let expected: [String] = ["tcp dport 8050 ip saddr { 0.0.0.0-255.255.255.255 } \(marking)", "goto from_inside"]
+        #expect(rules(of: "from_tunnel", beside: try listed(byHand)) == expected)
+    }
+
+    @Test mutating func theZoneTrustedOfALockedFirewalldOpensNoPortOfTheOwners() {
+        var ruleset = saved(ufw.replacing("-A before -i lo", with: "-A before -i gulp0 -j ACCEPT\n-A before -i lo"))
+        facts.listening.ofOwner = [NetworkPort(5432), NetworkPort(6379)]
+        #expect(OwnersPorts(ruleset, facts).closingTrustedZone.isEmpty)
+        ruleset.tables[0].name = "firewalld"
+        ruleset.tables[0].isLocked = true
+        let expected: [String] = [
+            "tcp dport 5432 ip saddr { 198.51.100.0-198.51.100.255 } accept", #"iifname "gulp0" ct state new drop"#,
+        ]
+        #expect(OwnersPorts(ruleset, facts).closingTrustedZone == expected)
+    }
+
+    @Test func aComponentCannotOpenTheOwnersPortByListeningAtAnotherAddress() throws {
+        func socket(_ place: String, inode: Int) throws -> ListenerSurvey.Socket {
+            let listener = try #require(Listener(line: "0: \(place) 00000000:0000 0A 0:0 00:0 0 0 0 \(inode) 1"))
+            return ListenerSurvey.Socket(port: NetworkPort(listener.port), listener: listener)
+        }
+        let sockets = try [
+            socket("0100000A:1538", inode: 1), socket("0200000A:1538", inode: 2), socket("00000000:1B58", inode: 3),
+        ]
+        let found = ListenerSurvey.divide(sockets, isClusters: [1: false, 2: true, 3: true])
+        #expect(found == .init(ofCluster: [NetworkPort(7000)], ofOwner: [NetworkPort(5432)]))
     }
 
     @Test func lostAndOutdatedRulesOfTheEngineAreCarried() {

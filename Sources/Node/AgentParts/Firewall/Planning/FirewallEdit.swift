@@ -54,11 +54,10 @@ enum FirewallEdit: Equatable {
             lines: lines)
     }
 
-    /// From release 2.2, firewalld locks its table. An interface that it knows already is in a zone of the owner's choice.
+    /// An interface that firewalld knows already is in a zone of the owner's choice.
     /// Docker gives its bridge a zone itself, and would not start if that had another.
     private static func forFirewalld(in ruleset: Ruleset, _ facts: HostFacts) -> [FirewallEdit] {
-        guard let table = ruleset.tables.first(where: { $0.name == "firewalld" && $0.isLocked }), !table.chains.isEmpty
-        else { return [] }
+        guard let table = ruleset.lockedFirewalld else { return [] }
         let known = table.chains.flatMap(\.rules).flatMap(\.branches).flatMap(\.tests).flatMap { test -> [String] in
             if case .arrivesAt(let names) = test.condition { names } else { [] }
         }

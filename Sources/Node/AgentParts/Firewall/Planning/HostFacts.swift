@@ -16,6 +16,13 @@ struct HostFacts: Equatable, Sendable {
         var subnet: IPRange
     }
 
+    /// The ports at which programs on the machine's network listen.
+    struct Listening: Equatable, Sendable {
+        /// Those of components, and of the engine, the gateway and the analytics.
+        var ofCluster: Set<NetworkPort> = []
+        var ofOwner: Set<NetworkPort> = []
+    }
+
     /// The IPv4 address at which the outside finds published ports.
     var address: IPAddress?
     /// The names that the container engine's own bridge may have; empty without an engine of root's.
@@ -27,7 +34,11 @@ struct HostFacts: Equatable, Sendable {
     var mappings: Set<Mapping> = []
     /// The ports of the containers on bridges, also of those that are about to start.
     var published: Set<NetworkPort> = []
-    /// The ports at which other nodes call this one.
+    /// The declared ports of the components on the node's network.
+    var declared: Set<NetworkPort> = []
+    /// The interface that has the node's address.
+    var uplink = ""
+    /// The ports of gulp at which other nodes call this one, and those that the agent gives out.
     var nodePorts: [ClosedRange<Int>] = []
     /// The IP addresses of the other nodes; nil until the store has named them once.
     var nodes: [String]?
@@ -35,8 +46,10 @@ struct HostFacts: Equatable, Sendable {
     var usesSubnets = false
     /// False if the owner has switched masquerading off on the engine's own bridge.
     var engineMasquerades = true
-    /// The ports of the agent, its queues, the door and the components, which containers may call at this node.
+    /// The ports of the agent, its queues and the door, and those that it gives out. Containers may call them.
     var servicePorts: [ClosedRange<Int>] = []
+    /// Empty on a machine without a firewall.
+    var listening = Listening()
 
     var bridgeNames: [String] { [ContainerSubnet.bridgePrefix + "*"] + engineBridges }
 

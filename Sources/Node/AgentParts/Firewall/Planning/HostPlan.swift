@@ -69,7 +69,7 @@ struct HostPlan: Sendable {
         }
     }
 
-    private static func element(_ addresses: Range<UInt128>) -> String {
+    static func element(_ addresses: Range<UInt128>) -> String {
         let first = IPAddress(bits: UInt32(truncatingIfNeeded: addresses.lowerBound))
         let last = IPAddress(bits: UInt32(truncatingIfNeeded: addresses.upperBound) &- 1)
         return first == last ? "\(first)" : "\(first)-\(last)"
@@ -93,6 +93,29 @@ struct HostPlan: Sendable {
         return rule(over: elements) { "meta l4proto { tcp, udp } th dport \($0) \(marking)" }
     }
 
+    private static func portRules(for ports: Set<NetworkPort>) -> [String] {
+        rule(over: ports.map(\.element)) { "meta l4proto . th dport \($0) \(marking)" }
+    }
+
+    /// The chains for the calls of the tunnel and of containers to the machine itself.
+    private var innerCallers: [FilterChain] {
+        let owners = OwnersPorts(ruleset, facts)
+        var common: [String] = ["meta l4proto { icmp, ipv6-icmp } \(Self.marking)"]
+        common += Self.portRules(for: facts.servicePorts) + Self.portRules(for: facts.published.union(facts.declared))
+        common += owners.closingTrustedZone
+        // A name may lead to any port of a process. The machine's resolver may be the containers' too.
+        let byName = "ct original ip daddr \(Naming.range) \(Self.marking)"
+        let fromContainers: [String] = [byName] + Self.portRules(for: [53...53])
+        var fromTunnel: [String] = Self.portRules(for: facts.nodePorts) + Self.portRules(for: facts.listening.ofCluster)
+        // Without the tunnel, these packets would arrive at that interface.
+        fromTunnel += owners.rules(admittingAsAt: facts.uplink, Self.marking)
+        return [
+            FilterChain("from_inside", common),
+            FilterChain("from_containers", fromContainers + ["goto from_inside"]),
+            FilterChain("from_tunnel", fromTunnel + ["goto from_inside"]),
+        ]
+    }
+
     private var admitting: [FilterChain] {
         let inner = [NetworkSettings.interface, ContainerSubnet.overlayPrefix + "*"] + facts.bridgeNames
         func each(_ names: [String], _ side: String, _ action: String = Self.marking) -> [String] {
@@ -100,13 +123,10 @@ struct HostPlan: Sendable {
         }
         // Only the side that opens a connection decides whose it is.
         let start = ["ct direction reply accept"]
-        // A name may lead to any port of a process. The machine's resolver may be the containers' too.
-        let called: [ClosedRange<Int>] = facts.servicePorts + facts.published.map { $0.number...$0.number } + [53...53]
-        let fromContainers: [String] =
-            ["ct original ip daddr \(Naming.range) \(Self.marking)"] + Self.portRules(for: called)
-        let betweenNodes = [NetworkSettings.interface, ContainerSubnet.overlayPrefix + "*"]
         let toNode: [String] =
-            each(betweenNodes, "iifname") + each(facts.bridgeNames, "iifname", "goto from_containers")
+            each([NetworkSettings.interface], "iifname", "goto from_tunnel")
+            + each([ContainerSubnet.overlayPrefix + "*"], "iifname")
+            + each(facts.bridgeNames, "iifname", "goto from_containers")
         let toOurs = [false, true].flatMap { isUDP in
             rule(over: facts.published.filter { $0.isUDP == isUDP }.map { "\($0.number)" }) {
                 "meta l4proto \(isUDP ? "udp" : "tcp") ct original proto-dst \($0) goto published"
@@ -114,10 +134,9 @@ struct HostPlan: Sendable {
         }
         let forwarding = each(inner.filter { $0 != NetworkSettings.interface }, "iifname")
         let arriving = each([NetworkSettings.interface], "iifname") + nodeRules("saddr", Self.marking)
-        return [
+        return innerCallers + [
             .init("closed", ["ct state new drop"]),
-            .init("node_ports", Self.portRules(for: facts.nodePorts)),
-            .init("from_containers", fromContainers),
+            .init("node_ports", Self.portRules(for: facts.nodePorts) + Self.portRules(for: facts.declared)),
             .init("published", arriving + outsideRules),
             .init("translated", toOurs),
             .init(

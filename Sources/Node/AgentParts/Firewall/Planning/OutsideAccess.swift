@@ -46,6 +46,13 @@ struct OutsideAccess {
         return arrival(of: packet, forwarding(packet)).drops.reduce(packet.sources) { $0.subtracting($1.sources) }
     }
 
+    /// Returns the IPv6 addresses that may call a port of the machine through an interface.
+    func sixCallers(of port: NetworkPort, at interface: String) -> AddressSet {
+        let packet = TracedPacket(
+            sources: .everybody(isSix: true), destination: AddressSet(), port: port, isSix: true, arrivesAt: interface)
+        return arrival(of: packet, []).drops.reduce(packet.sources) { $0.subtracting($1.sources) }
+    }
+
     func exposure(to packet: TracedPacket) -> PortExposure {
         let forwarded = forwarding(packet)
         let (drops, isCertain) = arrival(of: packet, forwarded)
