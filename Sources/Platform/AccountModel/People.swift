@@ -18,6 +18,10 @@ public struct Person: Codable, Sendable {
     public var lastSignOnAt: Timestamp?
     /// Set if a connected person has no role left or has not signed on for 30 days, and is not disabled yet.
     public var signOnHasLapsed: Bool?
+    /// For a person without an account at the provider: the email of the provider's admin who has let them in.
+    public var sponsor: String?
+    /// From this time on their keys, password and links are refused, unless they or their sponsor sign on before.
+    public var suspendedFrom: Timestamp?
     public var createdAt: Timestamp
     public var lastLoginAt: Timestamp?
     public var organisations: [Membership]
@@ -35,6 +39,8 @@ public struct Person: Codable, Sendable {
         self.lastLoginAt = lastLoginAt
         self.organisations = organisations
     }
+
+    package func isSuspended(at time: Timestamp) -> Bool { suspendedFrom.map { $0 <= time } ?? false }
 }
 
 /// A person's role in the organisation `name`.

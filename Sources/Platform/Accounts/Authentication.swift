@@ -33,6 +33,7 @@ extension Accounts: Authenticator {
             found = try await grant(digest, cached: false)
         }
         guard let valid = found else { throw Self.notValid }
+        if valid.isSuspended { throw Problem.suspended(valid.person) }
         if isKey { keyUses.withLock { $0[digest] = now } }
         return Caller(valid, credential, digest: digest)
     }
@@ -41,6 +42,7 @@ extension Accounts: Authenticator {
     public func refresh(_ caller: Caller) async throws -> Caller? {
         do {
             let grant = try await grant(caller.credentialID, cached: true)
+            if grant?.isSuspended == true { return nil }
             return grant.map { Caller($0, caller.credential, digest: caller.credentialID) }
         } catch {
             // The outage has outlasted the cache. A changed caller ends the stream, without logging the person out.

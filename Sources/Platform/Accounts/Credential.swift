@@ -69,6 +69,7 @@ extension Transaction {
             if try row.text("kind") == Credential.Kind.session.rawValue {
                 let way = try row.loginNote().way
                 grant.needsSecondFactor = rules.lacksSecondFactor(person, after: way)
+                grant.outlastsSuspension = way == .machine
             }
             grants[try row.text("digest")] = grant
         }

@@ -94,6 +94,7 @@ extension Accounts {
         let person = try sql.person(id)
         let words = origin.auditWords
         call.audit(detail: words)
+        if origin.way != .machine, person.isSuspended(at: .now) { throw Problem.suspended(person) }
         // The session that approves a terminal has passed this check.
         let isApproved = origin.approverEndsAt != nil
         var recoveryCodesLeft: Int?

@@ -50,13 +50,14 @@ extension Accounts {
                 VALUES (\(email), \(name), \(isAdmin), \(now)) RETURNING id
                 """)
             if let organisation { try sql.setRole(role, of: id, in: organisation) }
+            try sql.noteSponsor(of: id, linkedBy: call.caller)
             return try sql.invite(id, baseURL: call.head.linkURL ?? call.head.baseURL)
         }
     }
 
     private func renewLink(_ call: Call) async throws -> Invitation {
         call.audit(subject: call[emailInPath].lowercased())
-        return try await write(for: call) { sql in
+        return try await changeGrants(for: call) { sql in
             let id = try sql.personID(call[emailInPath])
             if try sql.dependsOnProvider(call.caller) {
                 // A link gives a long session, a password and keys without an end, which would outlast a dismissal.
@@ -68,6 +69,7 @@ extension Accounts {
                 call.audit(detail: besideProvider)
             }
             try sql.run("DELETE FROM credentials WHERE person = \(id) AND kind = 'link'")
+            try sql.noteSponsor(of: id, linkedBy: call.caller)
             return try sql.invite(id, baseURL: call.head.linkURL ?? call.head.baseURL)
         }
     }
@@ -97,7 +99,7 @@ extension Accounts {
                 WHERE id = \(id)
                 """)
             if disabled { try sql.run("DELETE FROM credentials WHERE person = \(id) AND kind <> 'key'") }
-            try sql.requireAdminLeft(after: subject)
+            try sql.requireAdminLeft(after: subject, by: call.caller)
             return try sql.person(id)
         }
     }
@@ -106,8 +108,10 @@ extension Accounts {
         let email = call[emailInPath].lowercased()
         call.audit(subject: email)
         try await changeGrants(for: call) { sql in
-            try sql.run("DELETE FROM people WHERE id = \(sql.personID(email))")
-            try sql.requireAdminLeft(after: email)
+            let id = try sql.personID(email)
+            try sql.forgetSponsorships(of: id)
+            try sql.run("DELETE FROM people WHERE id = \(id)")
+            try sql.requireAdminLeft(after: email, by: call.caller)
         }
         return NoContent()
     }
@@ -146,12 +150,17 @@ extension Transaction {
             let id = try row.integer("person")
             people[id]?.hasSecondFactor = true
         }
-        let issuer: String? = try loginRules().provider?.settings.issuer
+        let rules = try loginRules()
+        let issuer: String? = rules.provider?.settings.issuer
         for row in try run("SELECT person, issuer, confirmed_at FROM identities WHERE \(sql: isChosen)") {
             let id = try row.integer("person")
             let confirmedAt = try row.integer("confirmed_at")
             people[id]?.noteIdentity(confirmedAt: confirmedAt, hasProvider: issuer != nil)
             if try row.text("issuer") != issuer { people[id]?.hasFormerProvider = true }
+        }
+        for (id, var person) in people {
+            try noteSuspension(of: &person, id: id, by: rules)
+            people[id] = person
         }
         return people
     }
@@ -176,8 +185,11 @@ extension Transaction {
         }
     }
 
-    fileprivate func requireAdminLeft(after email: String) throws {
-        guard try finds("SELECT 1 FROM people WHERE admin = 1 AND disabled = 0") else {
+    fileprivate func requireAdminLeft(after email: String, by caller: Caller) throws {
+        let admins = try people(where: "admin = 1 AND disabled = 0").values
+        // The change may suspend the other admins, if this person is their sponsor.
+        let ignoresSuspension: Bool = try grants([caller.credentialID]).values.contains(where: \.outlastsSuspension)
+        guard admins.contains(where: { ignoresSuspension || !$0.isSuspended(at: .now) }) else {
             throw Problem.conflict(
                 "\(email) is the last admin; make somebody else an admin first",
                 cause: .init(.protected, .person, email))

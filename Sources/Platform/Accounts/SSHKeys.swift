@@ -86,7 +86,10 @@ extension Transaction {
     }
 
     func authorizedKeys(where condition: Statement) throws -> [String] {
-        try sshKeys(where: "disabled = 0 AND \(sql: condition)").map { "\($0.publicKey) \($0.email)" }.sorted()
+        let holders = try people(where: "id IN (SELECT person FROM ssh_keys)").values
+        let suspended = Set(holders.filter { $0.isSuspended(at: .now) }.map(\.email))
+        let keys: [SSHKey] = try sshKeys(where: "disabled = 0 AND \(sql: condition)")
+        return keys.filter { !suspended.contains($0.email) }.map { "\($0.publicKey) \($0.email)" }.sorted()
     }
 
     fileprivate func sshKeys(where condition: Statement) throws -> [SSHKey] {

@@ -269,6 +269,78 @@ def test_an_admin_of_the_provider_makes_links_only_for_others_and_the_audit_mark
     scene.admin.ok("POST", f"/v2/people/{ada['email']}/link")
 
 
+def let_a_month_pass(platform: Platform, claims: Claims) -> None:
+    sql(platform, f"UPDATE identities SET confirmed_at = confirmed_at - {31 * 86_400_000} WHERE subject = '{claims['sub']}'")
+    sql(platform, "UPDATE generation SET number = number + 1")
+
+
+def try_change(client: Client) -> str:
+    """A change is checked against the database, whereas a read may be a second behind it."""
+    return outcome(client.request("DELETE", "/v2/keys/none"))
+
+
+def test_a_lapsed_sign_on_suspends_keys_and_invited_accounts_until_the_next(scene: Scene, platform: Platform) -> None:
+    ada = employee(groups=["/platform"])
+    client = scene.sign_on(ada)
+    key = Client(scene.url, client.ok("POST", "/v2/keys", json={"name": "ci"})["secret"])
+    second_email, second = add_person(client, admin=True)
+    _, third = add_person(second)
+    _, unrelated = add_person(scene.admin)
+    assert [try_change(each) for each in (key, second, third, unrelated)] == ["not-found"] * 4
+
+    let_a_month_pass(platform, ada)
+    assert [try_change(each) for each in (key, second, third, unrelated)] == ["credential-ended"] * 3 + ["not-found"]
+    assert "one sign-on through the provider ends that" in key.get("/v2/session").json()["detail"]
+    assert outcome(log_in(scene.url, email=second_email, password=PASSWORD)) == "credential-ended"
+
+    scene.sign_on(ada)
+    assert [try_change(each) for each in (key, second, third)] == ["not-found"] * 3
+
+
+@pytest.mark.parametrize("words", [("set", "--disabled", "true"), ("rm",)], ids=["disabled", "removed"])
+def test_an_account_goes_with_the_admin_who_has_invited_it(scene: Scene, platform: Platform, tmp_path: Path, words: tuple[str, ...]) -> None:
+    ada, megam = employee(groups=["/platform"]), Terminal(tmp_path)
+    email, invited = add_person(scene.sign_on(ada), admin=True)
+    megam("login", platform.login_link())
+    assert f"megam people link {email}" in megam("people", words[0], ada["email"], *words[1:]).stderr
+    assert try_change(invited) == "credential-ended"
+    token = json.loads(megam("people", "link", email, "-o", "json").stdout)["token"]
+    assert (try_change(invited), outcome(log_in(scene.url, email=email, password=PASSWORD))) == ("credential-ended", "wrong-password")
+    assert try_change(session_of(scene.url, token=token)) == "not-found"
+
+
+@pytest.mark.parametrize("path", ["/v2/people/{email}/identity", PROVIDER], ids=["disconnected", "provider-removed"])
+def test_a_suspension_outlasts_the_identity(scene: Scene, platform: Platform, path: str) -> None:
+    ada = employee(groups=["/platform"])
+    client = scene.sign_on(ada)
+    key = Client(scene.url, client.ok("POST", "/v2/keys", json={"name": "ci"})["secret"])
+    _, invited = add_person(client, admin=True)
+    let_a_month_pass(platform, ada)
+    scene.admin.ok("DELETE", path.format(email=ada["email"]))
+    assert [try_change(key), try_change(invited)] == ["credential-ended"] * 2
+
+
+@pytest.fixture
+def former_policy(scene: Scene, platform: Platform) -> Iterator[None]:
+    """The policy as release 0.5 has stored it."""
+    sql(platform, """UPDATE sign_on SET settings = '{"secondFactor": "optional", "passwords": "everyone"}' WHERE name = 'policy'""")
+    yield
+    scene.admin.ok("PATCH", POLICY, json={"lapsed": "suspended"})
+
+
+@pytest.mark.usefixtures("former_policy")
+def test_a_provider_of_an_earlier_release_suspends_nobody_and_warns(scene: Scene, platform: Platform, tmp_path: Path) -> None:
+    ada, megam = employee(), Terminal(tmp_path)
+    key = Client(scene.url, scene.sign_on(ada).ok("POST", "/v2/keys", json={"name": "ci"})["secret"])
+    let_a_month_pass(platform, ada)
+    assert try_change(key) == "not-found"
+    megam("login", platform.login_link())
+    assert "megam sign-on policy --lapsed suspended" in megam("sign-on").stderr
+    megam("sign-on", "policy", "--lapsed", "suspended")
+    assert (try_change(key), megam("sign-on").stderr) == ("credential-ended", "")
+
+
+@pytest.mark.usefixtures("former_policy")
 def test_an_admin_sees_a_lapsed_sign_on_and_one_command_ends_all_ways_in(scene: Scene, platform: Platform, tmp_path: Path) -> None:
     (email, client), megam, newcomer = add_person(scene.admin), Terminal(tmp_path), employee()
     ada, key = employee(email=email), Client(scene.url, client.ok("POST", "/v2/keys", json={"name": "old"})["secret"])
@@ -276,17 +348,14 @@ def test_an_admin_sees_a_lapsed_sign_on_and_one_command_ends_all_ways_in(scene: 
     def has_lapsed(who: str) -> bool:
         return scene.admin.ok("GET", f"/v2/people/{who}").get("signOnHasLapsed", False)
 
-    def let_a_month_pass() -> None:
-        sql(platform, f"UPDATE identities SET confirmed_at = confirmed_at - {31 * 86_400_000} WHERE subject = '{ada['sub']}'")
-
     assert (scene.attempt(newcomer), has_lapsed(newcomer["email"])) == ("ok", False)
     assert (scene.attempt(newcomer | {"groups": []}), has_lapsed(newcomer["email"])) == ("not-admitted", True)
 
     client.ok("POST", "/v2/session/identity", json=scene.visit(ada))
-    let_a_month_pass()
+    let_a_month_pass(platform, ada)
     assert has_lapsed(email)
     assert (scene.attempt(ada), has_lapsed(email)) == ("ok", False)
-    let_a_month_pass()
+    let_a_month_pass(platform, ada)
     megam("login", platform.login_link())
     assert f"megam people set {email} --disabled true" in megam("people").stderr
     megam("people", "set", email, "--disabled", "true")

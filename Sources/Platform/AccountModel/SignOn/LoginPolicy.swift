@@ -9,8 +9,13 @@ public struct LoginPolicy: Record {
     /// The people who may log in by a password.
     public enum Passwords: String, Codable, Sendable, CaseIterable { case everyone, admins, nobody }
 
+    /// The consequence for a person who has not signed on through the provider for 30 days.
+    public enum Lapsed: String, Codable, Sendable, CaseIterable { case suspended, marked }
+
     public var secondFactor: SecondFactor
     public var passwords: Passwords
+    /// The first provider sets it to `suspended`. With a provider that release 0.5 has set it is nil, and they are marked.
+    public var lapsed: Lapsed?
 
     /// Makes the policy of a cluster whose admins have set none.
     public init() {
@@ -33,6 +38,7 @@ public struct LoginPolicyChange: Codable, Sendable, Exemplified {
 
     public var secondFactor: LoginPolicy.SecondFactor?
     public var passwords: LoginPolicy.Passwords?
+    public var lapsed: LoginPolicy.Lapsed?
 
     public init(secondFactor: LoginPolicy.SecondFactor?, passwords: LoginPolicy.Passwords?) {
         self.secondFactor = secondFactor

@@ -5,8 +5,6 @@ import REST
 
 /// The emails of people whose provider has proved none. No mail reaches this domain (RFC 2606).
 private let placeholderDomain = "@sign-on.invalid"
-/// A dismissed person just stops signing on. After this many days, admins are told.
-private let daysUntilLapse: Int64 = 30
 
 /// An identity is an issuer with a subject. It belongs to one person, and records the rights that their groups gave them.
 extension Transaction {

@@ -14,6 +14,7 @@ struct LoginRules: Sendable {
     var provider: StoredProvider?
     /// The provider's client secret as it is stored.
     var sealedSecret: String?
+    var sponsors = Sponsors()
 
     /// Whether a login of this way needs no code, and its session no second factor.
     func exempts(_ way: LoginWay?) -> Bool {
@@ -39,6 +40,8 @@ extension Transaction {
             } else if name == "provider" {
                 rules.provider = try row.record(StoredProvider.self, in: "settings")
                 rules.sealedSecret = try row.optionalText("secret")
+            } else if name == "sponsors" {
+                rules.sponsors = try row.record(Sponsors.self, in: "settings")
             }
         }
         return rules
@@ -47,6 +50,11 @@ extension Transaction {
     func savePolicy(_ policy: LoginPolicy) throws {
         try run("DELETE FROM sign_on WHERE name = 'policy'")
         try run("INSERT INTO sign_on VALUES ('policy', \(policy.columnText), NULL)")
+    }
+
+    func saveSponsors(_ sponsors: Sponsors) throws {
+        try run("DELETE FROM sign_on WHERE name = 'sponsors'")
+        try run("INSERT INTO sign_on VALUES ('sponsors', \(sponsors.columnText), NULL)")
     }
 
     func saveProvider(_ provider: StoredProvider, sealedSecret: String) throws {

@@ -115,6 +115,7 @@ extension Accounts {
                 throw Problem.notFound("\(email) is not connected to a provider")
             }
             try sql.giveRights(GroupRights(), to: id)
+            try sql.disableSuspendedPeople(where: "id = \(id)", sparing: call.caller)
             try sql.run("DELETE FROM identities WHERE person = \(id)")
             try sql.endProviderLogins(where: "person = \(id)")
         }

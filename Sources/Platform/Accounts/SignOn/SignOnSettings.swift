@@ -12,7 +12,7 @@ extension Accounts {
         return [
             .json(.get, "/v2/sign-on/settings", "Shows the rules of logins.", access: .admin, handler: showSettings),
             .json(
-                .patch, "/v2/sign-on/policy", "Changes who needs a second factor, and who may use a password.",
+                .patch, "/v2/sign-on/policy", "Changes the rules of logins.",
                 access: .admin, body: LoginPolicyChange.self, handler: changePolicy),
             setting.described("The gateway first reads the provider's settings and keys, and tries the client secret."),
             .json(.delete, provider, "Removes the provider.", access: .admin, handler: removeProvider),
@@ -25,8 +25,8 @@ extension Accounts {
 
     private func changePolicy(_ call: Call, _ change: LoginPolicyChange) async throws -> SignOnSettings {
         try await requireSession(of: call, to: "change the rules of logins")
-        guard change.secondFactor != nil || change.passwords != nil else {
-            throw Problem.invalid("secondFactor", "give this, passwords, or both")
+        guard change.secondFactor != nil || change.passwords != nil || change.lapsed != nil else {
+            throw Problem.invalid("secondFactor", "give this, passwords or lapsed")
         }
         try await addSignOnTables(for: call.caller)
         return try await changeGrants(for: call) { (sql: Transaction) throws -> SignOnSettings in
@@ -34,8 +34,9 @@ extension Accounts {
             var policy = rules.policy
             if let secondFactor = change.secondFactor { policy.secondFactor = secondFactor }
             if let passwords = change.passwords { policy.passwords = passwords }
-            call.audit(
-                detail: "second factor: \(policy.secondFactor.rawValue), passwords: \(policy.passwords.rawValue)")
+            if let lapsed = change.lapsed { policy.lapsed = lapsed }
+            let words = "second factor: \(policy.secondFactor.rawValue), passwords: \(policy.passwords.rawValue)"
+            call.audit(detail: words + (change.lapsed.map { ", lapsed: \($0.rawValue)" } ?? ""))
             guard policy.passwords == .everyone || rules.provider != nil else {
                 throw Problem.invalid("passwords", "people need another way in first; set one by megam sign-on set")
             }
@@ -67,11 +68,17 @@ extension Accounts {
         let sealedSecret = try await sealed.seal(text: secret, named: SealedColumns.nameOfClientSecret)
         try await addSignOnTables(for: call.caller)
         return try await changeGrants(for: call) { (sql: Transaction) throws -> SignOnSettings in
-            let old: IdentityProvider? = try sql.loginRules().provider?.settings
+            var rules = try sql.loginRules()
+            let old: IdentityProvider? = rules.provider?.settings
+            if old == nil, rules.policy.lapsed == nil {
+                rules.policy.lapsed = .suspended
+                try sql.savePolicy(rules.policy)
+            }
             let new: IdentityProvider = provider.settings
             // Sessions that were spared the code must not go on when the provider is no longer trusted for it.
             let endsExemption = old?.checksSecondFactor == true && new.checksSecondFactor != true
             if old?.issuer != new.issuer || endsExemption { try sql.endProviderLogins(where: "TRUE") }
+            if old?.issuer != new.issuer { try sql.disableSuspendedPeople(where: "TRUE", sparing: call.caller) }
             try sql.withdrawRights(beyondRulesOf: new)
             try sql.saveProvider(provider, sealedSecret: sealedSecret)
             return try sql.signOnSettings(for: call.head)
@@ -113,6 +120,7 @@ extension Accounts {
             var rules = try sql.loginRules()
             guard let provider = rules.provider else { throw Problem.noProvider }
             call.audit(subject: provider.settings.issuer)
+            try sql.disableSuspendedPeople(where: "TRUE", sparing: call.caller)
             try sql.deleteProvider()
             try sql.endProviderLogins(where: "TRUE")
             // Otherwise nobody could log in.

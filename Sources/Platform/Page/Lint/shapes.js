@@ -88,7 +88,7 @@
  *
  * @typedef {{email: string, name: string, admin: boolean, disabled: boolean, hasPassword: boolean, lastLoginAt?: string,
  *   hasSecondFactor?: boolean, hasIdentity?: boolean, lastSignOnAt?: string, signOnHasLapsed?: boolean, needsSecondFactor?: boolean,
- *   hasFormerProvider?: boolean, organisations: {name: string, role: string}[]}} Person
+ *   hasFormerProvider?: boolean, sponsor?: string, suspendedFrom?: string, organisations: {name: string, role: string}[]}} Person
  * @typedef {{name: string, createdAt: string, role?: string}} Organisation
  * @typedef {{millicores: number, memoryBytes: number, instances: number, machines: number}} Usage
  * @typedef {{name: string, needsPermissions: boolean, permissions: string[], quota: Partial<Usage & {routes: number}>,

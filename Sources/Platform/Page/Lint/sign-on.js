@@ -7,6 +7,6 @@
  * @typedef {{issuer: string, clientID: string, name?: string, groupsClaim?: string, groups?: GroupRule[], scopes?: string[],
  *   audiences?: string[], allowsHTTP?: boolean, authority?: string, omitsGroupsScope?: boolean,
  *   matchesEmails?: boolean, checksSecondFactor?: boolean}} IdentityProvider
- * @typedef {{isSwitchedOn: boolean, policy: {secondFactor: string, passwords: string}, provider?: IdentityProvider,
+ * @typedef {{isSwitchedOn: boolean, policy: {secondFactor: string, passwords: string, lapsed?: string}, provider?: IdentityProvider,
  *   redirectURL: string}} SignOnSettings
  */

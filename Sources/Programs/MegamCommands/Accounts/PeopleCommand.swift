@@ -25,6 +25,7 @@ struct PeopleCommand: ParsableCommand {
                 table.add(row.email, row.name, row.roles, Words.time(row.lastLoginAt, or: "never"), proofs)
             }
             session.warn(rows.compactMap { (row: Person) -> String? in row.lapseWarning })
+            session.warn(settings?.lapseWarnings ?? [])
             if rows.contains(where: { (row: Person) -> Bool in row.hasFormerProvider == true && !row.disabled }) {
                 session.warn([
                     "people of a former provider keep the roles of its groups until megam sign-on disconnect EMAIL"
@@ -79,6 +80,8 @@ struct PeopleCommand: ParsableCommand {
             let change = PersonChange(email: email, name: name, admin: admin, disabled: disabled)
             let changed: Person = try await gateway.send(.patch, ["people", person], body: change)
             session.report(changed, "changed \(changed.email)")
+            guard disabled == true, let all: [Person] = try? await gateway.list(["people"]) else { return }
+            session.warn(all.filter { $0.sponsor == changed.email && !$0.disabled }.map(\.warningAboutSponsor))
         }
     }
 
@@ -109,8 +112,13 @@ struct PeopleCommand: ParsableCommand {
         @OptionGroup var global: GlobalOptions
 
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
+            let before: [Person] = (try? await gateway.list(["people"])) ?? []
             try await gateway.perform(.delete, ["people", email])
             session.report(["removed": email], "removed \(email)")
+            for sponsored in before where sponsored.sponsor == email.lowercased() && !sponsored.disabled {
+                let present: Person = (try? await gateway.get(["people", sponsored.email])) ?? sponsored
+                session.warn([present.warningAboutSponsor])
+            }
         }
     }
 }
@@ -128,10 +136,22 @@ extension Person {
     }
 
     fileprivate var lapseWarning: String? {
-        guard signOnHasLapsed == true else { return nil }
         let last: String = Words.time(lastSignOnAt, or: "never")
+        if isSuspended(at: .now), !disabled {
+            guard hasIdentity == true, hasFormerProvider != true else { return warningAboutSponsor }
+            return "\(email) is suspended until they sign on through the provider again (last sign-on: \(last))"
+        }
+        guard signOnHasLapsed == true else { return nil }
         return "the provider may no longer admit \(email) (last sign-on: \(last)), but any keys, SSH keys and password "
             + "still work; end that by megam people set \(email) --disabled true"
+    }
+
+    /// Describes an account whose sponsor is disabled, removed or suspended.
+    fileprivate var warningAboutSponsor: String {
+        let origin = "\(email) was let in by \(sponsor ?? "a removed admin")"
+        return isSuspended(at: .now)
+            ? "\(origin), and so is suspended; megam people link \(email) replaces its password and keys by a new login"
+            : "\(origin), who may know its login; end it by megam people set \(email) --disabled true"
     }
 
     fileprivate var roles: String {

@@ -7,6 +7,7 @@ import HostPort
 
 extension LoginPolicy.SecondFactor: ExpressibleByArgument {}
 extension LoginPolicy.Passwords: ExpressibleByArgument {}
+extension LoginPolicy.Lapsed: ExpressibleByArgument {}
 
 struct SignOnCommand: ParsableCommand {
     static let configuration = command(
@@ -22,6 +23,7 @@ struct SignOnCommand: ParsableCommand {
             let settings: SignOnSettings = try await gateway.get(["sign-on", "settings"])
             try session.print(settings) { settings.text }
             if settings.provider == nil { session.warn(settings.addressWarnings) }
+            session.warn(settings.lapseWarnings)
         }
     }
 
@@ -141,15 +143,21 @@ struct SignOnCommand: ParsableCommand {
     }
 
     struct ChangePolicy: AccountCommand {
-        static let configuration = command("policy", "Require a second factor, or switch passwords off.")
+        static let configuration = command(
+            "policy", "Require a second factor, switch passwords off, or suspend lapsed people.")
 
         @Option(help: "The people who must have a second factor.") var totp: LoginPolicy.SecondFactor?
         @Option(help: "The people who may log in by a password.") var passwords: LoginPolicy.Passwords?
+        @Option(help: "The fate of people who have not signed on through the provider for 30 days.")
+        var lapsed: LoginPolicy.Lapsed?
         @OptionGroup var global: GlobalOptions
 
         func run(_ gateway: GatewayClient, _ session: Session) async throws {
-            guard totp != nil || passwords != nil else { throw CommandFailure(.usage, "give --totp or --passwords") }
-            let change = LoginPolicyChange(secondFactor: totp, passwords: passwords)
+            guard totp != nil || passwords != nil || lapsed != nil else {
+                throw CommandFailure(.usage, "give --totp, --passwords or --lapsed")
+            }
+            var change = LoginPolicyChange(secondFactor: totp, passwords: passwords)
+            change.lapsed = lapsed
             let settings: SignOnSettings = try await gateway.send(
                 .patch, ["sign-on", "policy"], body: change, mayRepeat: true)
             try session.print(settings) { settings.text }
@@ -175,6 +183,15 @@ struct SignOnCommand: ParsableCommand {
 }
 
 extension SignOnSettings {
+    /// Warns if nobody has chosen what a lapsed sign-on ends.
+    var lapseWarnings: [String] {
+        guard provider != nil, policy.lapsed == nil else { return [] }
+        return [
+            "a person whom the provider dismisses keeps their keys, and the accounts that they have invited; "
+                + "megam sign-on policy --lapsed suspended ends those 30 days after the last sign-on"
+        ]
+    }
+
     fileprivate var addressWarnings: [String] {
         guard let written = URLComponents(string: redirectURL)?.host else { return [] }
         let host: String = written.trimmingCharacters(in: CharacterSet(charactersIn: "[]"))
@@ -193,6 +210,7 @@ extension SignOnSettings {
             "redirect URL   \(redirectURL)",
         ]
         if let provider {
+            lines.append("lapsed people  \((policy.lapsed ?? .marked).rawValue)")
             lines.append("provider       \(provider.issuer)")
             if let name = provider.name { lines.append("name           \(name)") }
             lines.append("client         \(provider.clientID)")

@@ -11,15 +11,15 @@ import { aside, head, link, loaded, section, table } from "../parts/layout.js";
 import { keyTables } from "./keys.js";
 import { askPassword } from "./login.js";
 import { organisationList, roleChoice } from "./organisations.js";
-import { drawIdentity } from "./provider.js";
+import { drawIdentity, isSuspended } from "./provider.js";
 import { drawSecondFactor } from "./second-factor.js";
 import { sessionTable } from "./sessions.js";
 
 const adminLabel = "Admin: may do everything, in all organisations";
 
 /** @param {Person} person */
-const rights = ({ admin, disabled, signOnHasLapsed, organisations }) => [
-  disabled && "disabled", signOnHasLapsed && "sign-on has lapsed", admin && "admin",
+const rights = ({ admin, disabled, signOnHasLapsed, suspendedFrom, organisations }) => [
+  disabled && "disabled", isSuspended({ suspendedFrom }) && "suspended", signOnHasLapsed && "sign-on has lapsed", admin && "admin",
   ...organisations.map(each => `${each.role} in ${each.name}`),
 ].filter(Boolean).join(" · ");
 

@@ -48,8 +48,12 @@ export function drawProviderButton() {
   return pageURL && drawWayOut(`Sign on with ${provider}`, pageURL, false);
 }
 
+/** @param {Pick<Person, "suspendedFrom">} person */
+export const isSuspended = ({ suspendedFrom }) => suspendedFrom !== undefined && Date.parse(suspendedFrom) <= Date.now();
+
 /** @param {Person} person @param {boolean} isOwn */
-export function drawIdentity({ email, hasIdentity, hasFormerProvider, lastSignOnAt, signOnHasLapsed }, isOwn) {
+export function drawIdentity(person, isOwn) {
+  const { email, hasIdentity, hasFormerProvider, lastSignOnAt, signOnHasLapsed, sponsor } = person;
   const { provider, pageURL } = offered();
   if (!pageURL && !hasIdentity) return null;
   const disconnect = () => confirmLoss("Disconnect", email, "They lose the roles of their groups, and the sessions of the provider.",
@@ -58,7 +62,11 @@ export function drawIdentity({ email, hasIdentity, hasFormerProvider, lastSignOn
     aside(lastSignOnAt ? `Connected to an account at a provider. The last sign-on was ${ago(lastSignOnAt)}.` : "Not connected."),
     hasFormerProvider
       && aside("That provider was removed or replaced. The roles of its groups stay until an admin disconnects the account."),
-    signOnHasLapsed && !isOwn
+    sponsor && aside(`Let in by ${sponsor}.`),
+    isSuspended(person) && aside(hasIdentity && !hasFormerProvider
+      ? "Suspended until the next sign-on through the provider."
+      : "Suspended with the admin who has let them in. A new login link from you ends that, and deletes their password and keys."),
+    signOnHasLapsed && !isOwn && !isSuspended(person)
       && aside("The provider may no longer admit them, but any keys, SSH keys and password still work. ",
         "To end that, disable them under Edit."),
   ];

@@ -11,6 +11,8 @@ import { aside, empty, head, help, loaded, row, section, table } from "../parts/
 const secondFactors = { optional: "Optional", admins: "Required of admins", everyone: "Required of everyone" };
 /** @type {Values} */
 const passwords = { everyone: "Everyone", admins: "Only admins", nobody: "Nobody" };
+/** @type {Values} */
+const lapses = { suspended: "Suspended", marked: "Only marked" };
 
 /** @param {GroupRule} rule */
 const ruleText = ({ group, organisation, role }) => `${group}=${organisation ? `${organisation}:${role}` : "admin"}`;
@@ -23,13 +25,15 @@ function readRule(line) {
 }
 
 /** @param {SignOnSettings} settings */
-function askPolicy({ policy }) {
+function askPolicy({ policy, provider }) {
   ask({
     title: "The rules of logins",
     body: () => [
       choice("Second factor", "secondFactor", Object.entries(secondFactors), { value: policy.secondFactor },
         "A person without one must set it up before anything else. Keys go on working."),
       choice("Passwords", "passwords", Object.entries(passwords), { value: policy.passwords }, "The others need the provider, or a link."),
+      provider && choice("After 30 days without a sign-on", "lapsed", Object.entries(lapses), { value: policy.lapsed ?? "marked" },
+        "A suspension refuses the person's keys and password, and the accounts that they have invited, until they sign on again."),
     ],
     verb: "Save",
     submit: values => change("PATCH", "sign-on/policy", values),
@@ -102,7 +106,10 @@ export function signOnView({ signal }) {
     loaded(resource, "the settings", settings => [
       section("Rules", h("div.sheet.padded", {},
         h("div", {}, "Second factor: ", secondFactors[settings.policy.secondFactor]),
-        h("div", {}, "Passwords: ", passwords[settings.policy.passwords])), button("Change the rules…", () => askPolicy(settings), slim)),
+        h("div", {}, "Passwords: ", passwords[settings.policy.passwords]),
+        settings.provider && h("div", {}, "After 30 days without a sign-on: ", lapses[settings.policy.lapsed ?? "marked"]),
+        settings.provider && !settings.policy.lapsed && h("div", {}, "So a person whom the provider dismisses keeps their keys.")),
+      button("Change the rules…", () => askPolicy(settings), slim)),
       section("Provider", settings.provider ? drawProvider(settings.provider) : empty("No provider. People log in by passwords and links."),
         row(button("Set the provider…", () => askProvider(settings), slim), settings.provider && button("Remove…", askRemoval, slim))),
     ]),
