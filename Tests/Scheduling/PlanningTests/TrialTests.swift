@@ -61,6 +61,34 @@ import Testing
         #expect(cluster.state("a")?.rolloutCause?.causes?.first?.kind != .jobRunning)
     }
 
+    /// Returns a cluster with a service of Compose that has a port without a number, and no `restart`.
+    private func launchComposeServer(running command: String) -> SimulatedCluster {
+        var server = part("api")
+        (server.kind, server.container) = (.container, ContainerSpecification(image: "api"))
+        server.container?.inherits = [.volumes]
+        server.restart.when = .never
+        server.command = command
+        var cluster = SimulatedCluster.calm()
+        for index in cluster.agents.indices { cluster.agents[index].addContainerEngine() }
+        cluster.launch("a", [server])
+        cluster.run(atMost: 2_000)
+        return cluster
+    }
+
+    @Test func aComposeServerWithoutRestartIsReplacedBesideItsOldRun() {
+        var cluster = launchComposeServer(running: "long")
+        cluster.revise("a") { $0.components[0].arguments = ["2"] }
+        cluster.run(atMost: 1_200)
+        #expect(cluster.runs("a").count == 2)
+    }
+
+    @Test func aComposeServerThatOnceEndedWithZeroIsNotTakenForAJob() {
+        var cluster = launchComposeServer(running: "run")
+        cluster.revise("a") { $0.components[0].command = "long" }
+        cluster.run(atMost: 4_000)
+        #expect(cluster.lastRequest?.state == .done)
+    }
+
     @Test func aJobThatBecameAServiceIsNotTakenForAJobLater() {
         var cluster = SimulatedCluster.calm([job(isDeclared: false)])
         for when in [RestartPolicy.When.always, .onFailure] {

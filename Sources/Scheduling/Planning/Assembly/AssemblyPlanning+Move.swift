@@ -208,13 +208,23 @@ func volumesStay(of instance: InstanceID, on node: String) -> Cause {
 extension ComponentSpecification {
     /// Whether it is meant to serve, and so is no job although it may never be restarted.
     var isService: Bool { routes != nil || update?.order == .startFirst }
+
+    /// Whether it is a service of Compose with a port or a health check. There, `restart: no` is the default and no choice.
+    var isComposeServer: Bool {
+        guard followsCompose, isJob != true else { return false }
+        let exposed: [NetworkPort] = (container?.exposedPorts ?? []) + (container?.portsForRoutes ?? [])
+        return health != nil || ports?.isEmpty == false || !exposed.isEmpty
+    }
 }
 
 extension Holding {
+    /// Whether the run serves as a server of Compose. A job may inherit a server's health check, but never passes it.
+    var servesForCompose: Bool { component.isComposeServer && isServing }
+
     /// Says why a job is left to finish where it is; nil for any other run.
     var runsOnlyOnce: Cause? {
         if isScheduled { return Cause.runStays(of: self) }
-        return assignment.run && component.restart.when == .never && !component.isService
+        return assignment.run && component.restart.when == .never && !component.isService && !servesForCompose
             ? Cause.runsOnlyOnce(of: self) : nil
     }
 }

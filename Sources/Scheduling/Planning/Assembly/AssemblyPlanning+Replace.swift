@@ -69,7 +69,8 @@ extension AssemblyPlanning {
     /// Returns why the old run must end before a run of `component` starts, if it must.
     func reasonAgainstOverlap(_ old: Holding, _ component: ComponentSpecification) -> Cause? {
         guard old.isRunning else { return old.isCompleted ? Cause.completedBefore : Cause.notRunning }
-        if (old.component.restart.when == .never && !component.isService) || old.isJob || component.isJob == true {
+        let isService: Bool = component.isService || old.servesForCompose
+        if (old.component.restart.when == .never && !isService) || old.isJob || component.isJob == true {
             return Cause.jobRunsAlone
         }
         var former = old.component

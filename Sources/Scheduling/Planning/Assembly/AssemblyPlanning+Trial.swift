@@ -127,5 +127,5 @@ extension Holding {
 extension ComponentSpecification {
     /// Whether an exit with 0 suggests a job. A server may end so by a mistake in its command, and the update that mends
     /// the command would wait for its end.
-    var mayBeJob: Bool { restart.when != .always && routes == nil && fixedPorts.isEmpty }
+    var mayBeJob: Bool { restart.when != .always && routes == nil && fixedPorts.isEmpty && !isComposeServer }
 }
