@@ -1,8 +1,10 @@
 """Changing what runs, as a user does it: plan, update, rollback, scale, drain, move, volumes, requests and why."""
 
 import contextlib
+import os
 import re
 import select
+import signal
 import socket
 import socketserver
 import threading
@@ -11,7 +13,7 @@ from pathlib import Path
 
 import pytest
 from harness import ROOT, Processes, Server
-from launch_harness import Programs, Site, process_environment, running_site, tidy
+from launch_harness import Programs, Site, live_runs, process_environment, running_site, tidy
 from live_folder import paths_in
 from waiting import no_complaint, wait_until
 
@@ -206,6 +208,21 @@ def test_a_volume_outlasts_its_node_a_move_and_its_assembly(site: Site) -> None:
         (data,) = [path for path in paths_in(site.agent(node).data, "**/seen") if name in str(path)]
         site.megam(*command)
         wait_until(lambda: no_complaint(data.exists()), f"the volume on {node} to go")
+
+
+def test_why_does_not_blame_the_file_for_a_lost_run(site: Site) -> None:
+    """A power cut leaves no record of the run's end, and neither does a killed guard."""
+    name, file = write(site, "cut", service(site, "web"), service(site, "once", restart="never"))
+    site.megam("launch", file, "--wait")
+    for instance, runs in live_runs(site.tag).items():
+        if instance.startswith(f"{name}."):
+            os.kill(runs[0].guard, signal.SIGKILL)
+    wait_until(lambda: site.report(name, f"{name}.web.0")["restarts"] == 1, "the next run")
+    wait_until(lambda: [each["cause"]["kind"] for each in ask(site, "why", name)["findings"] if "web" in str(each)] == [], "web to run as wanted")
+    wait_said(site, ["why", name], f"next: .*megam start {name}")
+    assert "megam update" not in site.megam("why", name).out
+    site.megam("start", name, "--wait")
+    assert ask(site, "why", name)["findings"] == []
 
 
 def test_why_explains_a_launch_until_it_is_mended(site: Site) -> None:

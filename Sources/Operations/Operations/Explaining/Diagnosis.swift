@@ -26,7 +26,7 @@ struct Diagnosis {
     }
 
     /// Crashes are reported for this long, although the instance runs again.
-    private static let recentMilliseconds: Int64 = 600_000
+    fileprivate static let recentMilliseconds: Int64 = 600_000
     /// A program gets this long to open its ports.
     private static let startMilliseconds: Int64 = 60_000
     private static let mostWays = 10
@@ -225,7 +225,12 @@ struct Diagnosis {
                 of: holding, count: component.health?.threshold, milliseconds: component.health?.intervalMilliseconds,
                 detail: answer)
             if report.foreignPorts == nil { add(.notHealthy, cause) }
-        } else if report.state == .failed || report.state == .waiting || report.failures ?? 0 > 0 {
+        } else if report.wasOnlyInterrupted, report.state == .failed {
+            let cause = Cause.hasFailed(of: holding, count: report.restarts, detail: report.reason)
+            add(.failing, cause, steps: [NextStep(.start, assembly: name)])
+        } else if report.state == .failed || report.state == .waiting || report.failures ?? 0 > 0,
+            !report.wasOnlyInterrupted
+        {
             let detail = report.reason ?? report.lastEnd?.text
             if report.awaitsFirstStart {
                 // The agent's reason names the obstacle. A log, if there is one, is of an earlier revision.
@@ -250,6 +255,7 @@ struct Diagnosis {
 
     /// A run that dies soon after each start looks healthy between two crashes.
     private mutating func examineCrashes(_ holding: Holding, _ report: Report) {
+        guard !report.wasOnlyInterrupted else { return }
         let horizon = Timestamp(milliseconds: Timestamp.now.milliseconds - Self.recentMilliseconds)
         var times = report.crashes?.since(horizon).map(\.time) ?? []
         var count = times.count
@@ -326,5 +332,15 @@ extension Inventory {
             return Explanation.Finding(.brake, cause, steps: [NextStep(.restoreNode), NextStep(.forgetNode)])
         }
         return [old, brake].compactMap(\.self)
+    }
+}
+
+extension Report {
+    /// Whether its one recent end was a loss of the run, as in a power cut. The program and its file are not at fault then.
+    fileprivate var wasOnlyInterrupted: Bool {
+        guard failures ?? 0 <= 1, let last = crashes?.latest.last, last.time == lastEnd?.time else { return false }
+        let horizon = Timestamp(milliseconds: last.time.milliseconds - Diagnosis.recentMilliseconds)
+        return last.code == nil && last.signal == nil && last.upMilliseconds != nil
+            && crashes?.since(horizon).count == 1
     }
 }
