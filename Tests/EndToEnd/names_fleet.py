@@ -39,9 +39,9 @@ class Fleet:
         for host in self.nodes:
             self.start_container_engine(host)
 
-    def start_container_engine(self, host: Host) -> None:
+    def start_container_engine(self, host: Host, registries: tuple[str, ...] = ()) -> None:
         own = SimpleNamespace(directory=host.directory, start=self.processes.start)
-        self.engines[host.name] = ContainerEngine(own, host_pid=host.holder.pid).start()
+        self.engines[host.name] = ContainerEngine(own, registries=registries, host_pid=host.holder.pid).start()
 
     def start(self, is_secure: bool = False) -> None:
         """In a secure cluster the first host is the only voter, and the others are workers."""

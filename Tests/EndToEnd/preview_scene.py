@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from builder_image import builder_archive
+from container_harness import Registry
 from git_scene import GitUser
 from harness import Processes
 from hosts import Host, ip
@@ -28,6 +29,7 @@ from waiting import Complaint, wait_until
 DOMAIN = "example.test"
 # A preview with the internet reaches no private address, so the stand-in has one that is kept for documentation.
 INTERNET = "203.0.113.10"
+REGISTRY = f"{INTERNET}:5000"
 PORT = 8000
 
 
@@ -63,7 +65,7 @@ class PreviewScene(GitUser, DrillScene):  # type: ignore[misc]
 
     def start_engines(self) -> None:
         super().start_engines()
-        self.start_container_engine(self.first)
+        self.start_container_engine(self.first, registries=(REGISTRY,))
 
     def megam_output(self, *arguments: str, check: bool = True) -> str:
         return DrillScene.megam(self, *arguments, check=check)
@@ -88,6 +90,16 @@ class PreviewScene(GitUser, DrillScene):  # type: ignore[misc]
         self.processes.start(["nsenter", f"--target={self.outsider.holder.pid}", "--net", *server], "internet")
         call = ["curl", "--noproxy", "*", "-sm", "10", self.internet_url]
         wait_until(lambda: inside(self.first, *call, check=False) == "outside", "the stand-in for the internet")
+
+    def serve_private_image(self, name: str) -> str:
+        """Starts a registry in the internet that asks for `LOGIN`, and returns the name of its one image."""
+        registry, settings = Registry(self.processes), self.processes.directory / "registry.json"
+        registry.push(name)
+        settings.write_text(json.dumps(registry.private_settings | {"http": {"addr": REGISTRY}}))
+        self.processes.start(["nsenter", f"--target={self.outsider.holder.pid}", "--net", "docker-registry", "serve", settings], "registry")
+        call = ["curl", "--noproxy", "*", "-sm", "10", f"http://{REGISTRY}/v2/"]
+        wait_until(lambda: "UNAUTHORIZED" in inside(self.first, *call, check=False), "the registry")
+        return f"{REGISTRY}/{name}"
 
     def end(self) -> None:
         with self.cleanup:

@@ -10,6 +10,8 @@ public struct Capability: Hashable, Sendable {
     public static let trials = Capability(name: "trials", program: .engine)
     /// The agent reports ``Report/isStable``. Without it a trial ends by the engine's clock alone.
     public static let confirmsTrials = Capability(name: "confirms-trials", program: .agent)
+    /// The agent heeds the registry logins that a preview's build may use. Release 0.5 lacks this.
+    public static let loginScopes = Capability(name: "login-scopes", program: .agent)
     /// The agent knows ``Preflight/seed``. Without it a restore stops the run before it fetches.
     public static let fetchesFirst = Capability(name: "fetches-first", program: .agent)
     /// The agent notes a ``VolumeRecord/Filling``, and heeds ``VolumeSeed/undoes``.
@@ -163,7 +165,7 @@ public struct Capability: Hashable, Sendable {
         builds, buildsInEngine, walledBuilds, buildKit, buildKitInEngine,
         schedules, schedulesInEngine,
         routes, routeRules, routeRulesInEngine,
-        confirmsTrials, fetchesFirst, undoing, undoingInEngine,
+        confirmsTrials, loginScopes, fetchesFirst, undoing, undoingInEngine,
         trials, healthHeaders, playbooks, workflows, workflowsInEngine, preflights, pins, pinsInEngine, permissions,
         organisations, ownMachines, pools, publicDoors,
         scriptInputs, scriptInputsInEngine, names, namesInEngine, servesNames,

@@ -217,6 +217,9 @@ actor Attendant {
     /// Gives a running container its names, runs its hooks, and tells the agent of it. A call after a failure goes on.
     private func completeStart(of id: String, _ state: ContainerState) async throws {
         if !wasSeenRunning {
+            if plan.locksPackets == true, let warning = await engine.loadIsolation(PacketLock.script, into: id) {
+                RunLog.say(warning)
+            }
             let pid = Kernel.confirm(state.pid, inContainer: id)
             if plan.hasNames == true, !hasEnded(state.pid) {
                 try ContainerNote(id: id, pid: pid, address: state.address ?? "").write(in: run.path)

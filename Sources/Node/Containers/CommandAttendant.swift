@@ -59,7 +59,12 @@ actor CommandAttendant {
         let stream = try await DispatchQueue.global().result { [engine] in
             try engine.attachBothWays(to: target, terminal: size)
         }
-        if case .container(let id) = target { try await engine.start(id) }
+        if case .container(let id) = target {
+            try await engine.start(id)
+            if runPlan.locksPackets == true, let warning = await engine.loadIsolation(PacketLock.script, into: id) {
+                RunLog.say(warning)
+            }
+        }
         pins.remove()
         async let output: Void = DispatchQueue.global().result { stream.copyOutput(to: RunLog.copy) }
         await findSession()

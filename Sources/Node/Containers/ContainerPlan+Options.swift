@@ -46,7 +46,8 @@ extension ContainerPlan {
             if options.nodeNamespaces?.contains("ipc") == true { host.ipcMode = "host" }
         }
         if run.key.instance.trial != nil, run.component.container?.hasOwnBridge == true {
-            // The node forwards no such packet unless the walls raise its TTL, so a flush opens no way off the node.
+            // The node forwards no such packet unless the walls raise its TTL, which holds before the lock does.
+            locksPackets = true
             var sysctls: [String: String] = host.sysctls ?? [:]
             sysctls["net.ipv4.ip_default_ttl"] = "1"
             host.sysctls = sysctls

@@ -45,6 +45,8 @@ struct ContainerPlan: Codable, Sendable {
     var userFiles: [String]?
     /// Set if the container has no network, or that of another one.
     var specialNetwork: SpecialNetwork?
+    /// Whether the container gets a ``PacketLock``, as that of a trial copy does; nil for false.
+    var locksPackets: Bool?
 
     static let filesInside = "/megam/files"
     static let credentialsInside = "/megam/credentials"

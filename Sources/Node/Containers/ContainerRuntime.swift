@@ -67,6 +67,7 @@ package final class ContainerRuntime: Runtime {
         let walled = run.limits?.reachesMetadata == false ? walled : nil
         try await ImagePull(on: engine, images, login: context.registryLogins[run.key.instance], walled: walled)
             .perform(container, asking: ImageResolver(context: context, engine: engine), progress: progress)
+        if run.isPreview { try await images.requireFullName(of: container, on: engine) }
         let traits = try await EngineTraits(of: engine)
         engineTraits.withLock { $0 = traits }
         if container.network == .bridge { try await bridge.prepare(&run) }

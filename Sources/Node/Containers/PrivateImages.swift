@@ -22,7 +22,7 @@ package struct PrivateImages: Sendable {
     let own: OwnImages
     private let root: String
     /// The runs of an open cluster have none, and may use every image.
-    private let organisation: String?
+    private var organisation: String?
     /// The organisation by its own name.
     let puller: String?
 
@@ -35,6 +35,13 @@ package struct PrivateImages: Sendable {
         self.organisation = organisation.map(Self.fileName)
     }
 
+    /// The same for a pull that gets none of the organisation's logins, and so none of the images that they have fetched.
+    package var withoutLogins: PrivateImages {
+        var stranger = self
+        stranger.organisation = organisation.map { "\($0)+anonymous" }
+        return stranger
+    }
+
     /// Whether the image is open, or the organisation has pulled it.
     package func mayUse(_ image: StoredImage) -> Bool {
         guard let organisation, access("\(folder(of: image))/\(organisation)", F_OK) != 0 else { return true }
@@ -42,6 +49,15 @@ package struct PrivateImages: Sendable {
         let notes = (try? FileManager.default.contentsOfDirectory(atPath: arrivals)) ?? []
         let isArriving = notes.contains { arrival(at: "\(arrivals)/\($0)")?.covers(image) == true }
         return !isArriving && access(folder(of: image), F_OK) != 0
+    }
+
+    /// Refuses a closed image that the container names by its id, or by the end of its name, as podman allows. A preview's
+    /// ``LoginScope`` goes by the name.
+    func requireFullName(of container: ContainerSpecification, on engine: ContainerEngine) async throws {
+        guard container.imageBuild == nil, let stored = try await engine.inspect(container.build),
+            !withoutLogins.mayUse(stored), stored.digests(in: ImageName(container.image)).isEmpty
+        else { return }
+        throw AgentError("image \(container.image) is ambiguous on this node; write its name with its registry")
     }
 
     /// Closes an image before a login fetches it, so that no interruption leaves it open.

@@ -12,11 +12,11 @@ package enum PacketFilter {
 
     /// Runs a script as one transaction. It blocks. The agent's parts call it through ``OwnTables``.
     ///
-    /// - Parameter stem: a copy of the script stays in the file `STEM.nft`, where a person can read it.
-    static func load(_ script: String, keepingAt stem: String) throws(AgentError) {
+    /// - Parameter stem: a copy of the script stays in the file `STEM.nft`, where a person can read it; nil for none.
+    static func load(_ script: String, keepingAt stem: String?) throws(AgentError) {
         guard let program else { throw AgentError("there is no program nft; install the package nftables") }
         let bytes = Array(script.utf8)
-        if (try? readSmallFile(stem + ".nft")) != bytes { try? replaceFile(stem + ".nft", bytes) }
+        if let stem, (try? readSmallFile(stem + ".nft")) != bytes { try? replaceFile(stem + ".nft", bytes) }
         // The program works with files in memory, so that a full disk does not stop it.
         let input = cguard_memory_file()
         let output = cguard_memory_file()

@@ -13,6 +13,7 @@ public struct PreviewChange: Codable, Sendable {
     public var file: String?
     public var bots: Bool?
     public var statuses: Bool?
+    public var registryLogins: Bool?
     public var renewsPassword: Bool?
     /// Only its `set`, `unset` and `envFile` may be given.
     public var variables: SettingChanges?

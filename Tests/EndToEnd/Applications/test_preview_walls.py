@@ -1,15 +1,18 @@
 """The walls of a preview and of its builds. The internet is a stand-in in the scene's own namespaces."""
 
 import json
+import signal
+import subprocess
 import uuid
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+from container_harness import LOGIN
 from harness import Processes
 from launch_harness import Programs
 from network_fleet import inside
-from preview_scene import PreviewScene, running_preview_scene
+from preview_scene import REGISTRY, PreviewScene, running_preview_scene
 from trial_scene import container
 from waiting import wait_until
 
@@ -120,6 +123,50 @@ def test_previews_and_production_do_not_see_each_others_cache_mounts(scene: Prev
     assert scene.shell(preview(scene, "cached", leaving("preview1")), "cat /seen").split() == ["preview1"]
     assert scene.shell(deploy(scene, "cached", leaving("live2")), "cat /seen").split() == ["live1", "live2"]
     assert scene.shell(preview(scene, "cached", leaving("preview2")), "cat /seen").split() == ["preview1", "preview2"]
+    deploy(scene, "neighbour", leaving("live3"))
+    assert scene.shell(preview(scene, "neighbour", leaving("preview3")), "cat /seen").split() == ["preview3"]
+
+
+def test_a_previews_builder_does_not_reach_the_cluster_without_its_tables(scene: PreviewScene, places: dict[str, str]) -> None:
+    deploy(scene, "flushed", project(scene, "true"))
+    preview(scene, "flushed", project(scene, "true"))
+    engine = scene.engines[scene.first.name]
+    labelled = [one for one in json.loads(engine.call("GET", "/containers/json")) if "io.megam.builder" in one["Labels"]]
+    states = [json.loads(engine.call("GET", f"/containers/{one['Id']}/json")) for one in labelled]
+    pid = next(state["State"]["Pid"] for state in states if '"06:67:70:' in json.dumps(state["NetworkSettings"]))
+
+    def gets(place: str) -> bool:
+        call = ["nsenter", f"--target={pid}", "--net", "curl", "--noproxy", "*", "-fsm", "5", places[place]]
+        return subprocess.run(call, capture_output=True, timeout=60).returncode == 0
+
+    assert gets("internet")
+    agent = scene.agents[scene.first.name]
+    agent.send_signal(signal.SIGSTOP)
+    try:
+        inside(scene.first, "sh", "-c", "nft list tables | grep gulp_builds | sed 's/^/delete /' | nft -f -")
+        assert [gets(place) for place in ("voter", "worker", "internet")] == [False, False, True]
+    finally:
+        agent.send_signal(signal.SIGCONT)
+    wait_until(lambda: "gulp_builds" in inside(scene.first, "nft", "list", "tables"), "the agent to restore the builder's tables")
+
+
+def test_a_preview_gets_the_registry_logins_only_for_productions_images(scene: PreviewScene) -> None:
+    image = scene.serve_private_image("team/payroll")
+    user, _, password = LOGIN.partition(":")
+    scene.ask_megam("registries", "add", REGISTRY, "--user", user, text=password + "\n")
+    building = scene.write_folder(scene.compose("payroll", build=True) | {"Dockerfile": f"FROM {image}\nCOPY index.html /www/\n"})
+    running = scene.write_folder(scene.compose("payroll", image=image, pull_policy="missing"))
+    # The voter has the image from now on.
+    deploy(scene, "payroll", building)
+    deploy(scene, "curious", scene.write_folder(scene.compose("curious")))
+    for folder in (building, running):
+        answer = scene.ask_megam("preview", "deploy", "1", folder, "--name", "curious", expect=None)
+        assert answer.code != 0 and "megam preview set curious --registry-logins" in answer.text, answer.text
+    by_short_name = scene.write_folder(scene.compose("payroll", build=True) | {"Dockerfile": "FROM team/payroll\nCOPY index.html /www/\n"})
+    answer = scene.ask_megam("preview", "deploy", "1", by_short_name, "--name", "curious", expect=None)
+    assert answer.code != 0 and "team/payroll" in answer.text, answer.text
+    scene.ask_megam("preview", "set", "curious", "--registry-logins")
+    assert scene.shell(preview(scene, "curious", building), "cat /www/index.html") == "payroll"
 
 
 def test_only_a_builder_outside_a_user_namespace_needs_the_permission(scene: PreviewScene) -> None:

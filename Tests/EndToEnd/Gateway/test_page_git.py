@@ -146,7 +146,8 @@ def test_previews_are_set_up(page: Browser, scene: GitSite) -> None:
     page.confirm("Save")
     page.see("Each open pull request gets a preview.")
     rules = scene.admin.ok("GET", "/v2/assemblies/docs/previews")["rules"]
-    assert rules == {"pullRequests": True, "hasInternet": True, "hasData": False, "isPublic": False, "limit": 3, "lifetimeSeconds": 2 * 86_400}
+    switches = {"pullRequests": True, "hasInternet": True, "hasData": False, "isPublic": False, "registryLogins": False}
+    assert rules == switches | {"limit": 3, "lifetimeSeconds": 2 * 86_400}
 
     page.press("Set a variable…")
     page.fill("Name", "API_URL")

@@ -261,7 +261,6 @@ def test_the_walls_outlast_the_agent(scene: CopyScene) -> None:
 
 
 def test_the_walls_return_after_a_flush(scene: CopyScene) -> None:
-    """The worker's calls on its own node are not counted from here on, because one may pass before the agent has noticed the flush."""
     record = ("get", f"/megam/nodes/{scene.near.name}")
     assert "hasLostWalls" not in scene.control(*record)
     inside(scene.near, "nft", "flush", "ruleset")
@@ -271,13 +270,13 @@ def test_the_walls_return_after_a_flush(scene: CopyScene) -> None:
     check_reach(scene)
 
 
-def test_a_copy_without_walls_and_agent_has_no_way_off_its_node(scene: CopyScene) -> None:
+def test_a_copy_without_walls_and_agent_reaches_nothing(scene: CopyScene) -> None:
     """Only the copy's tables go, so that nothing else keeps its calls from arriving."""
     scene.megam("network", "private", "off")
     scene.megam("network", "walls", "off")
     wait_until(lambda: scene.reached("shop.worker", scene.places) == set(scene.places), "production's ways")
     assert scene.ask_megam("run", "-n", f"{scene.copy}.worker", "--", "cat", "/proc/sys/net/ipv4/ip_default_ttl").out.strip() == "1"
-    page = f"http://{scene.places['other-node']}/"
+    pages = [f"http://{scene.places[place]}/" for place in ("other-node", "port", "container")]
     log, warning = scene.processes.directory / f"{scene.near.name}.log", "lost their walls while gulpd was stopped"
     assert warning not in log.read_text()
     agent = scene.agents[scene.near.name]
@@ -286,13 +285,13 @@ def test_a_copy_without_walls_and_agent_has_no_way_off_its_node(scene: CopyScene
     for line in inside(scene.near, "nft", "list", "tables").splitlines():
         if " gulp_trial_" in line:
             inside(scene.near, "nft", "delete", *line.split())
-    during = scene.curl_as("shop", page), scene.curl_as(scene.copy, page)
+    during = [(scene.curl_as("shop", page), scene.curl_as(scene.copy, page)) for page in pages]
     scene.start_agent(scene.near)
-    assert during == ("200", "000")
+    assert during == [("200", "000")] * 3
     wait_until(lambda: warning in log.read_text(), "the next agent to notice the loss")
     wait_until(lambda: scene.ask_megam("exec", "-n", f"{scene.copy}.worker", "--", "true", expect=None).code == 0, "the next agent")
     check_reach(scene)
-    assert senders(scene.log("ledger")) == senders(scene.mail()) == {"shop"}
+    check_arrivals(scene)
 
 
 def test_a_copy_leaves_the_backups_as_they_were_and_no_table(scene: CopyScene) -> None:

@@ -139,6 +139,13 @@ struct ComponentWarnings {
     // MARK: Text that expects a shell
 
     private mutating func checkEnvironment() {
+        // A component that also declares its clients follows the contract for archives, which forbids a saved login.
+        if component.reachesStoreInCopies, component.environment[TrialContract.clientsVariable] == nil {
+            warn(
+                "env.\(TrialContract.sourceVariable)",
+                "opens the store to this component's trial copies, where a login of production works too; "
+                    + "remove it if a secret or a volume may hold one")
+        }
         for name in component.environment.keys {
             guard let variable = knownVariable(in: written.texts["\(path)env.\(name)"] ?? "") else { continue }
             warn(

@@ -60,6 +60,10 @@ public struct BuildOrder: Record {
     public var isPreview: Bool?
     /// Whether a preview's builder may be outside a user namespace; nil for false.
     public var mayLackUserNamespace: Bool?
+    /// A preview's assembly in production; nil in an order of release 0.5.
+    public var previewOf: String?
+    /// Limits the registry logins of a preview; nil if it may use all.
+    public var loginScope: LoginScope?
 
     public init(assembly: String, recipe: ImageBuild) {
         self.assembly = assembly

@@ -8,6 +8,12 @@ package struct PreviewShape: Sendable {
     /// nil for a public preview.
     package var password: RoutePassword?
     package var hasInternet = false
+    /// False if it could find a login of production in its data, and production does not open the store to copies.
+    package var mayReachStore = true
+    /// nil if it may use the organisation's registry logins for every image.
+    package var loginScope: LoginScope?
+    /// The organisation's registry logins, if there is a scope.
+    package var logins = RegistryLogins()
     /// The routes that commands have added in production, by component.
     package var addedRoutes: [String: [RouteSpecification]] = [:]
     /// Production's bindings to other assemblies. A preview may have no others.
@@ -32,6 +38,7 @@ extension AssemblySpecification {
     package func previewCopy(_ shape: PreviewShape) throws(TrialProblem) -> AssemblySpecification {
         if let obstacle = trialObstacle { throw obstacle }
         for component in components {
+            try component.requireAccess(within: shape)
             guard let binding = component.foreignBindings.first(where: { !shape.bindings.contains($0) }) else {
                 continue
             }
@@ -140,6 +147,22 @@ extension AssemblySpecification {
 }
 
 extension ComponentSpecification {
+    /// Refuses the store and the images that only the word of production's owner may open to a preview.
+    fileprivate func requireAccess(within shape: PreviewShape) throws(TrialProblem) {
+        if reachesStoreInCopies, !shape.mayReachStore {
+            throw TrialProblem(
+                .notCopyable,
+                "\(name) would reach the store with production's data, which may hold a login; remove "
+                    + "\(TrialContract.sourceVariable) from its env, or run megam preview set \(shape.original) --no-data",
+                component: name)
+        }
+        guard let scope = shape.loginScope, let container, container.imageBuild == nil,
+            scope.withholds(shape.logins, from: ImageName(container.image))
+        else { return }
+        throw TrialProblem(
+            .notCopyable, "\(name) cannot have the image \(container.image): \(scope.advice)", component: name)
+    }
+
     /// Whether the engine may have set this variable. Only the components of a copy have the latch.
     func isVariableOfPreview(_ variable: String) -> Bool {
         guard PreviewContract.variables.contains(variable) else { return false }

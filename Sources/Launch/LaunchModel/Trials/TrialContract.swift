@@ -34,6 +34,10 @@ extension ForeignComponent {
 }
 
 extension ComponentSpecification {
+    /// Whether its copies reach the store. The store accepts any valid login, also one of production from a secret or a
+    /// restored volume. So only a component that is written for copies gets there.
+    package var reachesStoreInCopies: Bool { primary != nil && environment[TrialContract.sourceVariable] != nil }
+
     /// Whether it restores itself into a copy, and keeps only the named clients' data there.
     public var restoresIntoCopies: Bool { archive != nil && environment[TrialContract.sourceVariable] != nil }
 }

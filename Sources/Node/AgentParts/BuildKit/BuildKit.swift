@@ -3,7 +3,7 @@
 /// ```
 ///   BuilderImages ──▶ Builders ──▶ BuilderSession ◀── BuildKitBuild: base images, contexts, BakeFile
 ///   (the image)       (one container and one cache       └──▶ ImageManifest, and the layers that ImageSender asks for
-///                      for each organisation, and for its previews)
+///                      for each organisation, and for each assembly's previews)
 /// ```
 ///
 /// The container runs Debian's Docker, and the scripts of `Files`. It holds no login and no key of the cluster: the node's

@@ -29,6 +29,8 @@ final class Builders: Sendable {
     }
 
     private static let idleSeconds = 600
+    /// An organisation keeps this many builders of previews on a node. Each has a cache on its disk.
+    private static let mostOfPreviews = 3
     private static let nameLabel = "io.megam.builder"
     private static let settingsLabel = "io.megam.builder-settings"
 
@@ -44,12 +46,33 @@ final class Builders: Sendable {
         self.engine = engine
     }
 
-    /// Opens a session in the organisation's builder. One with other settings is replaced, once its sessions have ended.
-    func session(for organisation: String, image: String, network: Network, log: BuildLog) async throws
-        -> BuilderSession
+    /// Opens a session in the order's builder: its organisation's, or that of its assembly's previews.
+    func session(for order: BuildOrder, image: String, network: Network, log: BuildLog) async throws -> BuilderSession {
+        let name: String = self.name(for: order)
+        if order.isPreview == true { try await dropOldestCaches(beginningWith: nameOfShare(order), beside: name) }
+        return try await session(in: name, image: image, network: network, log: log)
+    }
+
+    /// Runs a script of nft in the network of the order's builder, which must have a session.
+    func loadIsolation(_ script: String, for order: BuildOrder, log: BuildLog) async throws {
+        for container in try await engine.containers(labelled: [Self.nameLabel: name(for: order)]) {
+            if let warning = await engine.loadIsolation(script, into: container.id) { log.add(warning + "\n") }
+        }
+    }
+
+    private func nameOfShare(_ order: BuildOrder) -> String { "megam-builder-\(shortHash(of: order.shareholder))" }
+
+    private func name(for order: BuildOrder) -> String {
+        nameOfShare(order) + (order.isPreview == true ? "-\(shortHash(of: order.cacheHolder))" : "")
+    }
+
+    private func shortHash(of holder: String) -> String {
+        Digest.sha256(Array("\(context.data.identity):\(context.data.path):\(holder)".utf8)).prefix(8).hexadecimal
+    }
+
+    /// A builder with other settings is replaced, once its sessions have ended.
+    private func session(in name: String, image: String, network: Network, log: BuildLog) async throws -> BuilderSession
     {
-        let hash = Digest.sha256(Array("\(context.data.identity):\(context.data.path):\(organisation)".utf8))
-        let name = "megam-builder-\(hash.prefix(8).hexadecimal)"
         let limits = context.configuration.builder
         let wish = [
             image, "\(network) \(limits.memoryBytes ?? 0) \(limits.cacheBytes ?? 0)", BuildKit.daemonScript,
@@ -86,17 +109,34 @@ final class Builders: Sendable {
 
     /// Deletes the caches of organisations that have stopped building on this node.
     func dropCaches(unusedFor limit: Duration) async throws {
-        for name in (try? FileManager.default.contentsOfDirectory(atPath: notes)) ?? [] {
-            try await turns.withLock([name]) {
-                var status = stat()
-                guard isUnused(name), stat("\(notes)/\(name)", &status) == 0,
-                    .seconds(time(nil) - status.st_mtim.tv_sec) > limit
-                else { return }
-                try await engine.remove(name)
-                try await engine.removeVolume(name)
-                unlink("\(notes)/\(name)")
-            }
+        for name in allNames { try await dropCache(of: name, unusedFor: limit) }
+    }
+
+    /// Makes room for one more builder of an organisation's previews.
+    private func dropOldestCaches(beginningWith prefix: String, beside own: String) async throws {
+        let others: [(name: String, idle: Duration)] = allNames.filter { $0.hasPrefix(prefix) && $0 != own }.map {
+            ($0, idleTime(of: $0) ?? .zero)
         }
+        for other in others.sorted(by: { $0.idle < $1.idle }).dropFirst(Self.mostOfPreviews - 1) {
+            try await dropCache(of: other.name, unusedFor: .zero)
+        }
+    }
+
+    private func dropCache(of name: String, unusedFor limit: Duration) async throws {
+        try await turns.withLock([name]) {
+            guard isUnused(name), let idle = idleTime(of: name), idle > limit else { return }
+            try await engine.remove(name)
+            try await engine.removeVolume(name)
+            unlink("\(notes)/\(name)")
+        }
+    }
+
+    private var allNames: [String] { (try? FileManager.default.contentsOfDirectory(atPath: notes)) ?? [] }
+
+    /// Returns the time since the builder's last build began; nil if it has no cache.
+    private func idleTime(of name: String) -> Duration? {
+        var status = stat()
+        return stat("\(notes)/\(name)", &status) == 0 ? .seconds(time(nil) - status.st_mtim.tv_sec) : nil
     }
 
     private func isUnused(_ name: String) -> Bool { sessions.withLock { $0[name] == nil } }

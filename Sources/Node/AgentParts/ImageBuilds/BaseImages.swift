@@ -7,9 +7,12 @@ import NodeKit
 struct BaseImages {
     private let stored: RegistryLogins
     private let images: PrivateImages
+    /// Set for a preview that may use the logins only for these repositories.
+    private var loginScope: LoginScope?
 
     init(of order: BuildOrder, _ context: NodeContext) async throws {
         images = PrivateImages(in: context.data, for: order.organisation)
+        loginScope = order.loginScope
         guard let organisation = order.organisation else {
             stored = RegistryLogins()
             return
@@ -30,11 +33,29 @@ struct BaseImages {
     func obtain(_ name: ImageName, on engine: ContainerEngine, walled: WalledEngine?, pulling: Bool, log: BuildLog)
         async throws -> String
     {
+        // podman also finds an image that a login has fetched by the end of its name.
+        let usable: PrivateImages = loginScope?.includes(name) == false ? images.withoutLogins : images
+        guard let loginScope, loginScope.withholds(stored, from: name) else {
+            return try await obtain(
+                name, on: engine, walled: walled, pulling: pulling, log: log, as: stored.login(for: name), usable)
+        }
+        do {
+            return try await obtain(name, on: engine, walled: walled, pulling: pulling, log: log, as: nil, usable)
+        } catch let error as AgentError {
+            log.add("\(error)\n")
+            throw AgentError("cannot pull image \(name) without a login; \(loginScope.advice)")
+        }
+    }
+
+    private func obtain(
+        _ name: ImageName, on engine: ContainerEngine, walled: WalledEngine?, pulling: Bool, log: BuildLog,
+        as login: RegistryCredentials?, _ images: PrivateImages
+    ) async throws -> String {
         func usable() async throws -> String? {
             try await engine.inspect(name).flatMap { images.mayUse($0) ? $0.id : nil }
         }
         if !pulling || name.isLocal || name.digest != nil, let id = try await usable() { return id }
-        try await ImagePull(on: engine, images, login: stored.login(for: name), walled: walled).pull(name) {
+        try await ImagePull(on: engine, images, login: login, walled: walled).pull(name) {
             log.add($0 + "\n")
         }
         guard let id = try await usable() else { throw AgentError("the engine lacks image \(name) after pulling it") }

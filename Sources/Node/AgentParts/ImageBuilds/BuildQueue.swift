@@ -133,9 +133,17 @@ actor BuildQueue {
 }
 
 extension BuildOrder {
-    /// The holder of a builder, its cache and a share of the queue. A preview must neither read nor poison production's cache.
+    /// The holder of a share of the queue.
     var shareholder: String {
         let owner: String = organisation ?? Ownership.standard
         return isPreview == true ? "\(owner)/previews" : owner
+    }
+
+    /// The holder of a builder and its cache. A preview must neither read nor poison the cache of production, or that of
+    /// another assembly's previews, to whose repository other people may push.
+    var cacheHolder: String {
+        guard isPreview == true else { return shareholder }
+        // The cache keeps the base images that a build with all logins has had.
+        return "\(shareholder)/\(previewOf ?? assembly)" + (loginScope == nil ? "" : "/scoped")
     }
 }

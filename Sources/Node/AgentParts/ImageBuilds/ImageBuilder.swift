@@ -52,10 +52,11 @@ struct ImageBuilder: Sendable {
         if try await walled?.isNeeded(for: order.organisation) == false { walled = nil }
         let caller = try await walled?.confirmFilter(for: order.organisation)
         var network = walled == nil ? Builders.Network.node : .bridge(caller.map { MACPrefix($0.tag) })
+        var isolation: String?
         if order.isPreview == true {
             let hasUserNamespace = try await builders.hasUserNamespace()
             try PreviewBuildWalls.checkPermission(of: order, hasUserNamespace: hasUserNamespace)
-            try await previewWalls.install()
+            isolation = PreviewBuildWalls.scriptOfBuilder(within: try await previewWalls.install())
             network = .bridge(MACPrefix.previewBuilds)
         }
         let source = try await BuildSource(order.recipe, of: order, files: files, times: times)
@@ -68,6 +69,7 @@ struct ImageBuilder: Sendable {
             let id = try await build.make(from: source)
             return (id, try await sender.send(id, from: engine, log: log))
         }
+        if let isolation { try await builders.loadIsolation(isolation, for: order, log: log) }
         var bases: [String: BuildSource] = [:]
         for (name, recipe) in order.bases ?? [:] {
             bases[name] = try await BuildSource(recipe, of: order, files: files, times: times)
@@ -77,7 +79,7 @@ struct ImageBuilder: Sendable {
             session: session, engine: engine, walled: walled, images: images, frontends: frontends, log: log)
         do {
             let manifest = try await build.make(from: source, bases: bases)
-            let archive = try await sender.send(manifest, from: session, of: order.shareholder, log: log)
+            let archive = try await sender.send(manifest, from: session, of: order.cacheHolder, log: log)
             // Docker with containerd's store names an image by a manifest that it writes itself.
             return (try await engine.isPodman() ? manifest.config.digest : try await loader.load(archive).id, archive)
         } catch is PipedCommand.Ended {
@@ -93,7 +95,7 @@ struct ImageBuilder: Sendable {
             // An engine that is busy with other containers may miss a call, which says nothing about BuildKit.
             return try await BackOff(first: .seconds(1), longest: .seconds(5)).retry {
                 guard let image = try await builderImages.provide(log: log) else { return nil }
-                return try await builders.session(for: order.shareholder, image: image, network: network, log: log)
+                return try await builders.session(for: order, image: image, network: network, log: log)
             } while: { error, failures in
                 guard case DockerError.noAnswer = error, failures < 4 else { return false }
                 log.add("the container engine has not answered; trying again\n")

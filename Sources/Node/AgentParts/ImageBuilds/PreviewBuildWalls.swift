@@ -20,8 +20,8 @@ final class PreviewBuildWalls: Sendable {
                 + "that by megam organisations grant \(organisation) preview-builds")
     }
 
-    /// Gives the kernel the tables, with the nodes that the cluster has now.
-    func install() async throws {
+    /// Gives the kernel the tables, with the nodes that the cluster has now. Returns the bounds that they have.
+    func install() async throws -> InternetBounds {
         let isLocal = context.configuration.containerEngine?.hasPrefix("unix://") == true
         guard PacketFilter.isUsable, isLocal, !TrialWalls.hasEngineOfOtherUser(context) else {
             throw AgentError(
@@ -33,6 +33,17 @@ final class PreviewBuildWalls: Sendable {
         let script = Self.script(table: "gulp_builds_\(context.data.identity)", within: bounds)
         let stem = "\(context.data.path)/preview-builds"
         try await blocking { try self.context.tables.load(script, keepingAt: stem, isUrgent: true) }
+        return bounds
+    }
+
+    /// Returns the input of `nft -f` in the builder's own network. It closes the cluster while the node has lost its tables.
+    ///
+    /// A ``PacketLock`` would not work there, because the builder has a user namespace.
+    static func scriptOfBuilder(within bounds: InternetBounds) -> String {
+        let calls: [String] = ["oif lo accept", "ct direction reply drop"] + bounds.rulesByAddress(verdict: "accept")
+        let refusal: [String] = ["meta l4proto tcp reject with tcp reset", "reject"]
+        let chain = FilterChain("calls", hook: "filter hook output priority 0", calls + refusal)
+        return NameRules.replacing("gulp_builder", family: "inet", [chain])
     }
 
     /// Returns the input of `nft -f` for both tables: one for routed packets, and one for the frames within a bridge.

@@ -44,16 +44,22 @@ struct InternetBounds: Record {
 
     /// Returns the rules that end in a verdict for the packets to the internet and to DNS. They need the hook `prerouting`.
     func rules(verdict: String) -> [String] {
+        // An admin may give the containers a range that is not private.
+        let inner: [String] = [ContainerSubnet.bridgePrefix, ContainerSubnet.overlayPrefix] + Ruleset.engineBridges
+        return rulesByAddress(
+            verdict: verdict, and: ["fib daddr type unicast"] + inner.map { "fib daddr oifname != \"\($0)*\"" })
+    }
+
+    /// The same without a look at the node's routes, for a container's own network.
+    ///
+    /// - Parameter further: more matches for the packets to the internet.
+    func rulesByAddress(verdict: String, and further: [String] = []) -> [String] {
         let ranges: [String] = Self.reservedRanges + Reach.privateRanges.filter { !$0.contains(":") }
         let addresses: [String] = closed.union(nodes.values).map(\.description)
         var matches: [String] = ["meta l4proto { tcp, udp, icmp }"]
         matches += rule(over: ranges) { "ip daddr != \($0)" }
         matches += rule(over: addresses) { "ip daddr != \($0)" }
-        matches.append("fib daddr type unicast")
-        // An admin may give the containers a range that is not private.
-        for prefix in [ContainerSubnet.bridgePrefix, ContainerSubnet.overlayPrefix] + Ruleset.engineBridges {
-            matches.append("fib daddr oifname != \"\(prefix)*\"")
-        }
+        matches += further
         let toInternet = "\(matches.joined(separator: " ")) \(verdict)"
         let toResolvers: [String] = rule(over: resolvers.map(\.description)) {
             "ip daddr \($0) meta l4proto { tcp, udp } th dport 53 \(verdict)"

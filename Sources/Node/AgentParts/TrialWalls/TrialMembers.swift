@@ -143,10 +143,7 @@ extension TrialMembers.Member {
         for (name, text) in run.hostNames where TrialID(ofAssembly: name) == instance.trial {
             if let virtual = IPAddress(text), virtual.isVirtual { names.insert(virtual) }
         }
-        // The store accepts any valid login, also one of production from a secret or a restored volume. So only a
-        // component that is written for copies gets there.
-        let expectsCopies = run.component.environment[TrialContract.sourceVariable] != nil
-        for endpoint in run.endpoints where run.component.primary != nil && expectsCopies {
+        for endpoint in run.endpoints where run.component.reachesStoreInCopies {
             guard let host = IPAddress(endpoint.host) ?? IPAddress(resolving: endpoint.host) else { continue }
             store.insert(TrialMembers.Endpoint(address: host, port: endpoint.port))
         }

@@ -6,7 +6,8 @@ import NodeKit
 /// They list what a copy may call, and judge each of its packets before any address is translated. A copy answers only
 /// on connections that have a bit in their mark, which its own trial's calls and root's get, and for a preview the doors'.
 ///
-/// A copy's container sends with a TTL of 1, and only these rules raise it. Without them the node forwards none of its packets.
+/// A copy's container has a ``PacketLock``, which only the bridge's table opens. Its packets then have a TTL of 1, which only
+/// the other table raises.
 struct TrialRules {
     /// The set in which the kernel notes the sources of refused calls.
     static let refusedSet = "refused"
@@ -30,7 +31,8 @@ struct TrialRules {
         lines.append("set \(Self.refusedSet) { type ether_addr; flags dynamic, timeout; timeout 10m; size 4096; }")
         lines += chains.flatMap(\.lines)
         lines.append("}\n")
-        return lines.joined(separator: "\n") + NameRules.replacing(table, family: "bridge", [bridgeChain])
+        let unlocking = PacketLock.unlocking(members.trials.map { MACPrefix(trial: $0) })
+        return lines.joined(separator: "\n") + NameRules.replacing(table, family: "bridge", unlocking + [bridgeChain])
     }
 
     /// Returns the MAC addresses in the output of `nft list set`.

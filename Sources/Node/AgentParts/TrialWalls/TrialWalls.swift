@@ -19,7 +19,7 @@ import Waiting
 /// **Promises.**
 /// - A copy's container starts only while the kernel has been given its walls. The organisations' walls play no part.
 /// - A copy reaches its own trial and its own queues, and the store if it has a primary and declares `TRIAL_FROM`.
-/// - Without the tables, the node forwards none of a copy's IPv4 packets. The node itself and its bridge are open then.
+/// - Without the tables, a copy's packets reach nothing, because its ``PacketLock`` stays closed.
 /// - Only its own trial and the node's root reach a copy.
 /// - A preview differs in two ways. The nodes reach its TCP ports, for their doors. It reaches the internet if it has
 ///   `MEGAM_PREVIEW_INTERNET`.

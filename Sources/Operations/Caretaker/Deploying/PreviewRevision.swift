@@ -53,7 +53,9 @@ struct PreviewRevision: Sendable {
         else { return nil }
         let (store, file) = (LaunchStore(client: journal.leading.client), release.specification)
         guard let production = view.assemblies[trial.assembly]?.specification?.value else { throw Self.ended }
-        var shape = try await store.shape(ofPreview: key, of: production)
+        var shape = try await store.shape(
+            ofPreview: key, of: production, in: trial.organisation, hasAllLogins: settings.rules.hasAllLogins)
+        shape.mayReachStore = !settings.rules.hasData || production.components.contains(where: \.reachesStoreInCopies)
         shape.hasInternet = settings.rules.hasInternet
         if !settings.rules.isPublic {
             let salt = "\(trial.id)\(trial.id)"
@@ -74,6 +76,7 @@ struct PreviewRevision: Sendable {
             return own.adding(placing)
         }
         var warnings: [String] = placement.notes
+        warnings += try await store.warningsAboutLogins(settings.rules, of: trial.assembly, in: trial.organisation)
         if shape.ending == nil {
             warnings.append(
                 "the preview has no address, because the cluster has no door and no domain; add a door (gulp-join --door)"

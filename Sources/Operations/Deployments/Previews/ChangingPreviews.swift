@@ -40,7 +40,7 @@ extension LaunchStore {
             for trial in ended { try await cancelDeployments(ofPreview: trial) }
             try await nudgeGitSource(source)
             var overview = try await previews(of: name)
-            overview.warnings = new.warnings(about: name, after: old, ending: ended.count, leaving: found.openPreviews)
+            overview.warnings += new.warnings(about: name, after: old, ending: ended.count, leaving: found.openPreviews)
             if !new.rules.isPublic { overview.warnings += try await warningsAboutIsolation() }
             return overview
         }
@@ -53,6 +53,19 @@ extension LaunchStore {
         return [
             "network isolation is off, so any organisation's component can call a preview at its node without the password; "
                 + "an admin closes that by megam network walls on"
+        ]
+    }
+
+    /// Warns if the previews have all registry logins although nobody has chosen that.
+    package func warningsAboutLogins(_ rules: PreviewSettings.Rules, of name: String, in organisation: String)
+        async throws -> [String]
+    {
+        guard rules.registryLogins == nil, try await !registryLogins(of: organisation).entries.isEmpty else {
+            return []
+        }
+        return [
+            "everybody who can push a branch can read each image that the organisation's registry logins open; "
+                + "megam preview set \(name) --no-registry-logins limits that to production's images"
         ]
     }
 
@@ -186,6 +199,7 @@ extension PreviewSettings {
         if let isOn = change.hasInternet { new.rules.hasInternet = isOn }
         if let isOn = change.bots { new.rules.bots = isOn ? true : nil }
         if let isOn = change.statuses { new.rules.statuses = isOn }
+        if let isOn = change.registryLogins { new.rules.registryLogins = isOn }
         if change.renewsPassword == true { new.password = GeneratedInputs.draw() }
         if let limit = change.limit {
             guard (1...PreviewLimits.perAssembly).contains(limit) else {
@@ -220,7 +234,9 @@ extension PreviewSettings {
             }
             new.variables = try changes.applied(toPreviews: variables)
         }
-        if new.differsInAccess(from: self) || new.variables != variables || new.rules.file != rules.file {
+        if new.differsInAccess(from: self) || new.variables != variables || new.rules.file != rules.file
+            || new.rules.hasAllLogins != rules.hasAllLogins
+        {
             new.generation = min(generation, Int.max - 1) + 1
         }
         return new

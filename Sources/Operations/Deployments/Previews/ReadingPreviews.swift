@@ -62,6 +62,7 @@ extension LaunchStore {
         }
         var overview = PreviewOverview(rules: found.rules, variables: names, previews: summaries)
         overview.values = rows
+        overview.warnings = try await warningsAboutLogins(found.rules, of: name, in: found.organisation)
         let id = GitSourceID(organisation: found.organisation, assembly: name)
         guard found.rules.pullRequests, let records = try await gitRecords(id) else { return overview }
         let pulls = KnownPulls(records.source.value, records.status)

@@ -22,8 +22,13 @@ public struct PreviewSettings: Record {
         public var bots: Bool?
         /// Whether a preview sets a commit status; nil for all forges but GitLab, where it would join the pipeline.
         public var statuses: Bool?
+        /// Whether the organisation's registry logins serve every image, and not only those that production runs. The
+        /// settings of release 0.5 have nil, which counts as true.
+        public var registryLogins: Bool? = false
 
         public init() {}
+
+        package var hasAllLogins: Bool { registryLogins ?? true }
     }
 
     public var rules = Rules()

@@ -80,7 +80,7 @@ extension LaunchStore {
     }
 
     /// Returns no login to a user of the store who may launch but not read them.
-    func registryLogins(of organisation: String?) async throws -> RegistryLogins {
+    package func registryLogins(of organisation: String?) async throws -> RegistryLogins {
         do {
             return Self.logins(
                 in: try await client.get(.key(Keys.registries(of: organisation ?? Ownership.standard))).first)

@@ -70,6 +70,7 @@ extension Launches {
         let switches: [(name: String, value: Bool?)] = [
             ("pull requests", change.pullRequests), ("public", change.isPublic), ("data", change.hasData),
             ("internet", change.hasInternet), ("bots", change.bots), ("statuses", change.statuses),
+            ("registry logins", change.registryLogins),
         ]
         for entry in switches {
             if let isOn = entry.value { parts.append("\(entry.name) \(isOn ? "on" : "off")") }

@@ -9,7 +9,7 @@
  *   isDeployed: boolean, outcome?: string, reason?: string, revision?: number, revisionCommit?: GitCommit, hasHead?: boolean,
  *   fault?: GitFault, forgeFault?: GitFault, forks?: number, warnings: string[]}} GitDetail
  * @typedef {{pullRequests: boolean, isPublic: boolean, hasData: boolean, hasInternet: boolean, limit: number, lifetimeSeconds: number,
- *   file?: string, bots?: boolean}} PreviewRules
+ *   file?: string, bots?: boolean, registryLogins?: boolean}} PreviewRules
  * @typedef {{key: string, copy: string, state: string, expiresAt: string, pullRequest?: number, deployment?: number, commit?: GitCommit,
  *   addresses: string[], reason?: string, ending?: string, title?: string, link?: string}} Preview
  * @typedef {{number: number, title?: string, link?: string}} WaitingPull

@@ -53,6 +53,11 @@ extension PreviewCommand {
             help: "Set a commit status for each preview (default: except at GitLab).")
         var statuses: Bool?
 
+        @Flag(
+            inversion: .prefixedNo, exclusivity: .exclusive,
+            help: "Let previews pull every image that the registry logins open, and not only production's.")
+        var registryLogins: Bool?
+
         @Option(help: "The most previews at a time (default: 3).")
         var limit: Int?
 
@@ -63,7 +68,7 @@ extension PreviewCommand {
         var file: String?
 
         var isEmpty: Bool {
-            let switches: [Bool?] = [data, internet, isPublic, bots, statuses]
+            let switches: [Bool?] = [data, internet, isPublic, bots, statuses, registryLogins]
             if switches.contains(where: { $0 != nil }) { return false }
             return limit == nil && lifetime == nil && file == nil
         }
@@ -74,6 +79,7 @@ extension PreviewCommand {
             change.hasInternet = internet
             change.isPublic = isPublic
             (change.bots, change.statuses) = (bots, statuses)
+            change.registryLogins = registryLogins
             change.limit = limit
             change.lifetimeSeconds = lifetime.map { Int($0.components.seconds) }
             change.file = file
@@ -166,6 +172,7 @@ extension PreviewSettings.Rules {
         fields.append(("internet", hasInternet ? "on" : "off"))
         fields.append(("bots", bots == true ? "on" : nil))
         fields.append(("statuses", statuses.map { $0 ? "on" : "off" }))
+        fields.append(("registry logins", hasAllLogins ? "for every image" : "for production's images"))
         fields.append(("limit", "\(limit)"))
         let (days, rest) = lifetimeSeconds.quotientAndRemainder(dividingBy: 86_400)
         fields.append(("lifetime", rest == 0 ? "\(days)d" : "\(lifetimeSeconds)s"))

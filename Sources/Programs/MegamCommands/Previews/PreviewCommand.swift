@@ -135,6 +135,7 @@ struct PreviewCommand: ParsableCommand {
             let text: String =
                 overview.previews.isEmpty && overview.waiting == nil ? "\(name) has no previews\n" : table.text()
             try session.print(overview) { text + "\n" + overview.rules.fieldText }
+            session.warn(overview.warnings)
         }
     }
 

@@ -126,6 +126,38 @@ private func addresses(of specification: AssemblySpecification) -> [String] { sp
         #expect(addresses(of: copied) == expected)
     }
 
+    @Test func theRegistryLoginsServeOnlyProductionsRepositories() throws {
+        func file(_ image: String) throws -> AssemblySpecification {
+            try read(bare.replacing("image: app", with: "image: \(image)"))
+        }
+        var shape = makeShape()
+        shape.logins.entries = ["ghcr.io/team", "docker.io"].map {
+            RegistryLogins.Entry(RegistryCredentials(registry: $0, user: "ada", password: "x"), time: .now, by: nil)
+        }
+        _ = try file("ghcr.io/team/payroll").previewCopy(shape)
+        shape.loginScope = LoginScope(of: try file("ghcr.io/team/shop:1"))
+        for image in ["ghcr.io/team/shop:pr-12", "ghcr.io/others/tool", "postgres:17"] {
+            _ = try file(image).previewCopy(shape)
+        }
+        for image in ["ghcr.io/team/payroll", "GHCR.io/team/payroll:1", "team/payroll"] {
+            let other = try file(image)
+            #expect(throws: TrialProblem.self) { try other.previewCopy(shape) }
+        }
+    }
+
+    @Test func aFileCannotOpenTheStoreToAPreviewWithProductionsData() throws {
+        let text: String = bare.replacing(
+            "image: redis,", with: "image: redis, primary: {tcp: main}, env: {TRIAL_FROM: ''},")
+        let file = try read(text)
+        var shape = makeShape()
+        #expect(try file.previewCopy(shape).components.contains(where: \.reachesStoreInCopies))
+        shape.mayReachStore = false
+        #expect(throws: TrialProblem.self) { try file.previewCopy(shape) }
+        _ = try read(bare).previewCopy(shape)
+        let warnings = AssemblyFile.warnings(about: file, readFrom: Array(text.utf8), file: "shop.yaml")
+        #expect(warnings.map(\.field).contains("components.cache.env.TRIAL_FROM"))
+    }
+
     @Test func aBindingAndASecretOfProductionAreRefused() throws {
         var binding = try read(bare)
         binding.components[1].binds = [Binding(component: "main.pg")]

@@ -142,4 +142,17 @@ import Testing
         order.isPreview = true
         #expect(order.shareholder == "acme/previews")
     }
+
+    @Test func onlyThePreviewsOfOneAssemblyShareACache() {
+        func holder(ofPreviewOf original: String, in trial: UInt32) -> String {
+            var order = makeOrder()
+            order.assembly = TrialID(bits: trial).name(ofCopyOf: original)
+            order.isPreview = true
+            order.previewOf = original
+            return order.cacheHolder
+        }
+        #expect(holder(ofPreviewOf: "shop", in: 1) == holder(ofPreviewOf: "shop", in: 2))
+        #expect(holder(ofPreviewOf: "shop", in: 1) != holder(ofPreviewOf: "blog", in: 3))
+        #expect(holder(ofPreviewOf: "shop", in: 1) != makeOrder().cacheHolder)
+    }
 }

@@ -15,6 +15,16 @@ private func makeChange(_ edit: (inout PreviewChange) -> Void) -> PreviewChange 
 }
 
 @Suite struct PreviewSettingsTests {
+    @Test func onlySettingsOfRelease05HaveAllRegistryLoginsUnasked() throws {
+        #expect(try !PreviewSettings(json: first.json).rules.hasAllLogins)
+        var former = first
+        former.rules.registryLogins = nil
+        former = try PreviewSettings(json: former.json)
+        #expect(former.rules.hasAllLogins)
+        let limited = try former.applying(makeChange { $0.registryLogins = false })
+        #expect(!limited.rules.hasAllLogins && limited.generation == 2 && !limited.differsInAccess(from: former))
+    }
+
     @Test func onlyAChangeOfAccessEndsTheOpenPreviews() throws {
         let ofAccess: [PreviewChange] = [
             makeChange { $0.hasData = true }, makeChange { $0.hasInternet = true }, makeChange { $0.isPublic = true },

@@ -32,6 +32,10 @@ struct BuildReply: Sendable {
                 obstacles.append("\(node.name): its gulpd is older than 0.4")
                 continue
             }
+            if order.loginScope != nil, !node.has(Capability.loginScopes) {
+                tooOld.append("\(node.name): its gulpd is too old to limit a preview's registry logins")
+                continue
+            }
             if let field = ([order.recipe] + (order.bases ?? [:]).values).lazy.compactMap(\.newerField).first,
                 !node.has(Capability.buildKit)
             {

@@ -23,7 +23,10 @@ extension LaunchStore {
     }
 
     /// Orders the images that are not pinned yet, or repeats that order. Each node answers within some seconds.
-    func askForImages(of specification: AssemblySpecification, for organisation: String?, seenLines: [String: Int]?)
+    func askForImages(
+        of specification: AssemblySpecification, for organisation: String?, preview: PreviewShape?,
+        seenLines: [String: Int]?
+    )
         async throws -> BuildRound
     {
         var seen: Set<ImageBuild> = []
@@ -44,6 +47,8 @@ extension LaunchStore {
                 order.seenLines = seenLines
                 if isPreview {
                     order.isPreview = true
+                    order.previewOf = preview?.original
+                    order.loginScope = preview?.loginScope
                     if ofOrganisation?.allows(.previewBuilds) == true { order.mayLackUserNamespace = true }
                 }
                 if !recipe.usedComponents.isEmpty { order.bases = specification.bases(of: recipe) }

@@ -15,13 +15,21 @@ package struct Previewing: Sendable {
 
 extension LaunchStore {
     /// Returns the shape of a preview at the cluster's doors, without a password.
-    package func shape(ofPreview key: String, of production: AssemblySpecification) async throws -> PreviewShape {
+    ///
+    /// - Parameter hasAllLogins: whether a person has opened the organisation's registry logins for every image.
+    package func shape(
+        ofPreview key: String, of production: AssemblySpecification, in organisation: String, hasAllLogins: Bool
+    ) async throws -> PreviewShape {
         let read = try await inventory(Inventory.doorRanges)
         let ending: String? = RouteNames(read.hosts.domain, addresses: read.outerAddresses).endings.first
         var result = PreviewShape(key: key, original: production.name, ending: ending) { read.address(of: $0) }
         result.bindings = Set(production.components.flatMap(\.foreignBindings))
         for component in production.components {
             result.addedRoutes[component.name] = component.routes?.filter { $0.isAdded == true }
+        }
+        if !hasAllLogins {
+            result.loginScope = LoginScope(of: production)
+            result.logins = try await registryLogins(of: organisation)
         }
         return result
     }

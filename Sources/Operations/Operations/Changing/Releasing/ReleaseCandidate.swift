@@ -130,7 +130,8 @@ extension LaunchStore {
             checked.ground = .launch(launch)
         }
         let round = try await askForImages(
-            of: checked.release.specification, for: checked.organisation, seenLines: seenLines)
+            of: checked.release.specification, for: checked.organisation, preview: checked.release.preview?.shape,
+            seenLines: seenLines)
         if let failure = round.failure { return (.failed(failure), round) }
         if round.delay != nil { return (.pending, round) }
         try round.pin(&checked.release.specification)

@@ -37,6 +37,7 @@ function rulesInWords({ pullRequests, isPublic, hasData, hasInternet, limit, lif
 /** @param {string} name @param {PreviewRules} rules */
 function askRules(name, rules) {
   const days = figure(rules.lifetimeSeconds / daySeconds);
+  const current = { bots: false, file: "", registryLogins: true, ...rules };
   ask({
     title: `The previews of ${name}`,
     body: () => [
@@ -47,6 +48,7 @@ function askRules(name, rules) {
       aside("Everybody who can push a branch runs code in a preview, and can read its data.",
         " A change of the last three removes the previews that run."),
       checkbox("Preview the pull requests of bots too", "bots", { checked: rules.bots }),
+      checkbox("Use the registry logins for every image, and not only for production's", "registryLogins", { checked: current.registryLogins }),
       field("Previews at once", "limit", { type: "number", min: 1, max: 10, required: true, value: String(rules.limit) }),
       field("Days to keep one", "days", { type: "number", min: 0, max: 90, step: "any", required: true, value: days }),
       field("Project file", "file", { placeholder: "that of production", value: rules.file ?? "" }),
@@ -56,11 +58,11 @@ function askRules(name, rules) {
       const wanted = {
         pullRequests: "pullRequests" in values, isPublic: "isPublic" in values, hasData: "hasData" in values,
         hasInternet: "hasInternet" in values, limit: Number(values.limit), file: values.file.trim(),
-        bots: "bots" in values,
+        bots: "bots" in values, registryLogins: "registryLogins" in values,
         lifetimeSeconds: values.days === days ? rules.lifetimeSeconds : Math.round(Number(values.days) * daySeconds),
       };
       // Only edits are sent, so that an old dialog does not allow again what somebody has withdrawn meanwhile.
-      const edits = Object.entries(wanted).filter(([key, value]) => value !== (Reflect.get(rules, key) ?? (key === "bots" ? false : "")));
+      const edits = Object.entries(wanted).filter(([key, value]) => value !== Reflect.get(current, key));
       return changePreviews(name, Object.fromEntries(edits), "The settings of the previews are saved.");
     },
   });
