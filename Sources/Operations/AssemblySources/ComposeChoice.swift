@@ -98,6 +98,9 @@ extension SourceFile {
         return source
     }
 
+    /// Whether `COMPOSE_FILE` has chosen a file in a subfolder, whose name is then the project's default.
+    package var hasListedFolder: Bool { listFolder != nil }
+
     /// Returns the project without `COMPOSE_FILE`, with both names; nil unless the list gives it another name.
     package func withoutRenamingList() -> (source: SourceFile, name: String, listedName: String)? {
         guard var former = opened(as: .withoutList), former.isCompose, let name = try? former.outline().name,

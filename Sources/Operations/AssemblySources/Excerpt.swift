@@ -61,9 +61,10 @@ public struct Excerpt: Codable, Hashable, Sendable {
 
     /// The excerpt as such a gateway takes it; nil if that gateway could change volumes or ports without a person's word.
     package var withoutNewerFields: Excerpt? {
-        guard compose?.fileRule != .listed, compose?.workingFolder == nil, !hasListedFolder else { return nil }
+        guard compose?.fileRule != .listed, compose?.workingFolder == nil, !hasListedFolder, newer == nil else {
+            return nil
+        }
         var excerpt = self
-        excerpt.newer = nil
         excerpt.dockerfiles = nil
         excerpt.compose?.fileRule = nil
         return excerpt
@@ -168,6 +169,7 @@ extension SourceFile {
         // Listed files that cannot be read may be meant for another assembly than the former ones.
         let assembly: String? = try name ?? composeFile(name: nil, inputs: [:]).outline.name
         var both: Excerpt.Reading = try former.recording(name: assembly, read)
+        if omitsPresentReading { return both }
         both.excerpt.newer = Excerpt.Newer(excerpt(recordedBy: recorder))
         let known = Set(both.bundles.map(\.bundle))
         both.bundles += recorder.packedBundles.filter { !known.contains($0.bundle) }

@@ -31,6 +31,13 @@ extension SourceFile {
         }
     }
 
+    /// The same offer for a gateway of release 0.5, whose excerpt has only the former reading.
+    package var withoutPresentReading: SourceFile {
+        var source = self
+        source.omitsPresentReading = true
+        return source
+    }
+
     /// Reads the file for a deployment, and adds a former reading if the assembly needs one.
     ///
     /// - Parameter earlier: the running revision; nil if the assembly is not launched.
@@ -75,6 +82,7 @@ extension SourceFile {
             guard let source = opened(as: way), earlier.map(source.mayFollow) ?? true,
                 let loaded = try? read(source, name ?? earlier?.specification.name ?? outline().name)
             else { return nil }
+            if way.skipsList, let earlier, loaded.bringsOtherFiles(than: earlier) { return nil }
             return source.hold(on: loaded, after: earlier) == nil ? loaded : nil
         }
         var alone = self
@@ -107,7 +115,9 @@ extension SourceFile {
         }
         var result: CheckResult = former.checkOwnFiles(name: name, inputs: inputs)
         guard result.valid else { return nil }
-        let text: String = Self.warning(aboutList: own.errors, readAs: former.fileNames)
+        let text: String =
+            Self.warning(aboutList: own.errors, readAs: former.fileNames)
+            + "; an assembly that already runs by the list is refused instead"
         result.warnings =
             [Remark(file: shownName, element: "", text: text, message: text)] + own.errors.dropFirst() + result.warnings
         return result

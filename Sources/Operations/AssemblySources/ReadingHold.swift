@@ -66,6 +66,12 @@ extension LoadedAssembly {
         return changes.isEmpty ? nil : .otherPaths(changes: changes.map(\.description))
     }
 
+    /// Whether it reads other files than the running revision has, such as an override, which change volumes or ports.
+    func bringsOtherFiles(than earlier: EarlierRevision) -> Bool {
+        guard let running = earlier.file?.composeFiles, file?.composeFiles != running else { return false }
+        return !specification.changesOfVolumesAndPorts(from: earlier.specification).isEmpty
+    }
+
     /// Whether a plain `${PWD}` in this former reading leads to another path of the node than the running one has.
     func movesNodePath(of earlier: EarlierRevision, unlike present: LoadedAssembly) -> Bool {
         let others: [String: MountSource] = present.specification.mountSources

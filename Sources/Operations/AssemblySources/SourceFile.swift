@@ -40,6 +40,8 @@ public struct SourceFile: Sendable {
     var skipsList = false
     /// The former reading that its excerpt takes along.
     var offer: FormerReading?
+    /// Whether its excerpt has only the ``offer``.
+    var omitsPresentReading = false
     /// The folders for a template's imports by URL.
     public var importMap: ImportMap?
     /// Finds a bundle that the agents have already, for `files: bundle:DIGEST` in an upload.

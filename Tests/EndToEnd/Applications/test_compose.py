@@ -181,25 +181,14 @@ def test_a_list_that_is_refused_or_renames_leaves_a_project_as_it_was(server: Se
         wait_until(lambda: "volumes" in component(megam, "nested"), "the revision with the volume")
         assert component(megam, "nested")["container"]["image"] == "localhost/box:7"
         assert not megam("update . --name nested -o json").json["changed"]
+        megam("launch compose.yaml --name stack")
+        assert "Both run; give --name" in megam("update .", expect=2).err
 
 
 @contextlib.contextmanager
 def older_gateway(url: str) -> Iterator[str]:
     """Yields the URL of a front that refuses an excerpt's unknown fields as release 0.5 does, and passes all else on."""
-    known = {
-        "fileName",
-        "content",
-        "template",
-        "compose",
-        "bundles",
-        "files",
-        "folders",
-        "variables",
-        "overlays",
-        "reading",
-        "kept",
-        "absent",
-    }
+    known = "fileName content template compose bundles files folders variables overlays reading kept absent".split()
 
     class Front(http.server.BaseHTTPRequestHandler):
         def answer(self) -> None:
@@ -249,6 +238,8 @@ def test_an_older_gateway_gets_the_project_as_it_reads_it(server: Server, progra
         new("deploy compose.yaml -f live.yaml --detach")
         wait_until(lambda: "volumes" in component(new, "aged"), "the revision with the volume")
         assert "this gateway is too old" in old("update .", expect=1).err
+        old.write({"live.yaml": "services: {app: {volumes: [/orders], gpus: all}}"})
+        assert "services.app.gpus" in old("update .", expect=2).err
         assert "volumes" in component(new, "aged")
 
 

@@ -34,8 +34,15 @@ extension Excerpt {
         let git = GitClient(client, organisation: organisation)
         var excerpt = self
         if let other = newer?.excerpt {
-            excerpt.newer = try await Newer(
-                other.fetchingRepositories(for: organisation, origin: origin, login: login, in: client))
+            // The former reading is the one that counts now, so a context of the other must not stop it.
+            let count: Int = try Set(other.wantedContexts().map(\.source)).count + groups.count
+            excerpt.newer = nil
+            do {
+                if count <= GitLimits.contexts {
+                    excerpt.newer = try await Newer(
+                        other.fetchingRepositories(for: organisation, origin: origin, login: login, in: client))
+                }
+            } catch is SourceError {}
         }
         for source in groups.keys.sorted() {
             guard let group = groups[source], let context = group.first?.context else { continue }

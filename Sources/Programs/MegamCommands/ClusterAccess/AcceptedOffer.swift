@@ -20,29 +20,36 @@ struct AcceptedOffer {
     /// - Parameters:
     ///   - refusal: nil if the cluster has given neither a plan nor an error.
     ///   - plan: asks the cluster what an offer would change.
-    init?(of refused: SourceFile, after refusal: (any Error)?, plan: (SourceFile) async throws -> Plan?) async {
-        let isTooOld: Bool = refusal is GatewayLacksReading
-        if let refusal, !isTooOld, CommandFailure(known: refusal)?.status != .usage { return nil }
+    static func find(of refused: SourceFile, after refusal: (any Error)?, plan: (SourceFile) async throws -> Plan?)
+        async -> AcceptedOffer?
+    {
+        let isKnownAsOld: Bool = refusal is GatewayLacksReading
+        if let refusal, !isKnownAsOld, CommandFailure(known: refusal)?.status != .usage { return nil }
         for offer in refused.offers {
-            guard let planned = try? await plan(offer) else { continue }
-            // Such a gateway holds nothing back, and a newer one beside it may have deployed the present reading.
-            if isTooOld, planned.changesDataOrPorts { continue }
-            source = offer
-            warnings = isTooOld ? ["\(GatewayLacksReading.cause), so they have no effect; upgrade the cluster"] : []
-            return
+            do {
+                guard try await plan(offer) != nil else { continue }
+                return AcceptedOffer(source: offer, warnings: [])
+            } catch is GatewayLacksReading {
+                // Such a gateway holds nothing back, and a newer one beside it may have deployed the present reading.
+                let alone: SourceFile = offer.withoutPresentReading
+                guard let planned = try? await plan(alone), !planned.changesDataOrPorts else { continue }
+                var notes: [String] = ["\(GatewayLacksReading.cause), so they have no effect; upgrade the cluster"]
+                if let refusal, !isKnownAsOld { notes.append("the listed files are refused too: \(refusal)") }
+                return AcceptedOffer(source: alone, warnings: notes)
+            } catch { continue }
         }
         return nil
     }
 }
 
 extension Plan {
-    /// Whether it removes a running component, or changes the volumes, mounts or ports of one.
+    /// Whether it adds or removes a component, or changes the volumes, mounts or ports of one.
     fileprivate var changesDataOrPorts: Bool {
         guard revision != nil else { return false }
         return changes.contains { change in
             let path: [Substring] = change.field.split(separator: ".")
             guard path.first == "components" else { return false }
-            guard path.count > 2 else { return change.new == nil }
+            guard path.count > 2 else { return true }
             return ["volumes", "mounts", "ports"].contains(path[2]) && !path.contains("from-folder")
         }
     }
@@ -50,10 +57,18 @@ extension Plan {
 
 extension Session {
     /// Returns a project without its `COMPOSE_FILE` if that renames it, and it runs only under its other name.
-    func keepingName(of source: SourceFile) async -> SourceFile {
-        guard let (former, name, listedName) = source.withoutRenamingList(), await lacksAssembly(listedName),
+    func keepingName(of source: SourceFile) async throws -> SourceFile {
+        guard let (former, name, listedName) = source.withoutRenamingList(),
             (try? await cluster.specification(of: name)) != nil
         else { return source }
+        guard await lacksAssembly(listedName) else {
+            // Many projects have a subfolder such as `docker`, so that assembly may be another project's.
+            guard source.hasListedFolder else { return source }
+            throw CommandFailure(
+                .usage,
+                "COMPOSE_FILE names the project \(listedName), and without it the name is \(name). Both run; give --name"
+            )
+        }
         warn([
             "COMPOSE_FILE has no effect, because its files name the project \(listedName), which runs as \(name); "
                 + "give --name \(name) to update that by them, or --name \(listedName) to launch another"

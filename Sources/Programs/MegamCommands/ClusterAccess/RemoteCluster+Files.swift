@@ -41,7 +41,7 @@ extension RemoteCluster {
         file: GivenFile, warnings: [String]
     ) {
         var offered = file
-        let accepted: AcceptedOffer? = await AcceptedOffer(of: file.source, after: refusal) { source in
+        let accepted: AcceptedOffer? = await AcceptedOffer.find(of: file.source, after: refusal) { source in
             offered.source = source
             return try await planExactly(offered, organisation: organisation)
         }

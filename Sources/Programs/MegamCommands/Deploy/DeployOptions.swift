@@ -140,7 +140,7 @@ struct DeployOptions: ParsableArguments {
         if let noted { session.inform("using the name \(noted), which --name last gave to this folder") }
 
         var source = try imports.open(place)
-        if name == nil, noted == nil { source = await session.keepingName(of: source) }
+        if name == nil, noted == nil { source = try await session.keepingName(of: source) }
         let values = try inputs.values(for: source, on: session.console)
         let ownName: String? = (try? source.outline())?.name
         let folderName: String? = ownName == nil ? source.nameOfFolder : nil
@@ -212,7 +212,7 @@ struct DeployOptions: ParsableArguments {
         // Behind an open deployment, a refused file gets a note in place of its plan.
         case .success(let planned): if planned.plan != nil { return (try own.get(), planned) }
         }
-        let accepted: AcceptedOffer? = await AcceptedOffer(of: source, after: refusal) {
+        let accepted: AcceptedOffer? = await AcceptedOffer.find(of: source, after: refusal) {
             try await ask(read($0, name: name, inputs: inputs)).plan
         }
         guard let accepted else { return (try own.get(), try answer.get()) }

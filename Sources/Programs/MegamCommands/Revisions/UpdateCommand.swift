@@ -40,7 +40,7 @@ struct UpdateSource: ParsableArguments {
     func open(in session: Session) async throws -> Next {
         if let subject, name != nil || Names.complaint(about: subject) != nil || SourceFile.exists(at: subject) {
             var source = try imports.open(subject)
-            if name == nil { source = await session.keepingName(of: source) }
+            if name == nil { source = try await session.keepingName(of: source) }
             var file = try GivenFile(
                 source, name: name, inputs: inputs.values(for: source, on: session.console), reset: resetInput)
             file.progress = { session.progress(printable($0)) }

@@ -107,13 +107,19 @@ import Testing
         for earlier in [nil, try deploy(source)] { #expect(try sent(after: earlier).newer == nil) }
         // An engine or a gateway of release 0.5 knows only the outer fields.
         let held: Excerpt = try sent(after: deployFormerly(listing))
-        #expect(held.newer != nil && held.withoutNewerFields?.compose?.overlays == ["compose.override.yaml"])
+        #expect(held.newer != nil && held.compose?.overlays == ["compose.override.yaml"])
+        #expect(held.withoutNewerFields == nil)
     }
 
     @Test func filesThatAPersonHasNamedAreNotReplacedByTheOverride() throws {
         var named: SourceFile = try open(listing.merging(["own.yaml": "services: {app: {volumes: [/own]}}"]) { $1 })
         (named.overlays, named.fileRule) = (["own.yaml"], nil)
         #expect(refusal(of: try open(listing), after: try deploy(named)).contains("remove the volume own"))
+    }
+
+    @Test func aWaitingListBringsNoOverrideToAnAssemblyWithoutOne() throws {
+        let earlier: LoadedAssembly = try deploy(open(project, entry: "compose.yaml"))
+        #expect(refusal(of: try open(listing), after: earlier).contains("add the volume orders"))
     }
 
     @Test func aChangeThatBothReadingsHaveNeedsNoPerson() throws {
