@@ -152,6 +152,15 @@ extension Translator {
         where origin.path != service.place.path && !known.contains(name.lowercased()) {
             warn(at: origin, "has no effect without names; write `x-megam: {names: true}` at the top to call it so")
         }
+        // A server that listens on its own name would be closed to the callers of its published ports.
+        if let ports = service.keys["ports"], hostname?.lowercased() != service.component,
+            let (host, port) = calledAddresses.first(where: { $0.0.lowercased() == service.component })
+        {
+            warn(
+                ports,
+                "reach no listener at \(host):\(port), because a single service's name leads to its loopback; "
+                    + "if it listens there, write `x-megam: {names: true, own-addresses: true}` at the top")
+        }
     }
 
     /// Earlier releases kept no networks. A file that they have read is on none, so that no port opens across its networks.

@@ -32,6 +32,20 @@ import Testing
         #expect(try read(tiers, reading: 2).components.allSatisfy { $0.networks == nil })
     }
 
+    @Test func aSingleServiceThatMayListenOnItsOwnNameIsWarned() throws {
+        func warns(_ text: String) throws -> Bool {
+            let file = try ComposeFile(
+                Array(text.utf8), file: "compose.yaml", name: "shop", inputs: [:], in: ComposeFile.Surroundings())
+            return file.warnings.contains { "\($0)".contains("broker:9092") }
+        }
+        let text = "services: {broker: {image: a, ports: ['9092'], environment: {LISTEN: 'tcp://broker:9092'}}}"
+        let advised: String = text + "\nx-megam: {names: true, own-addresses: true}"
+        #expect(
+            try warns(text) && !warns(advised) && !warns(text.replacing("image: a", with: "image: a, hostname: broker"))
+        )
+        #expect(try read(advised).components[0].namesOfOwnAddress.contains("broker"))
+    }
+
     @Test func onlyANewLaunchFindsItsOwnAddressesUnlessItsFileDecides() throws {
         func ownNames(_ text: String, after earlier: AssemblySpecification?) throws -> [String]? {
             var next: AssemblySpecification = try read(text)
