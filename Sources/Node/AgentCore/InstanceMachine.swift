@@ -193,7 +193,12 @@ extension InstanceMachine {
         if assignment.scheduled != nil, assignment.component.restart.when == .never, outcome.cause != .byItself {
             sequel = .failed(reason: outcome.words, isFinal: true)
         }
-        if outcome.cause == .byItself, sequel != .completed { record.countCrash(outcome, upMilliseconds) }
+        if outcome.cause == .byItself, sequel != .completed {
+            // A run that an earlier agent has started was up too, although this one has not seen it.
+            let lostAfter: Int64? =
+                outcome.ending == .lost ? record.startedAt.map { outcome.endedAt - $0.milliseconds } : nil
+            record.countCrash(outcome, upMilliseconds ?? lostAfter)
+        }
         follow(record.runnerSequel(of: outcome, runnerFailure) ?? sequel, &record, now)
     }
 

@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 from harness import ROOT, Processes, Server
-from launch_harness import Programs, Site, live_runs, process_environment, running_site, tidy
+from launch_harness import Programs, Site, process_environment, running_site, tidy
 from live_folder import paths_in
-from waiting import no_complaint, wait_until
+from waiting import Complaint, no_complaint, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -210,19 +210,31 @@ def test_a_volume_outlasts_its_node_a_move_and_its_assembly(site: Site) -> None:
         wait_until(lambda: no_complaint(data.exists()), f"the volume on {node} to go")
 
 
-def test_why_does_not_blame_the_file_for_a_lost_run(site: Site) -> None:
-    """A power cut leaves no record of the run's end, and neither does a killed guard."""
-    name, file = write(site, "cut", service(site, "web"), service(site, "once", restart="never"))
+def test_after_a_power_cut_why_blames_no_file_and_start_keeps_the_order(site: Site) -> None:
+    order = site.processes.directory / "order"
+    base = site.shell("base", f"echo base >>{order}; sleep 1; echo ready >>{order}; exec sleep 1000", restart="never", ready_after="3s")
+    once = site.shell("once", f"echo once >>{order}; exec sleep 1000", restart="never", ready_after="100ms", depends_on=["base"])
+    name, file = write(site, "cut", service(site, "web"), base, once)
     site.megam("launch", file, "--wait")
-    for instance, runs in live_runs(site.tag).items():
-        if instance.startswith(f"{name}."):
-            os.kill(runs[0].guard, signal.SIGKILL)
-    wait_until(lambda: site.report(name, f"{name}.web.0")["restarts"] == 1, "the next run")
-    wait_until(lambda: [each["cause"]["kind"] for each in ask(site, "why", name)["findings"] if "web" in str(each)] == [], "web to run as wanted")
-    wait_said(site, ["why", name], f"next: .*megam start {name}")
-    assert "megam update" not in site.megam("why", name).out
+    runs = site.runs(name)
+    agents = [site.agent(node) for node in {run.node for run in runs.values()}]
+    for agent in agents:
+        agent.kill()
+    for run in runs.values():
+        os.kill(run.guard, signal.SIGKILL)
+    for agent in agents:
+        agent.start()
+
+    def findings() -> list[tuple[str, str]]:
+        return sorted((each["cause"]["kind"], each["cause"].get("instance", "")) for each in ask(site, "why", name)["findings"])
+
+    wait_until(lambda: order.exists() and site.runs(name).keys() == {f"{name}.web.0"}, "the next run of web")
+    expected = [("has-failed", f"{name}.base.0"), ("has-failed", f"{name}.once.0")]
+    wait_until(lambda: findings() == expected or Complaint(findings()), "why to name only the instances without a restart")
+    said = site.megam("why", name).out
+    assert f"megam start {name}" in said and "megam update" not in said
     site.megam("start", name, "--wait")
-    assert ask(site, "why", name)["findings"] == []
+    assert findings() == [] and order.read_text().split() == ["base", "ready", "once"] * 2
 
 
 def test_why_explains_a_launch_until_it_is_mended(site: Site) -> None:

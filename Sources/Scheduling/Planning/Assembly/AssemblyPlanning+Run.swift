@@ -21,6 +21,7 @@ extension AssemblyPlanning {
                 turn.awaited = turn.awaited ?? provider
             }
             for instance in primaryLast(instances, of: component) {
+                retry(instance, turn)
                 advance(instance, &turn)
                 followBindings(of: instance, &turn)
                 replaceOpenRun(of: instance, &turn)
@@ -89,7 +90,7 @@ extension AssemblyPlanning {
             if holding.notes.standsIn == true, goal.wants(instance) {
                 roster.change(holding) { $0.notes.standsIn = nil }
             }
-            if holding.assignment.generation < generation {
+            if holding.assignment.generation < generation, !awaitsRetry(holding) {
                 roster.change(holding) { $0.assignment.generation = generation }
             }
             guard let restart = remedy(for: holding)?.restart, restart > holding.assignment.restart ?? 0 else {
@@ -99,6 +100,24 @@ extension AssemblyPlanning {
                 roster.change(holding) { $0.assignment.restart = restart }
             } else {
                 progress.blockers[instance] = Cause.agentCannotRestart(of: holding)
+            }
+        }
+    }
+
+    /// Whether `megam start` has asked for a failed instance again that has prerequisites. Its agent starts it at the new generation.
+    func awaitsRetry(_ holding: Holding) -> Bool {
+        holding.assignment.generation < goal.wanted.generation && holding.runReport?.state == .failed
+            && !holding.component.prerequisites.isEmpty && !holding.isScheduled && !goal.isUpdating
+    }
+
+    /// Passes the new generation on to such an instance once its prerequisites run, as for a first start.
+    private mutating func retry(_ instance: InstanceID, _ turn: Turn) {
+        let generation = goal.wanted.generation
+        for holding in roster[instance] where awaitsRetry(holding) {
+            if let other = turn.missing {
+                progress.waits[instance] = Cause.waitsForComponent(instance: instance, component: other)
+            } else {
+                roster.change(holding) { $0.assignment.generation = generation }
             }
         }
     }

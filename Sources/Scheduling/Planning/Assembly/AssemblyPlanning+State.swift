@@ -112,7 +112,7 @@ extension AssemblyPlanning {
             return nodes.heldByBrake.contains(node) && held.allSatisfy({ $0.token != 0 })
                 ? .braked : .pending(Cause.onLostNode(instance: instance, node: node))
         }
-        guard let report = holding.report else { return .pending(Cause.notStarted(of: holding)) }
+        guard let report = holding.report, !awaitsRetry(holding) else { return .pending(Cause.notStarted(of: holding)) }
         if let fault = holding.fault { return .stuck(fault, node: holding.node) }
         switch report.state {
         case .waiting:
