@@ -24,7 +24,7 @@ package enum PacketLock {
     }
 
     /// Returns the chains for the node's table of the family `bridge` that restore the packets of these containers.
-    /// Those have a TTL of 1 again.
+    /// The restored packets have a TTL of 1 again.
     package static func unlocking(_ prefixes: [MACPrefix]) -> [FilterChain] {
         let restoring: [String] = (0..<multicast).map { "ip ttl \($0 + 1) \(swapping($0)) ip ttl set 1 accept" }
         let choosing: [String] = prefixes.map {

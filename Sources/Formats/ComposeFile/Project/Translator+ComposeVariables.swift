@@ -72,7 +72,7 @@ extension Translator {
         let read: [String] = [String(file.split(separator: "/").last ?? "")] + around.overlays
         guard around.warnsOfList, around.listFolder == nil, !wanted.isEmpty, wanted != read else { return nil }
         return
-            "megam reads \(read.joined(separator: " and ")); name the files instead, as in \(ComposeFile.command(naming: wanted))"
+            "megam reads \(read.joined(separator: " and ")); see that each listed file exists, or name the files instead, as in \(ComposeFile.command(naming: wanted))"
     }
 }
 

@@ -168,9 +168,12 @@ private func listed(_ text: String) throws -> Ruleset {
         #expect(ofBridges == ["iifname \"gulpb*\" goto from_containers", "iifname \"podman0\" goto from_containers"])
         let matches = [
             "ct original ip daddr \(Naming.range)",
-            "meta l4proto { tcp, udp } th dport { 443, 53, 61000-65535, 8080-8081 }",
+            "meta l4proto { tcp, udp } th dport { 53 }", "meta l4proto { icmp, ipv6-icmp }",
+            "meta l4proto { tcp, udp } th dport { 443, 61000-65535 }",
+            "meta l4proto . th dport { tcp . 8080, tcp . 8081 }",
         ]
-        #expect(rules("from_containers") == matches.map { "\($0) ct mark set ct mark | 0x10000000 accept" })
+        #expect(rules("from_containers").last == "goto from_inside")
+        #expect(rules("from_containers").dropLast() + rules("from_inside") == matches.map { "\($0) \(marking)" })
     }
 
     @Test func aRuleForForwardedPacketsOpensAPortOnlyIfItNamesIt() {

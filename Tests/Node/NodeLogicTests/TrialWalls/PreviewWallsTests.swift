@@ -80,7 +80,8 @@ import Testing
 
     @Test mutating func withoutTheNodesAddressesAPreviewGetsNoInternet() throws {
         try add("web", seat: 1, to: preview, hasInternet: true)
-        #expect(!script.contains("ip daddr") && !script.contains("ip saddr"))
+        let routed: Substring = script.split(separator: "table bridge")[0]
+        #expect(routed.contains("from_0") && !routed.contains("ip daddr") && !routed.contains("ip saddr"))
     }
 
     @Test mutating func theNodesAddressesChangeNothingForADrill() throws {

@@ -18,7 +18,7 @@ struct HostFacts: Equatable, Sendable {
 
     /// The ports at which programs on the machine's network listen.
     struct Listening: Equatable, Sendable {
-        /// Those of components, and of the engine, the gateway and the analytics.
+        /// The ports of components, and of the engine, the gateway and the analytics.
         var ofCluster: Set<NetworkPort> = []
         var ofOwner: Set<NetworkPort> = []
     }

@@ -3,7 +3,7 @@ import NodeKit
 
 /// Applies the owner's rules to the calls that the tunnel and the containers make to the owner's own services.
 ///
-/// Those rules were written for the machine's interfaces, and not for ours.
+/// The owner has written the rules for the machine's interfaces, and not for ours.
 struct OwnersPorts {
     private let access: OutsideAccess
     private let facts: HostFacts

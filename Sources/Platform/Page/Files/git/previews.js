@@ -48,7 +48,7 @@ function askRules(name, rules) {
       aside("Everybody who can push a branch runs code in a preview, and can read its data.",
         " A change of the last three removes the previews that run."),
       checkbox("Preview the pull requests of bots too", "bots", { checked: rules.bots }),
-      checkbox("Use the registry logins for every image, and not only for production's", "registryLogins", { checked: current.registryLogins }),
+      checkbox("Use the registry logins beyond production's images", "registryLogins", { checked: current.registryLogins }),
       field("Previews at once", "limit", { type: "number", min: 1, max: 10, required: true, value: String(rules.limit) }),
       field("Days to keep one", "days", { type: "number", min: 0, max: 90, step: "any", required: true, value: days }),
       field("Project file", "file", { placeholder: "that of production", value: rules.file ?? "" }),
