@@ -1,6 +1,6 @@
 /// The repositories of images for which a preview may use its organisation's registry logins: those that production runs.
 ///
-/// Whoever can push a branch chooses a preview's images, and could otherwise read every image that a login opens.
+/// The author of a branch chooses its preview's images, and could otherwise read every image that a login opens.
 public struct LoginScope: Record {
     /// The name of the assembly in production.
     private var assembly: String
