@@ -62,8 +62,8 @@ let hot: [SwiftSetting] = [
     .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release))
 ]
 
-/// gulpd and the gateway allocate with jemalloc where Debian's libjemalloc-dev is installed, as `make` sees to, and else with the C library, more slowly
-/// (docs/decisions/threads.md).
+/// The programs allocate with jemalloc where Debian's libjemalloc-dev is installed, as `make` sees to, and else with the C library, more slowly
+/// (docs/decisions/threads.md). cluster/build/swiftpm links it in, because `megam` must start on a machine that lacks it.
 let hasJemalloc = FileManager.default.fileExists(atPath: "/usr/include/jemalloc/jemalloc.h")
 let jemalloc = hasJemalloc ? ["CJemalloc"] : []
 
@@ -87,19 +87,19 @@ let staticSwift: [LinkerSetting] = [
 /// Each release of Debian has another RocksDB, so one set of packages must bring its own (docs/decisions/packages.md).
 let rocksDB: [LinkerSetting] = [":librocksdb.a", "snappy", "lz4", "zstd", "bz2", "z"].map { .linkedLibrary($0) }
 
+let asNeeded: [LinkerSetting] = [
+    .unsafeFlags(["-Xclang-linker", "--config=\(Context.packageDirectory)/cluster/build/link.cfg"])
+]
+
 /// It is linked into the gateway, so that an upgrade needs no further package.
 let qrCodes: [LinkerSetting] = [.linkedLibrary(":libqrcodegen.a")]
 
 let package = Package(
     name: "gulp",
     products: [
+        // gulpctl, megam, megamd, megam-gateway and megam-analytics are further names of this file: see Sources/Programs/gulpd.
         .executable(name: "gulpd", targets: ["gulpd"]),
-        .executable(name: "gulpctl", targets: ["gulpctl"]),
         .executable(name: "gulp-guard", targets: ["gulp-guard"]),
-        .executable(name: "megamd", targets: ["megamd"]),
-        .executable(name: "megam-gateway", targets: ["megam-gateway"]),
-        .executable(name: "megam", targets: ["megam"]),
-        .executable(name: "megam-analytics", targets: ["megam-analytics"]),
         .executable(name: "simulate", targets: ["simulate"]),
         .executable(name: "simulate-platform", targets: ["simulate-platform"]),
         .executable(name: "judge-history", targets: ["judge-history"]),
@@ -143,6 +143,7 @@ addWing(
         .target(name: "CChecksum"),
         .systemLibrary(name: "CCrypt", pkgConfig: "libcrypt", providers: [.apt(["libcrypt-dev"])]),
         .systemLibrary(name: "CFileSync"),
+        .target(name: "CLazyLibraries", linkerSettings: asNeeded),
         .systemLibrary(name: "CLinux"),
         .systemLibrary(name: "CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
         .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
@@ -651,6 +652,25 @@ addWing(
     "Programs",
     [
         .library(
+            "AnalyticsProgram",
+            imports: """
+                Analytics AnalyticsModel ArgumentParser AssemblyFile Certificates EtcdClient HostPort LaunchModel
+                LocalCredentials Logging Prometheus REST RESTServer Release StandardLog StoreFlags TextForms Trust
+                """),
+        .library(
+            "EngineProgram",
+            imports: """
+                ArgumentParser Caretaker CertificateManager ClusterBuilding Engine EtcdClient LocalCredentials
+                Logging MachineBoot MegamdFlags Notifier PoolManager StandardLog StatusPages Trust
+                """),
+        .library(
+            "GatewayProgram",
+            imports: """
+                AccountModel Accounts AnalyticsClient ArgumentParser AtomicFiles CAMP Certificates Controllers
+                EtcdClient HostModel HostPort LaunchModel LaunchRoutes LocalCredentials Logging Page Prometheus REST
+                RESTServer Release SearchRoutes StandardLog StoreFlags TextForms Trust Waiting
+                """),
+        .library(
             "GulpctlCommands",
             imports: """
                 AtomicFiles Certificates EtcdAPI EtcdClient GRPC GulpdFlags HostPort LaunchModel LocalCredentials
@@ -680,41 +700,19 @@ addWing(
                 Replica Retry Server Snapshots StandardLog Storage TLS Transport Trust TrustService Voters Waiting
                 WebClient
                 """),
-        .target(
-            name: "ShippedPrograms",
-            dependencies: ["gulpd", "gulp-guard", "megamd", "megam", "gulpctl", "megam-gateway", "megam-analytics"]),
+        .target(name: "ShippedPrograms", dependencies: ["gulpd", "gulp-guard"]),
         .library("StoreFlags", imports: "ArgumentParser EtcdClient"),
         .program("bench", imports: "ArgumentParser BenchKit", linking: staticSwift),
         .program("cloud-call", imports: "CloudModel Provisioners"),
         .program("gulp-guard", imports: "Guard", linking: staticSwift),
-        .program("gulpctl", imports: "GulpctlCommands", links: ["COpenSSLStart"], linking: staticSwift),
         .program(
             "gulpd",
             imports: """
-                Agent CGuard Containers EtcdClient GulpdFlags HostPort LaunchModel LifecycleRunner Logging
-                MemberIdentity MemberProcess NodeKit Proxy StandardLog TLS Waiting
+                Agent AnalyticsProgram CGuard CLazyLibraries Containers EngineProgram EtcdClient GatewayProgram
+                GulpctlCommands GulpdFlags HostPort LaunchModel LifecycleRunner Logging MegamCommands MemberIdentity
+                MemberProcess NodeKit Proxy StandardLog TLS Waiting
                 """, links: ["COpenSSLStart", "CStartPriority"] + jemalloc, linking: staticSwift),
         .program("judge-history", imports: "Linearizability"),
-        .program("megam", imports: "MegamCommands", links: ["COpenSSLStart"], linking: staticSwift),
-        .program(
-            "megam-analytics",
-            imports: """
-                Analytics AnalyticsModel ArgumentParser AssemblyFile Certificates EtcdClient HostPort LaunchModel
-                LocalCredentials Logging Prometheus REST RESTServer Release StandardLog StoreFlags TextForms Trust
-                """, links: ["COpenSSLStart"], linking: staticSwift),
-        .program(
-            "megam-gateway",
-            imports: """
-                AccountModel Accounts AnalyticsClient ArgumentParser AtomicFiles CAMP Certificates Controllers
-                EtcdClient HostModel HostPort LaunchModel LaunchRoutes LocalCredentials Logging Page Prometheus REST
-                RESTServer Release SearchRoutes StandardLog StoreFlags TextForms Trust Waiting
-                """, links: ["COpenSSLStart"] + jemalloc, linking: staticSwift),
-        .program(
-            "megamd",
-            imports: """
-                ArgumentParser Caretaker CertificateManager ClusterBuilding Engine EtcdClient LocalCredentials
-                Logging MachineBoot MegamdFlags Notifier PoolManager StandardLog StatusPages Trust
-                """, links: ["COpenSSLStart"], linking: staticSwift),
         .program("raft-bench", imports: "Raft"),
         .program("raft-scenario", imports: "RaftScenario"),
         .program("simulate", imports: "ArgumentParser Simulation"),
@@ -775,7 +773,8 @@ package.targets += [
 ]
 
 if hasJemalloc {
-    addWing("Shared", [.target(name: "CJemalloc", linkerSettings: [.linkedLibrary("jemalloc")])])
+    let object: LinkerSetting? = Context.environment["JEMALLOC_OBJECT"].map { .unsafeFlags(["-Xlinker", $0]) }
+    addWing("Shared", [.target(name: "CJemalloc", linkerSettings: [object ?? .linkedLibrary("jemalloc")])])
     package.targets.append(.program("index-memory", at: "Tests/Counts/IndexMemory", imports: "CJemalloc Store"))
 }
 

@@ -82,7 +82,7 @@ def booted_copy(bed: Testbed, original: Member, is_fresh: bool = True) -> Iterat
         finally:
             original.process.send_signal(signal.SIGCONT)
     process = host.boot(
-        bed.clone.name, PROGRAMS / "member", "--name", original.name, "--data-dir", "data", *address_flags(host),
+        bed.clone.name, PROGRAMS / "etcd-member", "--name", original.name, "--data-dir", "data", *address_flags(host),
         *original.cluster_flags, *guest_flags(original, bed.clone),
     )  # fmt: skip
     try:

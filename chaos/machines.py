@@ -151,7 +151,7 @@ class Member(Server):
         self.own_flags = ["--name", name, "--data-dir", str(self.disk.data)]
         command = [
             "env", *(f"{variable}={value}" for variable, value in self.disk.environment.items()),
-            PROGRAMS / "member", *self.own_flags, *flags,
+            PROGRAMS / "etcd-member", *self.own_flags, *flags,
         ]  # fmt: skip
         super().__init__(name, host, command)
 

@@ -187,6 +187,6 @@ async def restore_snapshot(bed: Testbed) -> None:
 
 async def use_snapshot(bed: Testbed, verb: str, *flags: str) -> str:
     try:
-        return await asyncio.to_thread(bed.command, "snapshot-tool", "snapshot", verb, bed.snapshot, *flags)
+        return await asyncio.to_thread(bed.command, "etcdutl", "snapshot", verb, bed.snapshot, *flags)
     except NotYet as error:
         raise Finding(f"a saved snapshot is refused: {error}") from None

@@ -79,13 +79,13 @@ def read_options() -> argparse.Namespace:
 
 
 def programs(options: argparse.Namespace) -> dict[str, Path]:
-    """The programs of a run, by their parts in it."""
+    """The programs of a run, by their parts in it. Our programs are one file, which goes by etcd's names too."""
     found = {name: options.programs / name for name in ("gulpd", "gulp-guard", "megamd", "megam", "gulpctl", "judge-history")}
     is_etcd = options.target == "etcd"
     found["etcdctl"] = Path(in_venv("etcdctl"))
-    found["snapshot-tool"] = Path(in_venv("etcdutl")) if is_etcd else options.programs / "gulpctl"
-    found["proxy"] = Path(in_venv("etcd")) if is_etcd else found["gulpd"]
-    found["member"] = options.member_program or found["proxy"]
+    found["etcdutl"] = Path(in_venv("etcdutl")) if is_etcd else options.programs / "gulpctl"
+    found["etcd-proxy"] = Path(in_venv("etcd")) if is_etcd else found["gulpd"]
+    found["etcd-member"] = options.member_program or found["etcd-proxy"]
     return found
 
 

@@ -82,7 +82,7 @@ class Testbed:
 
     def _proxy(self, name: str, host: Host) -> Server:
         flags = ["--endpoints", self.endpoints, "--listen-addr", f"{host.address}:2379"]
-        return Server(name, host, [PROGRAMS / "proxy", "grpc-proxy", "start", *flags])
+        return Server(name, host, [PROGRAMS / "etcd-proxy", "grpc-proxy", "start", *flags])
 
     def _agent(self, name: str, host: Host) -> Machine:
         return Agent(name, host, [PROGRAMS / "gulpd", "--name", name, "--data-dir", "data", "--agent-endpoints", self.endpoints])

@@ -56,9 +56,9 @@ def test_the_script_installs_megam_alone_or_the_packages(dist: Path, network: Ne
     host.run("sh", script, "--packages", "--allow-untrusted")
     assert host.succeeds("gulpd", "--version") and host.succeeds("megam-gateway", "--version")
 
-    host.run("sh", "-c", "rm /usr/lib/*/libarchive.so.13")
+    host.run("sh", "-c", "rm /usr/lib/*/libnghttp2.so.14")
     failure = host.run("sh", script, "--prefix", "/opt/other", "--allow-untrusted", check=False)
-    assert failure.returncode == 1 and "apt install libarchive13" in failure.stderr
+    assert failure.returncode == 1 and "apt install libnghttp2-14" in failure.stderr
     assert list(host.path("/opt/other/bin").iterdir()) == []
 
 

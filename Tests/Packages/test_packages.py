@@ -101,17 +101,17 @@ def test_the_programs_run_without_a_toolchain(installed):
 
 
 def test_programs_are_stripped_and_their_debug_information_is_found(packages, installed):
-    for package, program in {"gulpd": "gulpd", "megam": "megam"}.items():
+    for program in ("gulpd", "megam", "gulp-guard"):
         notes = output("readelf", "-n", "-S", "-W", installed.path(f"/usr/bin/{program}"))
         assert ".debug_info" not in notes
         build_id = notes.split("Build ID: ")[1].split()[0]
-        files = output("dpkg-deb", "--contents", packages[f"{package}-dbgsym"])
+        files = output("dpkg-deb", "--contents", packages["gulpd-dbgsym"])
         assert f"/{build_id[:2]}/{build_id[2:]}.debug" in files
 
 
 def test_gulpd_exports_what_replaces_a_librarys_symbols_and_nothing_of_swift(installed: Host) -> None:
     symbols = output("nm", "--dynamic", "--defined-only", "--format=just-symbols", installed.path("/usr/bin/gulpd")).split()
-    assert "malloc_conf" in symbols
+    assert "malloc" in symbols
     assert sum(symbol.startswith("$s") for symbol in symbols) == 0
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes Debian packages of the release build (`make deb` builds it first): gulpd, megam, megam-gateway, megam-analytics, and
-# for each one of its debug information. For a build without any, such as that of the tests, this holds only the symbols.
+# gulpd-dbgsym with the debug information of all. For a build without any, such as that of the tests, this holds only the symbols.
 #
 #   PROGRAMS          the folder with the built programs          (.build/release)
 #   PACKAGES          where the packages go                       (.build/packages; what was there is replaced)
@@ -32,19 +32,26 @@ version=${PACKAGE_VERSION:-$(version)}${PACKAGE_SUFFIX:-}
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct 2>/dev/null || date +%s)
 export SOURCE_DATE_EPOCH
 
-# program PACKAGE NAME SECTION SUMMARY [COMMAND …]: the program without its debug information, which goes into the other package, and its
-# manual page, made from its help and that of its COMMANDs.
-program() {
-    local package=$1 name=$2 section=$3 summary=$4 id debug
-    shift 4
-    local target=$work/$package/usr/bin/$name manual=$work/$package/usr/share/man/man$section
-    mkdir -p "$work/$package/usr/bin" "$manual"
-    id=$(readelf -n "$programs/$name" | sed -n 's/.*Build ID: //p')
-    debug=$work/$package-dbgsym/usr/lib/debug/.build-id/${id:0:2}/${id:2}.debug
+# strip_program FILE leaves the file in $work/stripped, and its debug information in gulpd-dbgsym.
+strip_program() {
+    local id debug
+    id=$(readelf -n "$programs/$1" | sed -n 's/.*Build ID: //p')
+    debug=$work/gulpd-dbgsym/usr/lib/debug/.build-id/${id:0:2}/${id:2}.debug
     mkdir -p "$(dirname "$debug")"
-    objcopy --only-keep-debug --compress-debug-sections "$programs/$name" "$debug"
+    objcopy --only-keep-debug --compress-debug-sections "$programs/$1" "$debug"
     chmod 644 "$debug"
-    objcopy --strip-unneeded --remove-section=.comment --add-gnu-debuglink="$debug" "$programs/$name" "$target"
+    objcopy --strip-unneeded --remove-section=.comment --add-gnu-debuglink="$debug" "$programs/$1" "$work/stripped/$1"
+}
+
+# program PACKAGE NAME SECTION SUMMARY [COMMAND …]: the program, and its manual page, made from its help and that of its COMMANDs.
+program() {
+    local package=$1 name=$2 section=$3 summary=$4 file=gulpd
+    shift 4
+    local manual=$work/$package/usr/share/man/man$section
+    mkdir -p "$work/$package/usr/bin" "$manual"
+    # All other programs are names of one file, which a package holds once.
+    [ "$name" != gulp-guard ] || file=gulp-guard
+    ln "$work/stripped/$file" "$work/$package/usr/bin/$name"
     python3 $source/manual.py "$programs/$name" "$section" "$version" "$summary" "$@" | gzip -9n >"$manual/$name.$section.gz"
 }
 
@@ -85,17 +92,22 @@ documents() {
         gzip -9n >"$folder/changelog.gz"
 }
 
+# control PACKAGE fills in the fields that this build decides.
+control() {
+    mkdir -p "$work/$1/DEBIAN"
+    sed "s|@VERSION@|$version|g; s|@MAINTAINER@|$maintainer|; s|@ARCHITECTURE@|$architecture|; s|@LIBRARIES@|$libraries|; s|@SIZE@|$(du -k -s "$work/$1" | cut -f 1)|" \
+        "$source/$1/control" >"$work/$1/DEBIAN/control"
+}
+
 # pack PACKAGE [FOLDER]: the control files, and the package. FOLDER has the scripts, if the package shares them with others.
 pack() {
-    local package=$1 root=$work/$1 scripts=$source/${2:-$1} libraries file
-    mkdir -p "$root/DEBIAN"
-    libraries=$(cd "$work" && find "$root/usr/bin" -type f ! -name gulp-join ! -name gulp-setup -exec dpkg-shlibdeps --warnings=0 -O {} + | sed 's/^shlibs:Depends=//')
-    fill() { sed "s|@VERSION@|$version|; s|@MAINTAINER@|$maintainer|; s|@ARCHITECTURE@|$architecture|; s|@LIBRARIES@|$libraries|; s|@SIZE@|$(du -k -s "$1" | cut -f 1)|"; }
-    fill "$root" <"$source/$package/control" >"$root/DEBIAN/control"
+    local package=$1 root=$work/$1 scripts=$source/${2:-$1} file
+    control "$package"
     (cd "$root" && find etc -type f -printf '/%p\n' >DEBIAN/conffiles)
     for file in preinst postinst prerm postrm config; do
         [ -e "$scripts/$file" ] || continue
         sed -e "s|@PACKAGE@|$package|g; /^@DISARM@$/{r $source/gulpd/disarm.sh"$'\n'"d}" \
+            -e "/^@SHARE_CODE@$/{r $source/share-code.sh"$'\n'"d}" \
             -e "/^@UNDO_SETUP@$/{r Sources/Clouds/ClusterBuilding/Scripts/undo.sh"$'\n'"d}" "$scripts/$file" >"$root/DEBIAN/$file"
         chmod 755 "$root/DEBIAN/$file"
     done
@@ -104,27 +116,6 @@ pack() {
     done
     install -D -m 644 "$scripts/lintian-overrides" "$root/usr/share/lintian/overrides/$package"
     build "$package" "${packing[@]}"
-
-    local debug=$work/$package-dbgsym
-    mkdir -p "$debug/DEBIAN" "$debug/usr/share/doc"
-    ln -s "$package" "$debug/usr/share/doc/$package-dbgsym"
-    fill "$debug" >"$debug/DEBIAN/control" <<END
-Package: $package-dbgsym
-Source: $package
-Version: @VERSION@
-Architecture: @ARCHITECTURE@
-Maintainer: @MAINTAINER@
-Installed-Size: @SIZE@
-Depends: $package (= @VERSION@)
-Section: debug
-Priority: optional
-Auto-Built-Package: debug-symbols
-Description: debug symbols for $package
-END
-    # A program that has not changed has its debug information at the same path.
-    [ "$package" != gulpd ] || printf '%s: gulp-dbgsym\n' Conflicts Replaces >>"$debug/DEBIAN/control"
-    # objcopy has compressed most of this already, so xz would spend minutes for little.
-    if [ "${packing[0]}" = -Zxz ]; then build "$package-dbgsym" -Zgzip -z1; else build "$package-dbgsym" "${packing[@]}"; fi
 }
 
 # build PACKAGE OPTION …
@@ -196,14 +187,26 @@ make_analytics() {
     pack megam-analytics service
 }
 
+make_debug_symbols() {
+    install -D -m 644 -t "$work/gulpd-dbgsym/usr/share/doc/gulpd-dbgsym" $source/copyright
+    control gulpd-dbgsym
+    # objcopy has compressed most of this already, so xz would spend minutes for little.
+    if [ "${packing[0]}" = -Zxz ]; then build gulpd-dbgsym -Zgzip -z1; else build gulpd-dbgsym "${packing[@]}"; fi
+}
+
 rm -rf "$packages"
 mkdir -p "$packages"
-mkdir "$work/debian"
-echo "Source: gulp" >"$work/debian/control" # dpkg-shlibdeps wants to see one
+# dpkg-shlibdeps wants to see a source package, and the programs in a package's folder.
+mkdir -p "$work/debian" "$work/stripped/DEBIAN"
+echo "Source: gulp" >"$work/debian/control"
+strip_program gulpd
+strip_program gulp-guard
+# These are the libraries that all programs need. Each control file adds those that its programs load by CLazyLibraries.
+libraries=$(cd "$work" && dpkg-shlibdeps --warnings=0 -O stripped/{gulpd,gulp-guard} | sed 's/^shlibs:Depends=//')
 
 # The packages are made side by side, because most of the tools use one core.
 makers=() status=0
-for maker in make_gulpd make_megam make_gateway make_analytics; do
+for maker in make_gulpd make_megam make_gateway make_analytics make_debug_symbols; do
     $maker &
     makers+=($!)
 done

@@ -132,7 +132,7 @@ install_megam() {
     cp "$work/tree/bin/megam" "$prefix/bin/.megam.new"
     if ! said=$("$prefix/bin/.megam.new" --version 2>&1); then
         rm "$prefix/bin/.megam.new"
-        die "megam does not start here ($said); it needs glibc 2.35, OpenSSL 3, libarchive and libnghttp2, on Debian or Ubuntu by: apt install libarchive13 libnghttp2-14"
+        die "megam does not start here ($said); it needs glibc 2.36, OpenSSL 3 and libnghttp2, on Debian or Ubuntu by: apt install libnghttp2-14"
     fi
     cp -R "$work/tree/share/." "$prefix/share/"
     mv "$prefix/bin/.megam.new" "$prefix/bin/megam"

@@ -12,7 +12,7 @@ from typing import Any
 LIST = "cluster/release/versions.txt"
 HEADING = "# A release is built from exactly these. `cluster/release/versions.py note` writes this file.\n"
 # The programs contain these. Debian's other libraries are shared, and get the system's fixes.
-STATIC_LIBRARIES = ("libqrcodegen-dev", "librocksdb-dev")
+STATIC_LIBRARIES = ("libjemalloc-dev", "libqrcodegen-dev", "librocksdb-dev")
 SYSTEM = ("swift", "debian", *STATIC_LIBRARIES)
 
 # By name: a version, and for a Swift package also its URL and its commit. In place of the commit the list has its tree, because a mirror

@@ -1,22 +1,39 @@
-import CGuard
-import Containers
+// All programs but the guard are this one file under several names, so that a machine holds their code once, on its disk and in its
+// memory. docs/decisions/packages.md has the reasons.
+
+import AnalyticsProgram
+import EngineProgram
 import Foundation
-import LifecycleRunner
-import MemberProcess
+import GatewayProgram
 import StandardLog
 
-ServiceProcess.prepare()
-LifecycleProgram.runIfAsked()
-SelfRestart.prepare()
-// A client's connection is an open file, and so is each table of the store. Without more than was given it serves fewer.
-_ = cguard_raise_open_files()
-Task.detached {
-    if let code = await Containers.attendantMain(CommandLine.arguments) { exit(code) }
-    if let code = await ProxyProgram.main() { exit(code) }
-    MemberProgram.exit(
-        await MemberProgram.main(check: AgentProgram.check) {
-            try await AgentProgram.run($0, isBesideProxy: $1, logger: $2)
-        })
+/// An asynchronous `main` would end this thread, and valgrind, which counts for Tests/Counts, cannot follow that.
+func runAndExit(_ program: @escaping @Sendable () async -> Int32) -> Never {
+    Task.detached { exit(await program()) }
+    while true { pause() }
 }
-// An asynchronous `main` would end this thread, and valgrind, which counts for Tests/Counts, cannot follow that.
-while true { pause() }
+
+func runService(_ name: ProgramName, _ service: @escaping @Sendable () async -> Int32) -> Never {
+    ServiceProcess.prepare()
+    name.loadLibraries()
+    runAndExit(service)
+}
+
+switch ProgramName.own {
+case .gulpd:
+    Gulpd.prepare()
+    runAndExit(Gulpd.main)
+case .gulpctl:
+    CommandLines.prepare()
+    runAndExit(CommandLines.gulpctl)
+case .megam:
+    CommandLines.prepare()
+    runAndExit(CommandLines.megam)
+case .engine: runService(.engine, EngineProgram.main)
+case .gateway: runService(.gateway, GatewayProgram.main)
+case .analytics: runService(.analytics, AnalyticsProgram.main)
+case nil:
+    let names = ProgramName.allCases.map(\.rawValue).joined(separator: ", ")
+    StandardLog.print("this file is several programs; give it a name that contains one of: \(names)")
+    exit(2)
+}

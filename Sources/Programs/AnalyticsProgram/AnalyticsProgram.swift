@@ -10,8 +10,6 @@ import RESTServer
 import StandardLog
 import Trust
 
-// The exit code is 0 after SIGTERM or SIGINT, 1 when it could not go on, and 2 for flags that cannot be used.
-
 func connect(_ choice: StoreChoice, _ logger: Logger) throws -> EtcdClient {
     var options = EtcdClientOptions.ofPlatform(followsMembers: true)
     options.onStoreReplaced = { logger.warning("\($0); reading everything again") }
@@ -52,28 +50,35 @@ func serve(_ flags: Flags, _ settings: Settings, _ choice: StoreChoice, _ logger
     }
 }
 
-ServiceProcess.prepare()
-// The archive has the lines of all organisations.
-umask(0o077)
-do {
-    let flags = try Flags.parse()
-    let settings = try Settings(flags)
-    let logger = StandardLog.logger(label: "megam-analytics", level: settings.logLevel)
-    if flags.retire {
-        let store = try connect(await settings.store.choose(within: .seconds(10)), logger)
-        if try await Analytics.retire(from: store) { exit(ServiceProcess.show("the cluster has no analytics now\n")) }
-        StandardLog.print("megam-analytics: one still runs; stop it first, and wait 10 s if it was killed")
-        exit(1)
-    }
-    try await runUntilSignal(logger: logger) {
-        try await settings.store.serve(logger: logger) { try await serve(flags, settings, $0, logger) }
-    }
-    exit(0)
-} catch {
-    switch Flags.exitCode(for: error) {
-    case .success: exit(ServiceProcess.show(Flags.fullMessage(for: error) + "\n"))
-    case let code:
-        StandardLog.print("megam-analytics: \(Flags.message(for: error))")
-        exit(code == .validationFailure ? 2 : 1)
+/// The program `megam-analytics`.
+package enum AnalyticsProgram {
+    /// Returns the exit code: 0 after SIGTERM or SIGINT, 1 when it could not go on, and 2 for flags that cannot be used.
+    package static func main() async -> Int32 {
+        // The archive has the lines of all organisations.
+        umask(0o077)
+        do {
+            let flags = try Flags.parse()
+            let settings = try Settings(flags)
+            let logger = StandardLog.logger(label: "megam-analytics", level: settings.logLevel)
+            if flags.retire {
+                let store = try connect(await settings.store.choose(within: .seconds(10)), logger)
+                if try await Analytics.retire(from: store) {
+                    return ServiceProcess.show("the cluster has no analytics now\n")
+                }
+                StandardLog.print("megam-analytics: one still runs; stop it first, and wait 10 s if it was killed")
+                return 1
+            }
+            try await runUntilSignal(logger: logger) {
+                try await settings.store.serve(logger: logger) { try await serve(flags, settings, $0, logger) }
+            }
+            return 0
+        } catch {
+            switch Flags.exitCode(for: error) {
+            case .success: return ServiceProcess.show(Flags.fullMessage(for: error) + "\n")
+            case let code:
+                StandardLog.print("megam-analytics: \(Flags.message(for: error))")
+                return code == .validationFailure ? 2 : 1
+            }
+        }
     }
 }

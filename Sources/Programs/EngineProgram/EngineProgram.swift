@@ -112,32 +112,38 @@ func run(
     }
 }
 
-ServiceProcess.prepare()
-let configuration: EngineConfiguration
-let search: StoreSearch
-let level: Logger.Level
-let metricsAddress: EtcdEndpoint?
-let packages: String
-let isNamed: Bool
-do {
-    let command = try Megamd.parse()
-    configuration = try command.engineConfiguration()
-    search = command.storeSearch(for: configuration)
-    metricsAddress = try command.metricsAddress()
-    packages = command.packages
-    isNamed = command.name != nil
-    level =
-        switch command.logLevel {
-        case .debug: .debug
-        case .info: .info
-        case .warn: .warning
-        case .error: .error
+/// The program `megamd`.
+package enum EngineProgram {
+    /// Returns the exit code.
+    package static func main() async -> Int32 {
+        let configuration: EngineConfiguration
+        let search: StoreSearch
+        let level: Logger.Level
+        let metricsAddress: EtcdEndpoint?
+        let packages: String
+        let isNamed: Bool
+        do {
+            let command = try Megamd.parse()
+            configuration = try command.engineConfiguration()
+            search = command.storeSearch(for: configuration)
+            metricsAddress = try command.metricsAddress()
+            packages = command.packages
+            isNamed = command.name != nil
+            level =
+                switch command.logLevel {
+                case .debug: .debug
+                case .info: .info
+                case .warn: .warning
+                case .error: .error
+                }
+        } catch {
+            let isAsked = Megamd.exitCode(for: error).isSuccess
+            let text = Megamd.fullMessage(for: error)
+            if isAsked { return ServiceProcess.show(text + "\n") }
+            StandardLog.print(text)
+            return 2
         }
-} catch {
-    let isAsked = Megamd.exitCode(for: error).isSuccess
-    let text = Megamd.fullMessage(for: error)
-    if isAsked { exit(ServiceProcess.show(text + "\n")) }
-    StandardLog.print(text)
-    exit(2)
+        return await run(
+            configuration, search, level, metricsAddress: metricsAddress, packages: packages, isNamed: isNamed)
+    }
 }
-exit(await run(configuration, search, level, metricsAddress: metricsAddress, packages: packages, isNamed: isNamed))

@@ -1,0 +1,67 @@
+// The functions that our code, GRDB and RocksDB call. If one is missing here, all programs need its library to start, and
+// Tests/EndToEnd/Store/test_program_names.py fails.
+
+LAZY(ARCHIVE, archive_entry_filetype) LAZY(ARCHIVE, archive_entry_free) LAZY(ARCHIVE, archive_entry_hardlink)
+LAZY(ARCHIVE, archive_entry_is_encrypted) LAZY(ARCHIVE, archive_entry_new) LAZY(ARCHIVE, archive_entry_pathname)
+LAZY(ARCHIVE, archive_entry_perm) LAZY(ARCHIVE, archive_entry_set_mode) LAZY(ARCHIVE, archive_entry_set_pathname)
+LAZY(ARCHIVE, archive_entry_set_size) LAZY(ARCHIVE, archive_entry_size) LAZY(ARCHIVE, archive_entry_symlink)
+LAZY(ARCHIVE, archive_error_string) LAZY(ARCHIVE, archive_file_count) LAZY(ARCHIVE, archive_filter_bytes) LAZY(ARCHIVE, archive_format)
+LAZY(ARCHIVE, archive_read_append_filter) LAZY(ARCHIVE, archive_read_data) LAZY(ARCHIVE, archive_read_free) LAZY(ARCHIVE, archive_read_new)
+LAZY(ARCHIVE, archive_read_next_header) LAZY(ARCHIVE, archive_read_open_fd) LAZY(ARCHIVE, archive_read_support_filter_bzip2)
+LAZY(ARCHIVE, archive_read_support_filter_gzip) LAZY(ARCHIVE, archive_read_support_filter_xz)
+LAZY(ARCHIVE, archive_read_support_filter_zstd) LAZY(ARCHIVE, archive_read_support_format_tar)
+LAZY(ARCHIVE, archive_read_support_format_zip_seekable) LAZY(ARCHIVE, archive_write_close) LAZY(ARCHIVE, archive_write_data)
+LAZY(ARCHIVE, archive_write_free) LAZY(ARCHIVE, archive_write_header) LAZY(ARCHIVE, archive_write_new)
+LAZY(ARCHIVE, archive_write_open_memory) LAZY(ARCHIVE, archive_write_set_format_iso9660) LAZY(ARCHIVE, archive_write_set_options)
+
+LAZY(ARGON2, argon2_error_message) LAZY(ARGON2, argon2id_hash_encoded) LAZY(ARGON2, argon2id_verify)
+
+LAZY(BZIP2, BZ2_bzCompress) LAZY(BZIP2, BZ2_bzCompressEnd) LAZY(BZIP2, BZ2_bzCompressInit) LAZY(BZIP2, BZ2_bzDecompress)
+LAZY(BZIP2, BZ2_bzDecompressEnd) LAZY(BZIP2, BZ2_bzDecompressInit)
+
+LAZY(CRYPT, crypt_gensalt_rn) LAZY(CRYPT, crypt_rn)
+
+LAZY(LZ4, LZ4_compressBound) LAZY(LZ4, LZ4_compress_HC_continue) LAZY(LZ4, LZ4_compress_fast_continue) LAZY(LZ4, LZ4_createStream)
+LAZY(LZ4, LZ4_createStreamDecode) LAZY(LZ4, LZ4_createStreamHC) LAZY(LZ4, LZ4_decompress_safe_continue) LAZY(LZ4, LZ4_freeStream)
+LAZY(LZ4, LZ4_freeStreamDecode) LAZY(LZ4, LZ4_freeStreamHC) LAZY(LZ4, LZ4_loadDict) LAZY(LZ4, LZ4_loadDictHC) LAZY(LZ4, LZ4_resetStreamHC)
+LAZY(LZ4, LZ4_setStreamDecode)
+
+LAZY(POSTGRES, PQclear) LAZY(POSTGRES, PQconnectdbParams) LAZY(POSTGRES, PQconninfoFree) LAZY(POSTGRES, PQconninfoParse)
+LAZY(POSTGRES, PQconsumeInput) LAZY(POSTGRES, PQerrorMessage) LAZY(POSTGRES, PQfinish) LAZY(POSTGRES, PQflush) LAZY(POSTGRES, PQfname)
+LAZY(POSTGRES, PQftype) LAZY(POSTGRES, PQgetResult) LAZY(POSTGRES, PQgetisnull) LAZY(POSTGRES, PQgetlength) LAZY(POSTGRES, PQgetvalue)
+LAZY(POSTGRES, PQhost) LAZY(POSTGRES, PQisBusy) LAZY(POSTGRES, PQnfields) LAZY(POSTGRES, PQntuples) LAZY(POSTGRES, PQport)
+LAZY(POSTGRES, PQresultErrorField) LAZY(POSTGRES, PQresultStatus) LAZY(POSTGRES, PQsendQuery) LAZY(POSTGRES, PQsendQueryParams)
+LAZY(POSTGRES, PQsetNoticeProcessor) LAZY(POSTGRES, PQsetnonblocking) LAZY(POSTGRES, PQsocket) LAZY(POSTGRES, PQstatus)
+
+LAZY(SNAPPY, _ZN6snappy11RawCompressEPKcmPcPm) LAZY(SNAPPY, _ZN6snappy13RawUncompressEPKcmPc)
+LAZY(SNAPPY, _ZN6snappy19MaxCompressedLengthEm) LAZY(SNAPPY, _ZN6snappy21GetUncompressedLengthEPKcmPm)
+
+LAZY(SQLITE, sqlite3_aggregate_context) LAZY(SQLITE, sqlite3_backup_finish) LAZY(SQLITE, sqlite3_backup_init)
+LAZY(SQLITE, sqlite3_backup_pagecount) LAZY(SQLITE, sqlite3_backup_remaining) LAZY(SQLITE, sqlite3_backup_step)
+LAZY(SQLITE, sqlite3_bind_blob) LAZY(SQLITE, sqlite3_bind_double) LAZY(SQLITE, sqlite3_bind_int64) LAZY(SQLITE, sqlite3_bind_null)
+LAZY(SQLITE, sqlite3_bind_parameter_count) LAZY(SQLITE, sqlite3_bind_parameter_name) LAZY(SQLITE, sqlite3_bind_pointer)
+LAZY(SQLITE, sqlite3_bind_text) LAZY(SQLITE, sqlite3_busy_handler) LAZY(SQLITE, sqlite3_busy_timeout) LAZY(SQLITE, sqlite3_changes)
+LAZY(SQLITE, sqlite3_clear_bindings) LAZY(SQLITE, sqlite3_close) LAZY(SQLITE, sqlite3_close_v2) LAZY(SQLITE, sqlite3_column_blob)
+LAZY(SQLITE, sqlite3_column_bytes) LAZY(SQLITE, sqlite3_column_count) LAZY(SQLITE, sqlite3_column_double) LAZY(SQLITE, sqlite3_column_int64)
+LAZY(SQLITE, sqlite3_column_name) LAZY(SQLITE, sqlite3_column_text) LAZY(SQLITE, sqlite3_column_type) LAZY(SQLITE, sqlite3_commit_hook)
+LAZY(SQLITE, sqlite3_config) LAZY(SQLITE, sqlite3_create_collation_v2) LAZY(SQLITE, sqlite3_create_function_v2)
+LAZY(SQLITE, sqlite3_db_config) LAZY(SQLITE, sqlite3_db_handle) LAZY(SQLITE, sqlite3_db_release_memory) LAZY(SQLITE, sqlite3_errcode)
+LAZY(SQLITE, sqlite3_errmsg) LAZY(SQLITE, sqlite3_errstr) LAZY(SQLITE, sqlite3_expanded_sql) LAZY(SQLITE, sqlite3_extended_result_codes)
+LAZY(SQLITE, sqlite3_finalize) LAZY(SQLITE, sqlite3_free) LAZY(SQLITE, sqlite3_get_autocommit) LAZY(SQLITE, sqlite3_interrupt)
+LAZY(SQLITE, sqlite3_last_insert_rowid) LAZY(SQLITE, sqlite3_libversion_number) LAZY(SQLITE, sqlite3_limit) LAZY(SQLITE, sqlite3_next_stmt)
+LAZY(SQLITE, sqlite3_open_v2) LAZY(SQLITE, sqlite3_prepare_v2) LAZY(SQLITE, sqlite3_prepare_v3) LAZY(SQLITE, sqlite3_reset)
+LAZY(SQLITE, sqlite3_result_blob) LAZY(SQLITE, sqlite3_result_double) LAZY(SQLITE, sqlite3_result_error)
+LAZY(SQLITE, sqlite3_result_error_code) LAZY(SQLITE, sqlite3_result_int64) LAZY(SQLITE, sqlite3_result_null)
+LAZY(SQLITE, sqlite3_result_text) LAZY(SQLITE, sqlite3_rollback_hook) LAZY(SQLITE, sqlite3_set_authorizer) LAZY(SQLITE, sqlite3_sql)
+LAZY(SQLITE, sqlite3_step) LAZY(SQLITE, sqlite3_stmt_busy) LAZY(SQLITE, sqlite3_stmt_readonly) LAZY(SQLITE, sqlite3_stricmp)
+LAZY(SQLITE, sqlite3_total_changes) LAZY(SQLITE, sqlite3_trace_v2) LAZY(SQLITE, sqlite3_update_hook) LAZY(SQLITE, sqlite3_user_data)
+LAZY(SQLITE, sqlite3_value_blob) LAZY(SQLITE, sqlite3_value_bytes) LAZY(SQLITE, sqlite3_value_double) LAZY(SQLITE, sqlite3_value_int64)
+LAZY(SQLITE, sqlite3_value_text) LAZY(SQLITE, sqlite3_value_type) LAZY(SQLITE, sqlite3_wal_checkpoint_v2)
+
+LAZY(SYSTEMD, sd_notify) LAZY(SYSTEMD, sd_watchdog_enabled)
+
+LAZY(ZSTD, ZDICT_finalizeDictionary) LAZY(ZSTD, ZDICT_isError) LAZY(ZSTD, ZDICT_trainFromBuffer) LAZY(ZSTD, ZSTD_CCtx_reset)
+LAZY(ZSTD, ZSTD_CCtx_setParameter) LAZY(ZSTD, ZSTD_DCtx_reset) LAZY(ZSTD, ZSTD_compressBound) LAZY(ZSTD, ZSTD_compressStream2)
+LAZY(ZSTD, ZSTD_compress_usingCDict) LAZY(ZSTD, ZSTD_compress_usingDict) LAZY(ZSTD, ZSTD_createCCtx) LAZY(ZSTD, ZSTD_createCDict)
+LAZY(ZSTD, ZSTD_createDCtx) LAZY(ZSTD, ZSTD_decompressStream) LAZY(ZSTD, ZSTD_decompress_usingDict) LAZY(ZSTD, ZSTD_freeCCtx)
+LAZY(ZSTD, ZSTD_freeCDict) LAZY(ZSTD, ZSTD_freeDCtx) LAZY(ZSTD, ZSTD_isError) LAZY(ZSTD, ZSTD_versionNumber)
