@@ -613,7 +613,7 @@ addWing(
         .library(
             "LaunchRoutes",
             imports: """
-                AdmissionReader AgentCalls AnalyticsClient AssemblyFile AssemblySources Bundles CloudModel
+                AdmissionReader AgentCalls AnalyticsClient AnalyticsModel AssemblyFile AssemblySources Bundles CloudModel
                 CloudOperations ClusterPlanning EtcdClient EventStream Feedback HostModel IncidentOperations
                 Incidents LaunchModel LaunchRequests Logging MessageQueues Operations Planning Prometheus REST
                 RouteOperations SecretHiding Shares TextForms Voters Waiting

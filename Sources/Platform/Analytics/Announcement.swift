@@ -1,6 +1,7 @@
 import AnalyticsModel
 import EtcdClient
 import LaunchModel
+import Waiting
 
 /// Makes this analytics the cluster's one. A second waits until the first one's lease ends. A restart on the same data
 /// directory has the same token, and takes over at once.
@@ -35,6 +36,7 @@ struct Announcement {
                 status.setTrouble(
                     "another megam-analytics serves this cluster; waiting until it stops", of: .announcement,
                     level: takeOverDelay == .zero ? .warning : .info)
+                if vacantSince == nil { try await waitForChangeOfHolder() }
             } catch {
                 vacantSince = nil
                 if Task.isCancelled { break }
@@ -43,6 +45,22 @@ struct Announcement {
             try? await Task.sleep(for: .seconds(1))
         }
         await stopWork()
+    }
+
+    /// A watch is silent about an outage of the store, so this also returns after a while.
+    private func waitForChangeOfHolder() async throws {
+        let follower = StoreFollower(store, of: "the analytics' lease", logger: nil)
+        let holder = KeyRange.key(AnalyticsRecord.aliveKey)
+        _ = try await within(.seconds(30)) {
+            try await follower.run { read in
+                if try await read.keys(in: holder).isEmpty { throw StoreFollower.Signal.stop }
+                return [holder]
+            } events: { _ in
+                throw StoreFollower.Signal.stop
+            } failure: {
+                throw $0
+            }
+        }
     }
 
     /// Returns nil if another analytics is announced.

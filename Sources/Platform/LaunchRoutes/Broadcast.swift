@@ -1,3 +1,6 @@
+import AnalyticsModel
+import EtcdClient
+import Logging
 import REST
 import Waiting
 
@@ -18,8 +21,15 @@ actor Broadcast {
     private static let pausePerWork = 4
     /// A listener that lags by more events starts over with a whole overview.
     private static let mostWaitingEvents = 32
+    private static let probeInterval = Duration.seconds(1)
+    /// A probe of the analytics costs a TLS handshake on two machines, so it is rare while no page is open.
+    private static let idleProbeInterval = Duration.seconds(60)
 
     private let view: LiveView
+    private let client: EtcdClient
+    private let logger: Logger
+    /// Each loop's own, which the first listener signals.
+    private let wakeups = (snapshots: Wakeup(), database: Wakeup(), analytics: Wakeup())
     private var parts = PartStates()
     /// The snapshot that all listeners were told. Nil without listeners, because keeping it makes the view copy its
     /// records at the next change.
@@ -27,30 +37,62 @@ actor Broadcast {
     private var listeners: [Scope: [Int: Listener]] = [:]
     private var lastNumber = 0
 
-    init(_ view: LiveView) { self.view = view }
+    init(_ view: LiveView, client: EtcdClient, logger: Logger) {
+        self.view = view
+        self.client = client
+        self.logger = logger
+    }
 
-    func followSnapshots() async throws {
-        while true {
-            set(\.store, to: await view.isStoreThere == false ? .away : .ok)
-            let snapshot = listeners.isEmpty ? nil : await view.latest
-            let began = ContinuousClock.now
-            if listeners.isEmpty {
-                told = nil
-            } else if let snapshot {
-                for scope in listeners.keys { if let event = try? news(of: scope, in: snapshot) { tell(scope, event) } }
-                told = snapshot
+    /// Follows the cluster and the parts until the task is cancelled. It rests while no page is open.
+    ///
+    /// - Parameter probe: tells the state of the database or of the analytics.
+    func run(probe: @escaping @Sendable (Problem.Part) async -> PartHealth.State) async {
+        await withDiscardingTaskGroup { group in
+            group.addTask { await self.followSnapshots() }
+            group.addTask { await self.follow(\.database, self.wakeups.database) { await probe(.database) } }
+            group.addTask { await self.follow(\.analytics, self.wakeups.analytics) { await probe(.analytics) } }
+            // A probe also notes where the analytics is, so that searches work while the store is unreachable.
+            for key in [AnalyticsRecord.key, AnalyticsRecord.aliveKey] {
+                let follower = StoreFollower(client, of: "the analytics' record", logger: nil)
+                group.addTask { await follower.signal(self.wakeups.analytics, atChangesIn: .key(key)) }
             }
-            try await Task.sleep(for: max(Self.pause, (.now - began) * Self.pausePerWork))
         }
     }
 
-    func follow(
-        _ part: any WritableKeyPath<PartStates, PartHealth.State> & Sendable,
+    private func followSnapshots() async {
+        var storeAskedAt: ContinuousClock.Instant?
+        await ControlLoop(to: "feed the open pages", logger: logger, wakeup: wakeups.snapshots).run {
+            let snapshot = listeners.isEmpty ? nil : await view.latest
+            guard !listeners.isEmpty else {
+                told = nil
+                return .atChange
+            }
+            let began = ContinuousClock.now
+            if let snapshot {
+                for scope in listeners.keys { if let event = try? news(of: scope, in: snapshot) { tell(scope, event) } }
+                told = snapshot
+            }
+            let pause = max(Self.pause, (.now - began) * Self.pausePerWork)
+            if storeAskedAt.map({ began - $0 >= Self.probeInterval }) ?? true {
+                storeAskedAt = began
+                await view.askStore()
+            }
+            await noteStoreState()
+            return .after(pause, gap: pause)
+        }
+    }
+
+    private func noteStoreState() async { set(\.store, to: await view.isStoreThere == false ? .away : .ok) }
+
+    private func follow(
+        _ part: any WritableKeyPath<PartStates, PartHealth.State> & Sendable, _ wakeup: Wakeup,
         probe: @Sendable () async -> PartHealth.State
-    ) async throws {
-        set(part, to: await probe())
-        for await _ in Ticks(every: .seconds(1)) { set(part, to: await probe()) }
-        throw CancellationError()
+    ) async {
+        await ControlLoop(to: "probe a part", logger: logger, wakeup: wakeup).run {
+            set(part, to: await probe())
+            // The gap keeps a page that reconnects in a loop from multiplying the probes.
+            return .after(listeners.isEmpty ? Self.idleProbeInterval : Self.probeInterval, gap: Self.pause)
+        }
     }
 
     /// Sends the present state and then all changes, until the task is cancelled.
@@ -63,8 +105,12 @@ actor Broadcast {
     }
 
     private func addListener(to scope: Scope) async throws -> (Int, AsyncStream<ServerEvent>) {
+        await noteStoreState()
         let latest = await view.latest
-        if listeners.isEmpty { told = latest }
+        if listeners.isEmpty {
+            told = latest
+            for wakeup in [wakeups.snapshots, wakeups.database, wakeups.analytics] { wakeup.signal() }
+        }
         let (events, listener) = AsyncStream.makeStream(
             of: ServerEvent.self, bufferingPolicy: .bufferingOldest(Self.mostWaitingEvents))
         listener.yield(try ServerEvent(parts, name: "parts"))

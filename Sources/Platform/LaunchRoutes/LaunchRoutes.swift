@@ -36,7 +36,7 @@ public final class Launches: Sendable {
         self.client = client
         self.organisationExists = organisationExists
         view = LiveView(client: client, logger: logger)
-        broadcast = Broadcast(view)
+        broadcast = Broadcast(view, client: client, logger: logger)
         outlooks = Outlooks(client: client, view: view)
         commands = CommandClient(as: client)
         boot = MachineBoot(packageFolder: MachineBoot.standardFolder, logger: logger)
@@ -49,9 +49,7 @@ public final class Launches: Sendable {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.view.run() }
             group.addTask { await self.outlooks.run() }
-            group.addTask { try? await self.broadcast.followSnapshots() }
-            group.addTask { try? await self.broadcast.follow(\.database) { await probe(.database) } }
-            group.addTask { try? await self.broadcast.follow(\.analytics) { await probe(.analytics) } }
+            group.addTask { await self.broadcast.run(probe: probe) }
         }
     }
 

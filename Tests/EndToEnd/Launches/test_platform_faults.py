@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import secrets
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
@@ -115,6 +116,28 @@ def test_without_the_analytics_only_the_search_is_missing(platform: Platform, sh
         platform.analytics.start()
         wait_part(events, "analytics", "ok")
     wait_until(lambda: len(admin.get(search).json().get("items", [])) == 2, "each line to be found once")
+
+
+def test_the_analytics_is_probed_only_for_open_pages_and_a_new_page_hears_of_its_loss(platform: Platform) -> None:
+    def probes() -> int:
+        lines = Client(platform.analytics.url).get("/metrics").text.splitlines()
+        return sum(int(line.split()[-1]) for line in lines if line.startswith("megam_analytics_requests_total") and "/v1/health" in line)
+
+    def rests() -> bool:
+        before = probes()
+        time.sleep(3)
+        return probes() == before
+
+    wait_until(rests, "the gateway to leave the analytics alone")
+    before = probes()
+    with platform.admin.events("/v2/stream"):
+        wait_until(lambda: probes() >= before + 3, "probes for the open page")
+    wait_until(rests, "the probes to end with the page")
+    platform.analytics.kill()
+    with platform.admin.events("/v2/stream") as events:
+        wait_part(events, "analytics", "away")
+        platform.analytics.start()
+        wait_part(events, "analytics", "ok")
 
 
 def test_a_gateway_outlives_the_only_member_that_it_was_given(platform: Platform, shop: str) -> None:

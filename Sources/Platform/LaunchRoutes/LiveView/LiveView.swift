@@ -19,6 +19,7 @@ import Waiting
 /// After a compaction, an outage or a restore, the view reads all keys again and applies those that differ.
 public actor LiveView {
     private static let patience = Duration.seconds(3)
+    private static let idleQuestionInterval = Duration.seconds(10)
     /// A transaction has at most 128 operations.
     private static let witnessesAtOnce = 100
 
@@ -57,6 +58,9 @@ public actor LiveView {
             wakeUp?.yield()
         }
     }
+
+    /// Asks the store a question, so that ``isStoreThere`` is soon up to date.
+    func askStore() { wakeUp?.yield() }
 
     /// Follows the store until the task is cancelled.
     public func run() async {
@@ -130,7 +134,7 @@ public actor LiveView {
             group.addTask {
                 // A watch is silent about outages, so the view also asks when nobody else does.
                 wakeUp.yield()
-                for await _ in Ticks(every: .seconds(1)) { wakeUp.yield() }
+                for await _ in Ticks(every: Self.idleQuestionInterval) { wakeUp.yield() }
                 throw CancellationError()
             }
             defer { group.cancelAll() }
