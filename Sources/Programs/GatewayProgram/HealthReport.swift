@@ -1,11 +1,16 @@
 import Prometheus
 import REST
+import Synchronization
 
 /// The states of the parts that the gateway depends on.
 struct HealthReport: Codable {
     typealias Probe = @Sendable () async -> PartHealth
 
     enum Status: String, Codable, CaseIterable { case ok, degraded }
+
+    /// Each door asks with `strict` every two seconds. The analytics does not decide that answer's status, and its probe costs a TLS
+    /// handshake on two machines.
+    private static let strictAnalyticsAge = Duration.seconds(30)
 
     let status: Status
     let parts: [String: PartHealth]
@@ -29,13 +34,27 @@ struct HealthReport: Codable {
 
     static func route(_ probes: [Problem.Part: Probe]) -> Route {
         let strict = Parameter.flag("strict", "Answers 503 while the store or the database is unreachable.")
-        return .json(.get, "/v2/health", "Shows which parts answer.", access: .anyone, parameters: [strict]) { call in
-            let report = await HealthReport(probes)
+        var strictProbes = probes
+        strictProbes[.analytics] = probes[.analytics].map { reusing($0, for: strictAnalyticsAge) }
+        return .json(.get, "/v2/health", "Shows which parts answer.", access: .anyone, parameters: [strict]) {
+            [strictProbes] call in
+            let report = await HealthReport(call[strict] ? strictProbes : probes)
             for part in [Problem.Part.store, .database]
             where call[strict] && report.parts[part.rawValue]?.state == .away {
                 throw Problem.unavailable(part, "the \(part.rawValue) does not answer")
             }
             return report
+        }
+    }
+
+    /// Returns a probe that repeats the last result of `probe` until it has reached the age.
+    private static func reusing(_ probe: @escaping Probe, for age: Duration) -> Probe {
+        let last = Mutex<(health: PartHealth, at: ContinuousClock.Instant)?>(nil)
+        return {
+            if let known = last.withLock({ $0 }), known.at.duration(to: .now) < age { return known.health }
+            let health = await probe()
+            last.withLock { $0 = (health, .now) }
+            return health
         }
     }
 

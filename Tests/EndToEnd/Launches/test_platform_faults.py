@@ -125,7 +125,10 @@ def test_the_analytics_is_probed_only_for_open_pages_and_a_new_page_hears_of_its
 
     def rests() -> bool:
         before = probes()
-        time.sleep(3)
+        for _ in range(3):
+            # The doors check a gateway in this way.
+            assert Client(platform.url).ok("GET", "/v2/health?strict")["parts"]["analytics"]["state"] == "ok"
+            time.sleep(1)
         return probes() == before
 
     wait_until(rests, "the gateway to leave the analytics alone")
