@@ -186,7 +186,7 @@ lint: deps-test
 	.venv/bin/ruff check --quiet
 	.venv/bin/mypy
 	.venv/bin/mypy cluster/catalogue Tests/Catalogue
-	MYPYPATH=Tests/Packages .venv/bin/mypy $(addprefix Tests/Packages/,database_image.py entry_scene.py test_entry.py test_restores.py emulated_server.py test_real_kernel.py test_firewalled_server.py test_git_journey.py test_page_pushes.py test_shared_code.py)
+	MYPYPATH=Tests/Packages .venv/bin/mypy $(addprefix Tests/Packages/,database_image.py entry_scene.py test_entry.py test_restores.py emulated_server.py test_real_kernel.py test_firewalled_server.py test_git_journey.py test_page_pushes.py test_shared_code.py) bench/idle.py
 	MYPYPATH=Tests/Planted .venv/bin/mypy $(wildcard Tests/Planted/*_platform.py)
 	MYPYPATH=Tests/Oracle:Tests/EndToEnd:Tests/Packages .venv/bin/mypy Tests/Oracle
 	grep -rIlE --exclude='*.py' '^#!.*[/ ](ba)?sh( -[a-z]+)?$$|^# shellcheck shell=' .ci bench chaos cluster Sources Tests | xargs shellcheck --external-sources --severity=warning

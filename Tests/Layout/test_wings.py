@@ -38,6 +38,8 @@ ALONE = {
     "TOSCA": "it decides, and AssemblySources reads the disk",
     "TOSCAMapping": "it decides, and AssemblySources reads the disk",
 }
+#: The main functions that the executable gulpd chooses from by its name.
+PROGRAMS_IN_GULPD = {"AnalyticsProgram", "EngineProgram", "GatewayProgram"}
 TOOLCHAIN = {"Dispatch", "Foundation", "FoundationEssentials", "FoundationNetworking", "Glibc", "PackagePlugin", "Synchronization", "Testing"}
 IMPORT = re.compile(r"^(?:@\w+ |public |package |internal )*import (?:(?:struct|class|enum|protocol|func|var) )?(\w+)", re.MULTILINE)
 
@@ -109,7 +111,8 @@ def test_a_library_with_one_importer_has_a_reason(modules: Targets) -> None:
     libraries = {name: module for name, module in modules.items() if module["type"] == "regular"}
     imported = {name: imports(module) for name, module in modules.items()}
     importers = {name: [other for other in modules if name in imported[other]] for name in libraries}
-    alone = {name for name, found in importers.items() if len(found) == 1 and modules[found[0]]["type"] != "executable"}
+    programs = {name for name, module in modules.items() if module["type"] == "executable"} | PROGRAMS_IN_GULPD
+    alone = {name for name, found in importers.items() if len(found) == 1 and found[0] not in programs}
     assert {name for name in alone if any((ROOT / modules[name]["path"]).rglob("*.swift"))} == set(ALONE), "fold it into its importer"
 
 
