@@ -16,6 +16,7 @@ package final class NetworkPart: AgentPart {
     private let isolation: Isolation
     private let trust: MachineTrust
     private let knowledge = Mutex(NetworkKnowledge())
+    private let installations = StateChanges()
     private let changes = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     private let inquiries = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
     private let clockStarts = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
@@ -38,13 +39,9 @@ package final class NetworkPart: AgentPart {
 
     /// Waits until the kernel has all that is known. A new node waits for the store, but not for long.
     package func settle() async throws {
-        let (began, wanted) = (ContinuousClock.now, knowledge.withLock { $0.admitted })
-        try await poll(every: .milliseconds(5)) {
-            let mustWait: Bool = knowledge.withLock {
-                $0.isKnown ? $0.isOn && $0.installed < wanted : .now - began < .seconds(5)
-            }
-            return !mustWait
-        }
+        let wanted = knowledge.withLock { $0.admitted }
+        try await installations.wait(atMost: .seconds(5)) { self.knowledge.withLock { $0.isKnown } }
+        try await installations.wait { self.knowledge.withLock { !$0.isKnown || !$0.isOn || $0.installed >= wanted } }
     }
 
     /// Puts a run's ports and user behind the rules. It must come after all else that gives the run a port.
@@ -159,6 +156,7 @@ package final class NetworkPart: AgentPart {
             known.state.ownKey = report.key ?? known.state.ownKey
             known.note(report, answering: answering, after: admitted)
         }
+        installations.signal()
         clockStarts.continuation.yield()
         if isOn, isLook { inquiries.continuation.yield() }
     }

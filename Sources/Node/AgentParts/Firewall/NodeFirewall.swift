@@ -37,6 +37,7 @@ package final class NodeFirewall: AgentPart {
     private let findProcesses: ListenerSurvey.ProcessFinder
     private let shared = Mutex(Shared())
     private let listing = Mutex<Listing?>(nil)
+    private let roundEnds = StateChanges()
 
     /// Returns nil unless gulpd is root, and may change the network.
     package init?(
@@ -147,7 +148,7 @@ package final class NodeFirewall: AgentPart {
         guard let request else { return }
         context.tables.changes.signal()
         // A failure opens an incident. The container may well work, so it starts all the same.
-        try await poll(every: .milliseconds(10), atMost: .seconds(15)) { shared.withLock { $0.served >= request } }
+        try await roundEnds.wait(atMost: .seconds(15)) { self.shared.withLock { $0.served >= request } }
     }
 
     private var ownPorts: [Int] { (door?.sight?.ports ?? []) + (messaging?.ports ?? []) }
@@ -166,6 +167,7 @@ package final class NodeFirewall: AgentPart {
                 shared.withLock { [keeper] in
                     ($0.served, $0.concernsContainers, $0.facts) = (requests, keeper.concernsContainers, keeper.facts)
                 }
+                roundEnds.signal()
                 // Without a firewall the node's work must not grow with the fleet.
                 if keeper.needsNodes, following == nil { following = Task { await self.followNodes() } }
             }

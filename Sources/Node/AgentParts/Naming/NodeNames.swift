@@ -37,6 +37,7 @@ package final class NodeNames: AgentPart {
     private let installer: Mutex<NameInstaller>
     private let queue = DispatchQueue(label: "agent.names")
     private let changes = Wakeup()
+    private let storeNews = StateChanges()
     private let locate: Locator
     /// nil on a node that other nodes cannot route to.
     private let overlay: Overlay?
@@ -128,8 +129,8 @@ package final class NodeNames: AgentPart {
     private func awaitSubnet(for assembly: String) async throws -> ContainerSubnet? {
         guard let interface = overlay?.interface else { return nil }
         let node = context.configuration.nodeName
-        try await poll(every: .milliseconds(50), atMost: .seconds(10)) {
-            knowledge.withLock { $0.state.subnets?[node] != nil || $0.state.records[assembly]?.nodes == nil }
+        try await storeNews.wait(atMost: .seconds(10)) {
+            self.knowledge.withLock { $0.state.subnets?[node] != nil || $0.state.records[assembly]?.nodes == nil }
         }
         return knowledge.withLock { $0.state.subnets?[node] }.flatMap { interface.isFree($0) ? $0 : nil }
     }
@@ -155,17 +156,11 @@ package final class NodeNames: AgentPart {
     private func awaitRecord(of assembly: String) async throws {
         let stored = try? await context.client.get(.key(Keys.names(assembly)), timeout: .seconds(2))
         let revision = stored?.first?.modRevision ?? 0
-        let deadline = ContinuousClock.now + .seconds(10)
-        try await poll(every: .milliseconds(20)) {
-            let (isKnown, isCurrent) = knowledge.withLock {
-                ($0.state.records[assembly] != nil, $0.revision >= revision)
-            }
-            let isLate = ContinuousClock.now > deadline
-            if isKnown, isCurrent || isLate { return true }
-            if isLate {
-                throw AgentError("the names of \(assembly) have not reached this node; check the store and megamd")
-            }
-            return false
+        try await storeNews.wait(atMost: .seconds(10)) {
+            self.knowledge.withLock { $0.state.records[assembly] != nil && $0.revision >= revision }
+        }
+        guard knowledge.withLock({ $0.state.records[assembly] != nil }) else {
+            throw AgentError("the names of \(assembly) have not reached this node; check the store and megamd")
         }
     }
 
@@ -222,6 +217,7 @@ package final class NodeNames: AgentPart {
             known.state.subnets = subnets
             known.revision = news.revision
         }
+        storeNews.signal()
         changes.signal()
     }
 

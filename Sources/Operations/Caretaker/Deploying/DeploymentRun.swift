@@ -133,8 +133,10 @@ struct DeploymentRun {
             try await note(reason, in: deployment, &transcript)
             var ranges: [KeyRange] = []
             if let request = deployment.request { ranges.append(.key(Keys.request(request))) }
+            // A burst of changes causes ten steps a second, and a change after a quiet time causes one at once.
+            let earliest = ContinuousClock.now + .milliseconds(100)
             try await waitForChange(after: situation.revision, alsoIn: ranges)
-            return .after(.milliseconds(100))
+            return .after(max(Duration.zero, earliest - ContinuousClock.now))
         case .check:
             if let rest = DeploymentPlanner.proofLeft(of: deployment, situation.assembly, now: .now) {
                 return .after(.milliseconds(rest))
