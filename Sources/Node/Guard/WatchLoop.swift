@@ -5,8 +5,8 @@ import RunModel
 
 /// The loop of a `GuardWatch` and its state for each run. Only the watch's thread uses it.
 final class WatchLoop {
-    /// The polling interval for a run without an event to wait for: its child is not up yet, or its processes are
-    /// dying.
+    /// The polling interval for a run without an event to wait for: its processes are dying, or its child is not up yet
+    /// and the kernel has no inotify watch left.
     static let soon: Duration = .milliseconds(10)
     /// The polling interval after an error or a long wait.
     static let later: Duration = .seconds(1)
@@ -15,6 +15,7 @@ final class WatchLoop {
 
     private let mailbox: WatchMailbox
     private var entries: [Entry] = []
+    private let starts = StartNotices()
 
     init(_ mailbox: WatchMailbox) {
         self.mailbox = mailbox
@@ -22,7 +23,7 @@ final class WatchLoop {
 
     func run() {
         while let arrived = mailbox.removeArrivals() {
-            entries += arrived.map { Entry($0) }
+            entries += arrived.map { Entry($0, starts) }
             let now = BootTime.now
             entries.removeAll { entry in
                 if !entry.isDue, entry.lookAt.map({ $0 > now }) ?? true { return false }
@@ -33,18 +34,23 @@ final class WatchLoop {
         }
     }
 
-    /// Sleeps until a guard dies, a run is due for a check, or a run is added.
+    /// Sleeps until a child is up, a guard dies, a run is due for a check, or a run is added.
     private func sleep() {
         let watched = entries.filter { $0.awaitsDeath }
         var polled = [
             pollfd(fd: mailbox.wake.number, events: Int16(POLLIN), revents: 0),
             pollfd(fd: mailbox.timer.number, events: Int16(POLLIN), revents: 0),
+            pollfd(fd: starts.descriptor, events: Int16(POLLIN), revents: 0),
         ]
         polled += watched.map { pollfd(fd: $0.guardDescriptor ?? -1, events: Int16(POLLIN), revents: 0) }
         let next = entries.compactMap(\.lookAt).min()
         _ = cguard_timer_set(mailbox.timer.number, next.map { max(1, $0.nanoseconds) } ?? 0)
         guard poll(&polled, nfds_t(polled.count), -1) > 0 else { return }
-        for (index, entry) in watched.enumerated() where polled[index + 2].revents != 0 {
+        if polled[2].revents != 0 {
+            starts.drain()
+            for entry in entries where !entry.toldRunning { entry.isDue = true }
+        }
+        for (index, entry) in watched.enumerated() where polled[index + 3].revents != 0 {
             entry.isDue = true
             entry.awaitsDeath = false
         }
@@ -69,6 +75,7 @@ final class WatchLoop {
             case .running(let pid, let startedAt, _):
                 if !entry.toldRunning { entry.watched.onRunning?(pid, startedAt) }
                 entry.toldRunning = true
+                entry.startWatch = nil
             case .preparing:
                 break
             }
@@ -145,21 +152,24 @@ extension WatchLoop {
         /// Whether the guard was seen alive and its death is waited for.
         var awaitsDeath = false
         var toldRunning: Bool
+        /// Set until the child is up.
+        var startWatch: StartNotices.Watch?
         /// How long to wait before the next look while nothing can be awaited.
         var pauses = WatchLoop.pauses
         /// The last deadline that was read, plus the slack.
         var deadline: BootTime?
         /// When to check the run next; nil if only its guard's death matters.
         var lookAt: BootTime?
-        /// Whether to check the run now, because it is new or its guard has died.
+        /// Whether to check the run now, because it is new, a file has come, or its guard has died.
         var isDue = true
         /// Why the run is being ended by force; nil while it is not.
         var settling: Cause?
         var settleAttempts = 0
 
-        init(_ watched: WatchedRun) {
+        init(_ watched: WatchedRun, _ starts: StartNotices) {
             self.watched = watched
             toldRunning = watched.onRunning == nil
+            startWatch = toldRunning ? nil : StartNotices.Watch(watched.run, by: starts)
         }
 
         deinit {
