@@ -25,17 +25,19 @@ extension ContainerEngine {
 
     /// Makes the network unless it is there. A `prune` by the machine's owner removes it while no container is on it.
     ///
-    /// - Parameters:
-    ///   - hasOwnersChain: whether Docker uses iptables, in which the caller can let routed packets pass.
-    ///   - mtu: is asked only for a new network.
-    package func provideNetwork(for subnet: ContainerSubnet, hasOwnersChain: Bool, mtu: () async throws -> Int)
-        async throws
-    {
+    /// Both closures start programs, so they are called only for a new network.
+    ///
+    /// - Parameter hasOwnersChain: whether Docker uses iptables, in which the caller can let routed packets pass.
+    package func provideNetwork(
+        for subnet: ContainerSubnet, hasOwnersChain: () async -> Bool, mtu: () async throws -> Int
+    ) async throws {
         func exists() async throws -> Bool {
             try await unlessMissing { try await send(Request(path: "/networks/\(subnet.bridge)")) } != nil
         }
         guard try await !exists() else { return }
-        do { try await createNetwork(for: subnet, hasOwnersChain: hasOwnersChain, mtu: "\(try await mtu())") } catch {
+        do {
+            try await createNetwork(for: subnet, hasOwnersChain: await hasOwnersChain(), mtu: "\(try await mtu())")
+        } catch {
             guard try await exists() else { throw error }
         }
     }

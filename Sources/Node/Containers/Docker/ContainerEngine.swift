@@ -55,6 +55,8 @@ package final class ContainerEngine: Sendable {
             request.path = "/v\(request.version ?? agreed)\(request.path)"
             try await exchange(request, receive: receive)
         } catch {
+            // The engine has understood the request, so it still speaks this version.
+            if case DockerError.refused(let status, _) = error, [404, 409].contains(status) { throw error }
             // Another release of the engine may answer next time.
             minorVersion.withLock { $0 = nil }
             if case DockerError.noAnswer = error { knownAsPodman.withLock { $0 = nil } }

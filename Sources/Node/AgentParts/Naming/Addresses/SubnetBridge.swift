@@ -41,8 +41,7 @@ final class SubnetBridge: Sendable {
         guard let engine, engine.address.hasPrefix("unix://"), try await isRoots(engine) else {
             throw AgentError("its container engine is not root's on a local socket; use that one")
         }
-        let hasOwnersChain = (try? await NetworkTool.iptables("--wait", "--list-rules", "DOCKER-USER")) != nil
-        try await engine.provideNetwork(for: subnet, hasOwnersChain: hasOwnersChain, mtu: Self.uplinkMTU)
+        try await engine.provideNetwork(for: subnet, hasOwnersChain: Self.hasOwnersChain, mtu: Self.uplinkMTU)
         if let table = try await Ruleset.read(isBrief: true).tableBanningOnlyEngineBridges {
             throw AgentError(
                 "its firewall drops packets of the container engine's own bridge (table \(table)); "
@@ -56,6 +55,10 @@ final class SubnetBridge: Sendable {
         let found = try await !engine.isRootless()
         isSuitable.withLock { $0 = found }
         return found
+    }
+
+    private static func hasOwnersChain() async -> Bool {
+        (try? await NetworkTool.iptables("--wait", "--list-rules", "DOCKER-USER")) != nil
     }
 
     /// Downloads hang in a container whose packets are larger than the way to the internet takes.
