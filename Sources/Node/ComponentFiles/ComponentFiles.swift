@@ -15,11 +15,17 @@ import Glibc
 /// Says which step has failed on which file, and why.
 package struct FileFailure: Error, CustomStringConvertible {
     package let description: String
+    /// Whether the file, or a folder above it, does not exist.
+    package let isMissing: Bool
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String) {
+        self.description = description
+        isMissing = false
+    }
 
     init(cannot action: String, _ subject: String, _ error: CInt = errno) {
         description = "cannot \(action) \(subject): \(String(cString: strerror(error)))"
+        isMissing = error == ENOENT
     }
 }
 

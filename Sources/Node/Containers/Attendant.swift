@@ -90,9 +90,9 @@ actor Attendant {
         let id = try await engine.create(settings, named: plan.name)
         self.id = id
         if let user = settings.user ?? image?.user, !user.isEmpty { await handOverMounts(to: user, of: id, pins) }
-        if plan.isConfined != nil { await ImageRoots.add(of: id, on: engine, mounts: plan.settings.hostConfig.mounts) }
         // Attach first, so that the first line is not lost.
         let output = try await copyOutput(of: id)
+        if plan.isConfined != nil { await ImageRoots.add(of: id, on: engine, mounts: plan.settings.hostConfig.mounts) }
         try ContainerNote(id: id).write(in: run.path)
         guard !isAskedToEnd, try run.deadline().map({ $0 > .now }) ?? true else {
             return End(refusal: "it was stopped before it was started", isTransient: true)
@@ -120,12 +120,8 @@ actor Attendant {
 
     /// Gives the writable directories to the container's user. In an open cluster it leaves their content alone.
     private func handOverMounts(to name: String, of id: String, _ pins: MountPins) async {
-        let passwd = try? await engine.archive(of: "/etc/passwd", in: id)
-        let groups = name.contains(":") ? try? await engine.archive(of: "/etc/group", in: id) : nil
         // The engine refuses an unknown user. Root needs nothing, and may have given a volume to another user.
-        guard let user = ContainerUser(name, passwd: passwd ?? Data(), groups: groups ?? Data()), user.uid != 0 else {
-            return
-        }
+        guard let user = await findUser(name, in: id), user.uid != 0 else { return }
         // Only the agent can reach the folder of these files.
         for path in plan.userFiles ?? [] where plan.isConfined != true { _ = lchown(path, user.uid, gid_t.max) }
         for mount in plan.settings.hostConfig.mounts
@@ -143,6 +139,15 @@ actor Attendant {
             guard (try? source.give(to: user.uid, user.gid)) == nil, user.uid != geteuid() else { continue }
             RunLog.say("user \(name) may not write to \(mount.target); only a gulpd that runs as root can hand it over")
         }
+    }
+
+    /// `UID:GID` needs none of the image's files, and an archive takes podman longer than the container's creation.
+    private func findUser(_ name: String, in id: String) async -> ContainerUser? {
+        let hasGroup = name.split(separator: ":").count > 1
+        if hasGroup, let user = ContainerUser(name, passwd: Data(), groups: Data()) { return user }
+        let passwd = try? await engine.archive(of: "/etc/passwd", in: id)
+        let groups = hasGroup ? try? await engine.archive(of: "/etc/group", in: id) : nil
+        return ContainerUser(name, passwd: passwd ?? Data(), groups: groups ?? Data())
     }
 
     /// Returns once the output flows. The task ends with the container or the connection.
@@ -179,6 +184,8 @@ actor Attendant {
                     await flowing.value
                     detachedAt = .now
                     pauses.reset()
+                    // The output ends with the container, so the engine is asked at once.
+                    continue
                 } else if !run.isAttendedDead, detachedAt + .seconds(1) < .now {
                     // The engine may need a moment to see an end, and podman forgets the exit code if we attach then.
                     output = try await copyOutput(of: id)

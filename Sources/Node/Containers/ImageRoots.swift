@@ -1,3 +1,4 @@
+import ComponentFiles
 import Foundation
 import NodeKit
 
@@ -10,11 +11,15 @@ enum ImageRoots {
     ]
     private static let mostBytes = 2 << 20
 
-    /// Reads the bundle of a container that has not started yet.
+    /// Reads the bundle of a container that is attached to, and has not started yet.
     static func add(of container: String, on engine: ContainerEngine, mounts: [ContainerSettings.Mount]) async {
         guard let folder = mounts.first(where: { $0.target == ContainerPlan.credentialsInside })?.source else { return }
+        // podman makes the first process at the attachment, and holds it until the start. Docker has none yet.
+        let pid = Kernel.confirm((try? await engine.state(of: container))?.pid, inContainer: container)
         for path in bundles {
-            let found = certificates(in: (try? await engine.archive(of: path, in: container)) ?? Data())
+            var bundle = pid.flatMap { read(path, below: "/proc/\($0)/root") }
+            if bundle == nil { bundle = try? await engine.archive(of: path, in: container) }
+            let found = certificates(in: bundle ?? Data())
             guard !found.isEmpty else { continue }
             do {
                 try replaceFile("\(folder)/\(CredentialFile.imageRoots)", found, mode: 0o644)
@@ -23,6 +28,18 @@ enum ImageRoots {
             } catch { RunLog.say("the image's authorities are not among the run's roots: \(error)") }
             return
         }
+    }
+
+    /// Reads a file without the engine, because podman starts a program for each archive, also of a missing file.
+    ///
+    /// - Returns: no bytes for a missing file, and nil if the engine must be asked, as for a symlink.
+    static func read(_ path: String, below root: String) -> Data? {
+        guard (try? ComponentFile(root)) != nil else { return nil }
+        let found: ComponentFile
+        do { found = try ComponentFile(root, path) } catch { return error.isMissing ? Data() : nil }
+        guard let file = found.open() else { return nil }
+        defer { close(file) }
+        return readAll(file, limitBytes: mostBytes).map { Data($0) }
     }
 
     /// Returns the complete certificates in PEM, which may be inside a tar archive. One bad block would spoil the file for OpenSSL.
