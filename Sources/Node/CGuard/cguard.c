@@ -148,6 +148,8 @@ int cguard_pidfd_open(pid_t pid) { return syscall(SYS_pidfd_open, pid, 0); }
 
 int cguard_pidfd_kill(int pidfd, int signal) { return syscall(SYS_pidfd_send_signal, pidfd, signal, NULL, 0); }
 
+int cguard_pidfd_getfd(int pidfd, int descriptor) { return syscall(SYS_pidfd_getfd, pidfd, descriptor, 0); }
+
 void cguard_pidfd_reap(int pidfd) {
     siginfo_t info;
     while (waitid(P_PIDFD, pidfd, &info, WEXITED | WNOHANG) < 0 && errno == EINTR) {}

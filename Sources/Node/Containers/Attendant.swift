@@ -228,6 +228,7 @@ actor Attendant {
                 RunLog.say(warning)
             }
             let pid = Kernel.confirm(state.pid, inContainer: id)
+            if let pid, !plan.settings.hostConfig.portBindings.isEmpty { ReservedPorts.resetConnections(of: pid) }
             if plan.hasNames == true, !hasEnded(state.pid) {
                 try ContainerNote(id: id, pid: pid, address: state.address ?? "").write(in: run.path)
             }

@@ -17,6 +17,13 @@ enum Kernel {
         return status.contains("\nState:\tZ") && status.contains("\nThreads:\t1\n")
     }
 
+    /// Returns the parent of a process if its program has this name.
+    static func parent(of pid: pid_t, named name: String) -> pid_t? {
+        let line = read("/proc/\(pid)/status").split(separator: "\n").first { $0.hasPrefix("PPid:\t") }
+        guard let parent = line.flatMap({ pid_t($0.dropFirst("PPid:\t".count)) }) else { return nil }
+        return read("/proc/\(parent)/comm") == name + "\n" ? parent : nil
+    }
+
     /// How many processes of the machine were killed for lack of memory since its boot.
     static var memoryKills: Int {
         let name = "oom_kill "

@@ -125,6 +125,7 @@ int cguard_lock_is_held(int descriptor);
 
 int cguard_pidfd_open(pid_t pid);
 int cguard_pidfd_kill(int pidfd, int signal);
+int cguard_pidfd_getfd(int pidfd, int descriptor);
 
 /// Reaps the process if it is a dead child of the caller; anything else is left alone.
 void cguard_pidfd_reap(int pidfd);
