@@ -23,6 +23,8 @@ final class BuildLog: Sendable {
     }
 
     let attempt = String(UInt64.random(in: 0 ... .max), radix: 16)
+    /// Is sent after each addition.
+    let changes = ChangeSignal()
     private let state = Mutex(State())
 
     /// The last lines, including an unfinished one.
@@ -81,6 +83,7 @@ final class BuildLog: Sendable {
                 }
             }
         }
+        changes.send()
     }
 
     private static func finishLine(_ state: inout State) {

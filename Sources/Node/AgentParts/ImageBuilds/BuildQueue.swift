@@ -1,7 +1,6 @@
 import Containers
 import LaunchModel
 import Shares
-import Waiting
 
 /// Runs a node's builds, two of an organisation at a time, and keeps each result until its caller has asked again.
 ///
@@ -29,6 +28,7 @@ actor BuildQueue {
     private let unfinished = Shares(each: 32, assured: 4)
     /// Builds are heavy, so no organisation is assured of a turn while four run.
     private let turns = Shares(each: 2, assured: 0)
+    private let freedTurns = ChangeSignal()
 
     init(build: @escaping Build) { self.build = build }
 
@@ -46,7 +46,9 @@ actor BuildQueue {
             return answer
         }
         if call.isCancelled == true {
-            jobs.removeValue(forKey: order)?.task?.cancel()
+            let job = jobs.removeValue(forKey: order)
+            job?.task?.cancel()
+            job?.log.changes.send()
             return answer
         }
         if jobs[order] == nil {
@@ -81,24 +83,35 @@ actor BuildQueue {
     }
 
     private func waitForNews(of order: BuildOrder) async {
-        let start = ContinuousClock.now
+        guard let changes = jobs[order]?.log.changes else { return }
         let longest = Duration.milliseconds(BuildOrder.longestWaitMilliseconds)
         // With each call the caller has the context checked or sent again, so a large one is answered less often.
         let shortest = Duration.seconds(1 + min(max(0, order.recipe.context.bytes) >> 22, 60))
-        _ = try? await poll(every: .milliseconds(50), atMost: longest) {
-            guard let job = jobs[order], job.result == nil else { return true }
-            return job.newLines >= (.now - start < shortest ? BuildLog.mostLines / 2 : 1)
+        if await changes.wait(
+            atMost: min(shortest, longest), until: { hasNews(of: order, lines: BuildLog.mostLines / 2) })
+        {
+            return
         }
+        if shortest < longest { await changes.wait(atMost: longest - shortest) { hasNews(of: order, lines: 1) } }
+    }
+
+    private func hasNews(of order: BuildOrder, lines: Int) -> Bool {
+        guard let job = jobs[order], job.result == nil else { return true }
+        return job.newLines >= lines
     }
 
     private func run(_ order: BuildOrder, log: BuildLog) async {
         var turn = turns.take(for: order.shareholder)
         if turn == nil { log.add("waiting for other builds\n") }
-        _ = try? await poll(every: .milliseconds(200)) {
+        await freedTurns.wait {
             if turn == nil { turn = turns.take(for: order.shareholder) }
             return turn != nil
         }
-        defer { turn?.hold() }
+        defer {
+            turn?.hold()
+            turn = nil
+            freedTurns.send()
+        }
         if Task.isCancelled { return }
         let work = Task.detached { [build] in try await build(order, log) }
         let limit = Task {
@@ -129,6 +142,7 @@ actor BuildQueue {
         log.add("\n")
         jobs[order]?.result = result
         jobs[order]?.lastUse = .now
+        log.changes.send()
     }
 }
 
