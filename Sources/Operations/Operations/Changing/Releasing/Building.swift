@@ -13,8 +13,10 @@ extension LaunchStore {
     {
         guard !specification.componentsToBuild.isEmpty else { return }
         var current = assembly.specification
+        let wanted = Set(specification.components.compactMap(\.container?.imageBuild?.recipe))
         for (index, component) in current.components.enumerated() {
-            guard let build = component.container?.imageBuild else { continue }
+            // The search for an image's copies calls a node for each layer.
+            guard let build = component.container?.imageBuild, wanted.contains(build.recipe) else { continue }
             let isOutdated = !keepingBuilds && build.pullsImages(withBases: current.bases(of: build))
             let isLost = try await !BundleRelay.hasArrived(build.archive ?? [], in: client)
             if isOutdated || isLost { current.components[index].container?.imageId = nil }
