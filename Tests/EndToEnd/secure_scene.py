@@ -34,7 +34,7 @@ class Scene:
         self.engines = {"worker": engine.address}
         self.more_flags: list[str] = []
         self.open_folder = Path(tempfile.mkdtemp(prefix="gulp-e2e-", dir="/var/tmp"))
-        self.environment = clean_environment(GULP_CREDENTIALS=str(self.data("voter") / "credentials"))
+        self.environment = clean_environment(GULP_CREDENTIALS=str(self.data("voter") / "credentials"), XDG_CACHE_HOME=str(processes.directory))
 
     def data(self, machine: str) -> Path:
         """The voter's data is below a folder that is closed to components, as /root is. The worker's is open to all."""

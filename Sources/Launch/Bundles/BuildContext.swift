@@ -25,7 +25,7 @@ package final class BuildContext {
     private let namesGit: Bool
     /// The Dockerfile's path in the bundle.
     package let dockerfilePath: String
-    /// Whether ``pack(_:)`` has left `.git` out for its size.
+    /// Whether ``pack(_:splitting:)`` has left `.git` out for its size.
     package private(set) var lacksGit = false
 
     /// - Parameters:
@@ -121,16 +121,26 @@ package final class BuildContext {
     }
 
     /// Packs a folder on disk as Docker would send it, but for the times. See ``PackedContext``.
-    package func pack(_ root: String) throws -> PackedBundle {
-        if let whole = try pack(root, withGit: true) { return whole }
-        lacksGit = true
-        guard let rest = try pack(root, withGit: false) else { throw BundleError.damaged }
-        return rest
+    ///
+    /// - Parameter splitting: whether a large context becomes a ``PartList``.
+    package func pack(_ root: String, splitting: Bool = false) throws -> PackedBundle {
+        let limits: BundleLimits = splitting ? .context : .standard
+        var found = try collect(root, within: limits, withGit: true)
+        if found == nil {
+            lacksGit = true
+            found = try collect(root, within: limits, withGit: false)
+        }
+        guard let draft = found else { throw BundleError.damaged }
+        guard splitting, ContextPart.isWorthSplitting(draft) else { return try PackedBundle(file: draft.pack()) }
+        var cache = try PartCache(ofContext: OpenFile(root, flags: O_DIRECTORY), dockerfile: dockerfilePath)
+        let parts = try ContextPart.split(draft, cache: &cache)
+        try? cache.save()
+        return try PackedBundle(file: PartList(parts: parts.map(\.bundle)).pack(), parts: parts)
     }
 
     /// Returns nil if `.git` is too large. It does not enter an ignored folder unless an exception may lie below it.
-    private func pack(_ root: String, withGit: Bool) throws -> PackedBundle? {
-        var draft = BundleDraft()
+    private func collect(_ root: String, within limits: BundleLimits, withGit: Bool) throws -> BundleDraft? {
+        var draft = BundleDraft(limits: limits)
         var details = PackedContext.Details()
         var gitBytes = 0
         var waiting = [BundlePath.root]
@@ -172,7 +182,7 @@ package final class BuildContext {
             try draft.add(
                 .file(.part(of: file, offset: 0), size: bytes.count, isExecutable: false), at: BundlePath(path))
         }
-        return try PackedBundle(file: draft.pack())
+        return draft
     }
 
     private func add(

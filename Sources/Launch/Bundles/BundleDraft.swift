@@ -15,11 +15,12 @@ package struct BundleDraft: Sendable {
         case link(String)
 
         var isFolder: Bool { if case .folder = self { true } else { false } }
+        var size: Int { if case .file(_, let size, _) = self { size } else { 0 } }
     }
 
     package private(set) var items: [BundlePath: Item] = [:]
     private let limits: BundleLimits
-    private var contentBytes = 0
+    private(set) var contentBytes = 0
     private var nameBytes = 0
 
     package init(limits: BundleLimits = .standard) { self.limits = limits }
@@ -151,7 +152,7 @@ package struct BundleDraft: Sendable {
     }
 
     /// Links are checked only now, because ``unwrap()`` changes how far they may climb.
-    private func sortedItems() throws -> [(key: BundlePath, value: Item)] {
+    func sortedItems() throws -> [(key: BundlePath, value: Item)] {
         let sorted = items.sorted { $0.key < $1.key }
         for case (let path, .link(let target)) in sorted { try path.checkLink(to: target) }
         return sorted

@@ -12,6 +12,8 @@ public struct BundleLimits: Sendable {
 
     /// The limits of a component's files.
     public static let standard = BundleLimits(bytes: 512 << 20, entries: 100_000)
+    /// The limits of a build's context that travels in parts. Each part has the ``standard`` limits.
+    static let context = BundleLimits(bytes: 4 << 30, entries: standard.entries)
     /// The limits of an archive that is read into memory.
     public static let inMemory = BundleLimits(bytes: 64 << 20, entries: 10_000)
     /// No packed bundle is larger.

@@ -11,6 +11,8 @@
 ///   "gulp files 1\n" | the files' contents, in the order of the index | BundleIndex | the index's length (4 bytes)
 /// ```
 ///
+/// A large context of a build is several such bundles and a ``PartList``, so that a release moves only what has changed.
+///
 /// Contents pass through memory a mebibyte at a time. Everything here blocks on the disk. The module Archives reads tar and
 /// zip files, and BundleTransfer carries bundles between machines.
 enum Bundles {

@@ -13,7 +13,7 @@ enum Clutter {
 extension PackedBundle {
     /// Suggests lines for an ignore file if the bundle holds clutter, or one of these paths.
     package func advice(onLeavingOut unwanted: Set<String>, by ignoreFile: String) -> String? {
-        let paths = (try? readIndex().entries.map(\.path)) ?? []
+        let paths: [BundlePath] = (try? readIndex().entries.map(\.path)) ?? parts.flatMap { Array($0.draft.items.keys) }
         let names = Set(paths.compactMap { unwanted.contains($0.description) ? $0.description : Clutter.name(in: $0) })
         guard !names.isEmpty else { return nil }
         return

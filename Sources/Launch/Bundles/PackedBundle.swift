@@ -3,15 +3,25 @@ import LaunchRecords
 
 /// A packed tree in an open file.
 public final class PackedBundle: Sendable {
-    /// The digest and size, as computed from the file.
+    /// The digest and size of the file.
     public let bundle: FileBundle
     package let file: OpenFile
+    /// The parts that must travel with it, if it is a ``PartList`` that was packed here.
+    package let parts: [ContextPart]
 
     /// Reads the whole file to compute its digest.
-    package init(file: OpenFile) throws {
+    package init(file: OpenFile, parts: [ContextPart] = []) throws {
         let size = try file.status().st_size
         bundle = FileBundle(digest: try file.digest(of: 0..<size).hexadecimal, bytes: Int64(size))
         self.file = file
+        self.parts = parts
+    }
+
+    /// Takes a file whose digest the caller has checked.
+    package init(file: OpenFile, digest: String) throws {
+        bundle = FileBundle(digest: digest, bytes: Int64(try file.status().st_size))
+        self.file = file
+        parts = []
     }
 
     /// Packs entries in any order. The folders above them are implied.

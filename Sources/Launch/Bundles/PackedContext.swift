@@ -1,6 +1,6 @@
 import LaunchRecords
 
-/// The context of a build, as a node reads it from its bundle.
+/// The context of a build, as a node reads it from its bundle, or from the bundles of a ``PartList``.
 ///
 /// A bundle knows only two modes, and no link that leaves its tree. A context that has more carries them as one further
 /// file, ``Details``. So a plain context has the bytes that it had in release 0.4, and is not built again.
@@ -13,27 +13,51 @@ package struct PackedContext: Sendable {
         var links: [String: String] = [:]
     }
 
-    static let detailsPath = "\(FileBundle.buildFolder)/details.json"
-
-    private let packed: PackedBundle
-    private let details: Details
-
-    package init(_ packed: PackedBundle) throws {
-        self.packed = packed
-        let file = try packed.files().first { $0.path == Self.detailsPath }
-        guard
-            let details = try? file.map({ try Details(json: $0.read(atMost: 2 * BundleLimits.indexBytes)) })
-                ?? Details()
-        else { throw BundleError.damaged }
-        self.details = details
+    /// The place of a file's content.
+    private struct Content {
+        var part: FileBundle
+        var range: Range<Int>
     }
 
+    static let detailsPath = "\(FileBundle.buildFolder)/details.json"
+
+    package private(set) var tree = ContextTree()
     /// The path of a link that may lead outside; nil if there is none.
-    package var outwardLink: String? { details.links.keys.min() }
+    package private(set) var outwardLink: String?
+    private var contents: [BundlePath: Content] = [:]
+    private let open: @Sendable (FileBundle) throws -> PackedBundle
+
+    package init(_ packed: PackedBundle) throws { try self.init(parts: [packed.bundle]) { _ in packed } }
+
+    /// Reads the indexes, which are untrusted, and no content.
+    ///
+    /// - Parameter open: is called for each use of a part, so that a thousand parts do not hold a thousand files open.
+    package init(parts: [FileBundle], open: @escaping @Sendable (FileBundle) throws -> PackedBundle) throws {
+        self.open = open
+        let items = try readIndexes(of: parts)
+        let json = try read(Self.detailsPath, atMost: 2 * BundleLimits.indexBytes)
+        guard let details = try? json.map({ try Details(json: $0) }) ?? Details() else { throw BundleError.damaged }
+        let ownFolder = Array(FileBundle.buildFolder.utf8)
+        for (path, item) in items where !path.bytes.prefix(while: { $0 != UInt8(ascii: "/") }).elementsEqual(ownFolder)
+        {
+            let mode = details.modes.isEmpty ? nil : details.modes[path.description]
+            tree.entries[path] = ContextTree.Entry(item: item, mode: mode ?? item.usualMode)
+        }
+        for (text, target) in details.links {
+            let path = try BundlePath(text)
+            guard path != .root, tree.entries[path] == nil,
+                path.parent == .root || tree.entries[path.parent]?.item == .folder,
+                (1...4_095).contains(target.utf8.count), !target.utf8.contains(0),
+                tree.count < BundleLimits.context.entries
+            else { throw BundleError.damaged }
+            tree.entries[path] = ContextTree.Entry(item: .link(target), mode: 0o777)
+        }
+        outwardLink = details.links.keys.min()
+    }
 
     /// Returns a Dockerfile or an ignore file; nil if there is no regular file at this path.
     package func text(at path: String) throws -> [UInt8]? {
-        let text = try packed.files().first { $0.path == path }?.read(atMost: 1 << 20 + 1)
+        let text = try read(path, atMost: 1 << 20 + 1)
         guard text?.count ?? 0 <= 1 << 20 else {
             throw BundleError("\(path) is larger than 1 MiB; move its data into files")
         }
@@ -43,47 +67,79 @@ package struct PackedContext: Sendable {
     /// Writes the context into a scratch file as a tar archive.
     ///
     /// - Parameters:
+    ///   - earlier: the entries that are unpacked already, and are left out.
     ///   - extra: files that are added at the root, or in place of those there.
     ///   - time: returns an entry's time in seconds since 1970. Only a file has a digest.
     package func tar(
-        adding extra: [String: [UInt8]] = [:], time: (_ path: [UInt8], _ digest: [UInt8]?) -> Int
+        changedSince earlier: ContextTree = ContextTree(), adding extra: [String: [UInt8]] = [:],
+        time: (_ path: [UInt8], _ digest: [UInt8]?) -> Int
     ) throws -> OpenFile {
         let output = try OpenFile.scratch()
-        var offset = Bundles.signature.count
-        var isFolder: [BundlePath: Bool] = [.root: true]
-        func add(
-            _ kind: Tar.Kind, at path: BundlePath, mode: Int, size: Int = 0, link: String = "", digest: [UInt8]? = nil
-        )
-            throws
-        {
-            isFolder[path] = kind == .folder
-            try output.append(
-                Tar.header(
-                    kind, path.bytes, mode: details.modes[path.description] ?? mode, size: size, link: Array(link.utf8),
-                    time: time(path.bytes, digest)))
-        }
-        for (path, item) in try packed.readIndex().entries {
-            defer { offset += item.size }
-            guard path.names.first != FileBundle.buildFolder, extra[path.description] == nil else { continue }
-            switch item {
-            case .folder: try add(.folder, at: path, mode: 0o755)
-            case .link(let target): try add(.link, at: path, mode: 0o777, link: target)
-            case .file(let size, let digest, let isExecutable):
-                try add(.file, at: path, mode: isExecutable ? 0o755 : 0o644, size: size, digest: digest)
-                _ = try packed.file.digest(of: offset..<offset + size, copyingTo: output)
+        let changed = tree.entries.filter { earlier.entries[$0.key] != $0.value && extra[$0.key.description] == nil }
+        var part: PackedBundle?
+        for (path, entry) in changed.sorted(by: { $0.key < $1.key }) {
+            let name = path.bytes
+            switch entry.item {
+            case .folder: try output.append(Tar.header(.folder, name, mode: entry.mode, time: time(name, nil)))
+            case .link(let target):
+                let link = Array(target.utf8)
+                try output.append(Tar.header(.link, name, mode: entry.mode, link: link, time: time(name, nil)))
+            case .file(let size, let digest, _):
+                guard let content = contents[path] else { throw BundleError.damaged }
+                if part?.bundle != content.part { part = try open(content.part) }
+                try output.append(Tar.header(.file, name, mode: entry.mode, size: size, time: time(name, digest)))
+                // A wrong digest would let a later context pass for unchanged.
+                guard try part?.file.digest(of: content.range, copyingTo: output) == digest else {
+                    throw BundleError.damaged
+                }
                 try output.append(Tar.padding(after: size))
             }
         }
         for (name, content) in extra.sorted(by: { $0.key < $1.key }) { try output.append(Tar.file(name, content)) }
-        // They come last and lie in real folders, so nothing is unpacked through one of them.
-        for (text, target) in details.links.sorted(by: { $0.key < $1.key }) {
-            let path = try BundlePath(text)
-            guard isFolder[path] == nil, isFolder[path.parent] == true, (1...4_095).contains(target.utf8.count),
-                !target.utf8.contains(0), isFolder.count <= BundleLimits.standard.entries
-            else { throw BundleError.damaged }
-            try add(.link, at: path, mode: 0o777, link: target)
-        }
         try output.append(Tar.end)
         return output
+    }
+
+    /// Joins the parts' indexes. Only a folder may be in several, so no part can put a link in the place of another's folder.
+    private mutating func readIndexes(of parts: [FileBundle]) throws -> [BundlePath: BundleIndex.Item] {
+        var items: [BundlePath: BundleIndex.Item] = [:]
+        // Each part repeats the folders above its entries.
+        var entriesLeft = 2 * BundleLimits.context.entries
+        var nameBytesLeft = 2 * BundleLimits.nameBytes
+        var bytesLeft = BundleLimits.context.bytes
+        for part in parts {
+            var offset = Bundles.signature.count
+            for (path, item) in try open(part).readIndex().entries {
+                let earlier = items.updateValue(item, forKey: path)
+                entriesLeft -= 1
+                nameBytesLeft -= path.bytes.count
+                bytesLeft -= item.size
+                switch item {
+                case .folder: break
+                case .link(let target): nameBytesLeft -= target.utf8.count
+                case .file: contents[path] = Content(part: part, range: offset..<offset + item.size)
+                }
+                offset += item.size
+                guard earlier == nil || earlier == .folder && item == .folder,
+                    min(entriesLeft, nameBytesLeft, bytesLeft) >= 0
+                else { throw BundleError.damaged }
+            }
+        }
+        return items
+    }
+
+    private func read(_ path: String, atMost limit: Int) throws -> [UInt8]? {
+        guard let place = try? BundlePath(path), let content = contents[place] else { return nil }
+        return try open(content.part).file.read(content.range.prefix(limit))
+    }
+}
+
+extension BundleIndex.Item {
+    fileprivate var usualMode: Int {
+        switch self {
+        case .folder, .file(_, _, isExecutable: true): 0o755
+        case .file: 0o644
+        case .link: 0o777
+        }
     }
 }

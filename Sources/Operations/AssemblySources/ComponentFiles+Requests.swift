@@ -30,7 +30,7 @@ extension ComponentFiles {
             let context = try BuildContext(dockerfile: dockerfile, isUpload: false) {
                 try Disk.contents(ofFile: "\(source)/\($0)")
             }
-            return (noting(context, packedAs: try context.pack(source)), context.lacksGit)
+            return (noting(context, packedAs: try context.pack(source, splitting: splitsContexts)), context.lacksGit)
         }
         guard !tree.contents.isEmpty, let real = tree.resolve(source) else { throw tree.absence(of: path) }
         // An ignored context is asked for whole, before the look-up of its Dockerfile can fail.

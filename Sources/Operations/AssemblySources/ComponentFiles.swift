@@ -8,6 +8,7 @@ final class ComponentFiles {
     let tree: FileTree?
     private let stored: (String) -> FileBundle?
     let allowance = Allowance(isUpload: true)
+    var splitsContexts = false
     /// The cleaned paths of files with secrets. A bundle that holds one gets a warning.
     var privateFiles: Set<String> = []
     /// The values that the packed contexts ask for, by ``DockerfileValues/key(context:dockerfile:)``.

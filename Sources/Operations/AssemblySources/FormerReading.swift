@@ -128,6 +128,7 @@ extension SourceFile {
         var other: SourceFile? = try? openFormer?()
         other?.settingOrder = settingOrder
         other?.storedBundle = storedBundle
+        other?.splitsContexts = splitsContexts
         var source = self
         if way.skipsList {
             guard fileRule == .listed, let other, other.fileRule != .listed, case .assembly = other.form else {

@@ -44,6 +44,8 @@ public struct SourceFile: Sendable {
     var omitsPresentReading = false
     /// The folders for a template's imports by URL.
     public var importMap: ImportMap?
+    /// Whether a large context on disk is packed in parts.
+    package var splitsContexts = true
     /// Finds a bundle that the agents have already, for `files: bundle:DIGEST` in an upload.
     var storedBundle: @Sendable (_ digest: String) -> FileBundle? = { _ in nil }
     /// Set while an excerpt is made.
@@ -143,7 +145,9 @@ public struct SourceFile: Sendable {
 
     func componentFiles() -> ComponentFiles {
         let path = if case .assembly(let path) = form { path } else { "" }
-        return ComponentFiles(beside: path, in: tree, stored: storedBundle)
+        let files = ComponentFiles(beside: path, in: tree, stored: storedBundle)
+        files.splitsContexts = splitsContexts
+        return files
     }
 
     private func loadAssembly(name: String?, inputs: [String: String]) throws -> LoadedAssembly {

@@ -2,6 +2,8 @@
 
 import json
 import os
+import re
+import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,7 +14,7 @@ from builder_image import builder_archive
 from container_harness import DOCKERD
 from harness import Processes
 from launch_harness import Programs
-from live_folder import stats_in
+from live_folder import contents_in, stats_in
 from metadata_scene import BASE, CLOSED, OPEN, WAYS, build, running_scene, watch_stand_in
 from secure_scene import Scene
 from waiting import wait_until
@@ -72,6 +74,23 @@ def cache_of(scene: Scene) -> Path:
     (builder,) = builders(scene)
     pid = json.loads(scene.engine.call("GET", f"/containers/{builder}/json"))["State"]["Pid"]
     return Path(f"/proc/{pid}/root/var/lib/docker")
+
+
+def kept_folders(scene: Scene) -> set[Path]:
+    return set((cache_of(scene) / "contexts").iterdir())
+
+
+def session_processes(scene: Scene) -> set[str]:
+    """The ids of the builder's processes that talk to the agent."""
+    processes = (cache_of(scene).parents[2] / "proc").glob("[0-9]*")
+    return {each.name for each in processes if contents_in(each, "cmdline").get(each / "cmdline", b"").endswith(b"\0session\0")}
+
+
+def check_copy(project: Project, folder: Path, service: str = "web") -> None:
+    """Fails unless the service's /app has the entries, modes, targets and contents of a folder."""
+    script = "find . -mindepth 1 -exec stat -c '%N %a %F' {} + | sort; find . -type f -exec md5sum {} + | sort"
+    wanted = subprocess.run(["busybox", "sh", "-c", script], cwd=folder, capture_output=True, text=True, check=True).stdout.strip()
+    assert project.scene.megam("exec", f"app.{service}", "--", "/bin/sh", "-c", f"cd /app; {script}") == wanted
 
 
 def test_todays_syntax_builds_and_a_secret_stays_out_of_sight(project: Project) -> None:
@@ -135,6 +154,76 @@ def test_a_context_arrives_as_docker_sends_it_and_a_release_moves_only_its_chang
     project.deploy("update")
     second = project.inside("stat -c %Y /app/page /app/key; md5sum /large").split()
     assert project.inside("cat /mounted") == "two" and int(second[0]) > int(first[0]) and second[1:] == first[1:]
+
+
+def test_a_kept_folder_is_patched_into_exactly_the_new_context(project: Project, tmp_path: Path) -> None:
+    web, scene = project.folder / "web", project.scene
+    others = {f"web/still/{number}": str(number) for number in range(30)}
+    files = {f"web/{name}": "one" for name in ("same-size", "mode", "to-folder", "gone/a/b", "to-link/inner", "shut/inner", "-r\nf")}
+    project.write(others | files | {"web/Dockerfile": f"{BASE}COPY . /app\nRUN echo one >/made\n"}, "web")
+    (web / "link").symlink_to("same-size")
+    (web / "outward").symlink_to("/etc")
+    (web / "shut").chmod(0o2555)
+    shutil.copytree(web, tmp_path / "first", symlinks=True)
+    project.deploy("launch")
+    (kept,) = [folder for folder in kept_folders(scene) if (folder / "same-size").exists()]
+    before = (kept / "still/0").stat().st_ctime_ns, session_processes(scene)
+
+    changes = """touch -r same-size ../time; printf two >same-size; touch -r ../time same-size; sed -i s/one/two/ Dockerfile
+        chmod 700 mode; chmod 755 shut; chmod g-s shut; echo >shut/new; rm -r ./-r* gone to-folder to-link outward; ln -sf mode link
+        mkdir to-folder outward empty; echo >to-folder/inner; echo >outward/planted; ln -s still to-link"""
+    subprocess.run(["sh", "-ec", changes], cwd=web, check=True)
+    project.deploy("update")
+    check_copy(project, web)
+    assert project.inside("cat /made") == "two" and not (cache_of(scene).parents[2] / "etc/planted").exists()
+
+    shutil.rmtree(web)
+    shutil.copytree(tmp_path / "first", web, symlinks=True)
+    project.deploy("update")
+    check_copy(project, web)
+    assert ((kept / "still/0").stat().st_ctime_ns, session_processes(scene)) == before and len(before[1]) == 1
+
+
+def test_a_large_context_is_read_again_only_after_a_restart_of_the_agent_or_an_interruption(project: Project) -> None:
+    web, scene = project.folder / "web", project.scene
+    steps = f"{BASE}RUN --mount=target=/context md5sum /context/data/* >/sums; . /context/step\nCOPY step /\n"
+    project.write({"web/Dockerfile": steps, "web/step": "true"} | {f"web/data/{number}": f"{number}" * 3_000_000 for number in range(7)}, "web")
+    project.deploy("launch")
+
+    def sent_to_buildkit(step: str) -> str:
+        """Returns the unit of the bytes that BuildKit has asked for. Only a failure always comes with its log."""
+        (web / "step").write_text(f"{step}; false")
+        return re.findall(r"transferring context: [\d.]+(\w+)", project.deploy("update", check=False))[-1]
+
+    def check_release(edition: str) -> None:
+        (web / "data/3").write_text(edition * 3_000_000)
+        (web / "step").write_text("true")
+        project.deploy("update")
+        sums = subprocess.run("md5sum *", shell=True, cwd=web / "data", capture_output=True, text=True, check=True).stdout
+        assert project.inside("cat /sums").replace("/context/data/", "") == sums.strip()
+
+    assert [sent_to_buildkit(": 1"), sent_to_buildkit(": 2")] == ["B", "B"]
+    scene.engine.call("POST", f"/containers/{builders(scene)[0]}/kill?signal=TERM")
+    wait_until(lambda: not builders(scene), "the builder to end")
+    assert sent_to_buildkit(": 3") == "B"
+    check_release("a")
+
+    (web / "step").write_text("echo waiting; sleep 600")
+    argv = scene.as_root(scene.programs.megam, "--endpoints=https://127.0.0.1:2379", "update", project.folder)
+    with subprocess.Popen(argv, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=scene.environment) as update:
+        assert update.stdout and any(line.endswith(" waiting\n") for line in update.stdout)
+        # The waiting build has the kept folder, so this one needs its own.
+        check_release("b")
+        scene.engine.remove(*builders(scene))
+        assert "the builder has ended meanwhile" in update.stdout.read()
+    check_release("c")
+
+    scene.machines["voter"].terminate()
+    scene.machines["voter"].wait()
+    scene.start_machine("voter")
+    wait_until(lambda: scene.megam("nodes", check=False).count(" up ") == 2, "both nodes")
+    assert sent_to_buildkit(": 4") == "MB"
+    check_release("d")
 
 
 def test_a_build_that_exhausts_memory_fails_alone_and_says_so(project: Project) -> None:

@@ -18,21 +18,25 @@ public enum BundleRelay {
         var upload = 0
         var offset = 0
         var data: Data?
+        /// Asks only which of these parts of the bundle the nodes have. A gateway of release 0.5 refuses this field.
+        var parts: [String]?
 
         /// The field that is wrong, and why; nil if the step is sound.
         public var complaint: (field: String, text: String)? {
-            if bundle.digest.utf8.count != 64
-                || !bundle.digest.utf8.allSatisfy({ "0123456789abcdef".utf8.contains($0) })
-            {
-                return ("bundle.digest", "must be 64 hexadecimal digits")
-            }
+            if !Self.isDigest(bundle.digest) { return ("bundle.digest", "must be 64 hexadecimal digits") }
             if !(1...BundleLimits.packedBytes).contains(Int(bundle.bytes)) {
                 return ("bundle.bytes", "must be from 1 to \(BundleLimits.packedBytes)")
             }
+            if parts?.count ?? 0 > PartList.mostParts { return ("parts", "must be at most \(PartList.mostParts)") }
+            if parts?.allSatisfy(Self.isDigest) == false { return ("parts", "must each be 64 hexadecimal digits") }
             guard let data else { return nil }
             if nodes.count > BundleTransfer.copies { return ("nodes", "must be at most \(BundleTransfer.copies)") }
             return offset >= 0 && offset <= Int(bundle.bytes) - data.count
                 ? nil : ("offset", "must leave the data inside the bundle")
+        }
+
+        private static func isDigest(_ text: String) -> Bool {
+            text.utf8.count == 64 && text.utf8.allSatisfy { "0123456789abcdef".utf8.contains($0) }
         }
     }
 
@@ -44,6 +48,8 @@ public enum BundleRelay {
         /// These wait for the next piece.
         var receivers: [String] = []
         var failures: [String: String] = [:]
+        /// The step's `parts` that need not be sent; nil if a node is too old for parts.
+        package var keptParts: [String]?
     }
 
     /// The most data in a step. Release 0.2 sends this much.
@@ -55,6 +61,20 @@ public enum BundleRelay {
     ///
     /// - Parameter relay: has ``perform(_:in:)`` called near the agents.
     public static func send(_ packed: PackedBundle, through relay: (Step) async throws -> Outcome) async throws
+        -> String?
+    {
+        var warning: String?
+        if !packed.parts.isEmpty {
+            let survey = try await relay(Step(packed.bundle, askingFor: packed.parts.map(\.bundle.digest)))
+            guard let kept = survey.keptParts.map({ Set($0) }) else { throw BundleUpload.tooOldForParts }
+            for part in packed.parts where !kept.contains(part.bundle.digest) {
+                warning = try await sendAlone(part.open(), through: relay) ?? warning
+            }
+        }
+        return try await sendAlone(packed, through: relay) ?? warning
+    }
+
+    private static func sendAlone(_ packed: PackedBundle, through relay: (Step) async throws -> Outcome) async throws
         -> String?
     {
         let size = Int(packed.bundle.bytes)
@@ -87,6 +107,11 @@ public enum BundleRelay {
     public static func perform(_ step: Step, in client: EtcdClient) async throws -> Outcome {
         let peers = try await Peer.holders(in: client).ranked(for: step.bundle.digest)
         var outcome = Outcome(liveNodes: peers.count)
+        if let parts = step.parts {
+            let upload = BundleUpload(client)
+            if try await upload.takesParts() { outcome.keptParts = try await upload.kept(among: parts).sorted() }
+            return outcome
+        }
         for peer in peers where step.nodes.contains(peer.name) == (step.data != nil) {
             if outcome.holders.count + outcome.receivers.count == BundleTransfer.copies { break }
             do {
@@ -131,4 +156,9 @@ public enum BundleRelay {
         }
         return false
     }
+}
+
+extension BundleRelay.Step {
+    /// Asks which parts of a `PartList` the nodes have.
+    package init(_ list: FileBundle, askingFor parts: [String]) { self.init(bundle: list, nodes: [], parts: parts) }
 }

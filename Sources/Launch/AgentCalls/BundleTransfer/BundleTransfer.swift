@@ -13,6 +13,9 @@ package enum BundleTransfer {
     /// A worker of a secure cluster lists this among its features. It keeps only the bundles of its own instances.
     package static let holdsNoCopies = "holds-no-copies"
 
+    /// An agent lists this among its features if it keeps and builds the parts of a `PartList`. Release 0.5 does not.
+    package static let knowsParts = "context-parts"
+
     /// The methods of `files.proto`.
     package enum Method: String, CaseIterable, Sendable {
         case read = "/megam.Files/Read"

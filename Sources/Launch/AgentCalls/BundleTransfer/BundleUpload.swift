@@ -6,6 +6,10 @@ import LaunchRecords
 
 /// Puts bundles on the disks of several agents. It comes before the revision that names them.
 public struct BundleUpload: Sendable {
+    /// The most bundles that are under way at once.
+    private static let width = 4
+    static let tooOldForParts = BundleError("a node is too old for a large context; upgrade it, and try again")
+
     private let client: EtcdClient
 
     public init(_ client: EtcdClient) { self.client = client }
@@ -17,27 +21,73 @@ public struct BundleUpload: Sendable {
     public func send(_ bundles: [PackedBundle]) async throws -> [String] {
         guard !bundles.isEmpty else { return [] }
         let peers = try await Peer.holders(in: client)
-        var warnings: [String] = []
-        var sent: Set<String> = []
-        for packed in bundles where sent.insert(packed.bundle.digest).inserted {
-            let (copies, failures) = await spread(packed, over: peers)
-            if let warning = try Self.warning(copies: copies, peers: peers.count, failures: failures) {
-                warnings.append(warning)
-            }
+        var seen: Set<FileBundle> = []
+        let parts = bundles.flatMap(\.parts).filter { seen.insert($0.bundle).inserted }
+        var warnings: Set<String> = []
+        if !parts.isEmpty {
+            guard peers.allSatisfy(\.knowsParts) else { throw Self.tooOldForParts }
+            let (kept, answering) = await survey(parts.map(\.bundle.digest), on: peers)
+            let lacking = parts.filter { !kept.contains($0.bundle.digest) }
+            warnings = try await send(lacking, to: answering.isEmpty ? peers : answering) { try $0.open() }
         }
-        return warnings
+        let whole = bundles.filter { seen.insert($0.bundle).inserted }
+        return try await warnings.union(send(whole, to: peers) { $0 }).sorted()
     }
 
-    /// Whether the agents that ``send(_:)`` would choose all have an intact copy. They then keep it as they keep a new one.
-    package func isKept(_ bundle: FileBundle) async throws -> Bool {
-        let peers = try await Peer.holders(in: client).ranked(for: bundle.digest).prefix(BundleTransfer.copies)
-        return await withTaskGroup(of: Bool?.self) { [client] group in
-            for peer in peers {
+    /// Whether a context may be split. An older holder would drop the parts, because no revision names them.
+    package func takesParts() async throws -> Bool {
+        try await Peer.recordedHolders(in: client).allSatisfy(\.knowsParts)
+    }
+
+    /// Returns the digests of which all agents that ``send(_:)`` would choose have an intact copy. They then keep it as they
+    /// keep a new one.
+    package func kept(among digests: [String]) async throws -> Set<String> {
+        guard !digests.isEmpty else { return [] }
+        return await survey(digests, on: try await Peer.holders(in: client)).kept
+    }
+
+    /// Asks each agent once about all its bundles. If one does not answer, the next in each ranking stands in for it.
+    private func survey(_ digests: [String], on peers: [Peer]) async -> (kept: Set<String>, answering: [Peer]) {
+        var asked: [Peer: [String]] = [:]
+        for digest in digests {
+            for peer in peers.ranked(for: digest).prefix(BundleTransfer.copies) {
+                asked[peer, default: []].append(digest)
+            }
+        }
+        let intact = await withTaskGroup(of: (Peer, [String]?).self, returning: [Peer: [String]].self) {
+            [client] group in
+            for (peer, own) in asked {
                 group.addTask {
-                    try? await PeerConnection.open(to: peer, as: client) { try await $0.verify(bundle.digest) }
+                    let answer = try? await PeerConnection.open(to: peer, as: client) { try await $0.verify(own) }
+                    return (peer, answer)
                 }
             }
-            return await group.reduce(!peers.isEmpty) { $0 && $1 == true }
+            var answers: [Peer: [String]] = [:]
+            for await (peer, answer) in group { answers[peer] = answer }
+            return answers
+        }
+        let answering = peers.filter { asked[$0] == nil || intact[$0] != nil }
+        guard answering.count == peers.count else { return await survey(digests, on: answering) }
+        var kept: Set<String> = peers.isEmpty ? [] : Set(digests)
+        for (peer, own) in asked { kept.subtract(Set(own).subtracting(intact[peer] ?? [])) }
+        return (kept, peers)
+    }
+
+    /// Packs and sends a few bundles at a time, and returns the warnings.
+    private func send<Item: Sendable>(
+        _ items: [Item], to peers: [Peer], packing: @escaping @Sendable (Item) throws -> PackedBundle
+    ) async throws -> Set<String> {
+        try await withThrowingTaskGroup(of: String?.self, returning: Set<String>.self) { group in
+            var warnings: Set<String> = []
+            for (index, item) in items.enumerated() {
+                if index >= Self.width, let warning = try await group.next() ?? nil { warnings.insert(warning) }
+                group.addTask {
+                    let (copies, failures) = await spread(try packing(item), over: peers)
+                    return try Self.warning(copies: copies, peers: peers.count, failures: failures)
+                }
+            }
+            for try await case let warning? in group { warnings.insert(warning) }
+            return warnings
         }
     }
 

@@ -13,6 +13,8 @@ package struct Peer: Hashable, Sendable {
     package var isHolder: Bool
     /// Whether its gulpd is new enough to call repositories and forges.
     package var runsGit = false
+    /// Whether it lists ``BundleTransfer/knowsParts``.
+    var knowsParts = false
 
     /// Reads the peers that keep copies for the cluster.
     package static func holders(in client: EtcdClient) async throws -> [Peer] {
@@ -59,6 +61,7 @@ package struct Peer: Hashable, Sendable {
         self.registration = registration
         isHolder = node.features?.contains(BundleTransfer.holdsNoCopies) != true
         runsGit = node.has(Capability.git)
+        knowsParts = node.features?.contains(BundleTransfer.knowsParts) == true
     }
 
     private static func records(in client: EtcdClient) async throws -> [NodeRecord] {

@@ -40,9 +40,12 @@ package struct PeerConnection: Sendable {
 
     func write(_ chunk: Megam_FileChunk) async throws -> Megam_Digests { try await call(.write, chunk) }
 
-    package func verify(_ digest: String) async throws -> Bool {
-        let answer: Megam_Digests = try await call(.verify, Megam_Digests.with { $0.digests = [digest] })
-        return answer.digests == [digest]
+    package func verify(_ digest: String) async throws -> Bool { try await verify([digest]) == [digest] }
+
+    /// Returns the digests of which the agent has an intact copy.
+    func verify(_ digests: [String]) async throws -> [String] {
+        let answer: Megam_Digests = try await call(.verify, Megam_Digests.with { $0.digests = digests })
+        return answer.digests
     }
 
     package func keep(_ digests: [String]) async throws -> Megam_Digests {

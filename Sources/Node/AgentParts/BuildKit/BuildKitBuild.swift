@@ -10,8 +10,12 @@ final class BuildKitBuild {
     private let walled: WalledEngine?
     private let images: BaseImages
     private let frontends: Frontends
+    private let keptFolders: KeptFolders
+    private let owner: String
     private let log: BuildLog
 
+    /// The folders that hold this build's contexts.
+    private var folders: [KeptFolders.Folder] = []
     private var bake = BakeFile()
     /// The entries of the archive that goes into the builder's memory.
     private var smallFiles: [UInt8] = []
@@ -21,13 +25,15 @@ final class BuildKitBuild {
 
     init(
         session: BuilderSession, engine: ContainerEngine, walled: WalledEngine?, images: BaseImages,
-        frontends: Frontends, log: BuildLog
+        frontends: Frontends, keptFolders: KeptFolders, owner: String, log: BuildLog
     ) {
         self.session = session
         self.engine = engine
         self.walled = walled
         self.images = images
         self.frontends = frontends
+        self.keptFolders = keptFolders
+        self.owner = owner
         self.log = log
     }
 
@@ -52,8 +58,19 @@ final class BuildKitBuild {
                 "it ran out of memory; let it use less, or give the node more memory, swap space or a higher "
                     + "--agent-builder-memory")
         } catch is BuilderSession.Failure {
-            throw missingBase ?? AgentError(log.lines.last ?? "BuildKit gives no reason")
+            let failure: any Error = missingBase ?? AgentError(log.lines.last ?? "BuildKit gives no reason")
+            await finish()
+            throw failure
         }
+    }
+
+    /// Leaves the contexts and the connection to the next build. If this fails, that build only takes longer.
+    func finish() async {
+        for folder in folders {
+            guard (try? await session.keep(folder.name)) != nil else { return }
+            keptFolders.add(folder)
+        }
+        try? await session.end()
     }
 
     /// Sends the files of one recipe, and returns its part of the bake file.
@@ -68,13 +85,13 @@ final class BuildKitBuild {
             smallFiles += Tar.file("\(fileCount)/Dockerfile.dockerignore", ignored)
         }
         var build = BakeFile.Build(
-            context: try await send(source.tar()), dockerfile: dockerfile, target: recipe.target,
+            context: try await send(source.context, of: source), dockerfile: dockerfile, target: recipe.target,
             args: recipe.args ?? [:])
         build.extras.secret = (recipe.secretTexts ?? [:]).map { "id=\($0),src=\(add(Array($1.utf8)))" }
         for named in recipe.contexts ?? [] {
             let key = Self.key(of: named.name)
             if let folder = source.folders[named.name] {
-                build.extras.contexts[key] = try await send(source.tar(of: folder))
+                build.extras.contexts[key] = try await send(folder, of: source)
             } else if let image = named.image.map(ImageName.init) {
                 // Under its own name, BuildKit would ask the image's registry before it takes the copy.
                 build.extras.contexts[key] =
@@ -141,12 +158,19 @@ final class BuildKitBuild {
         return name
     }
 
-    /// Unpacks a context in the builder, and returns its path there.
-    private func send(_ archive: OpenFile) async throws -> String {
-        fileCount += 1
-        let folder = session.path("\(session.name)-\(fileCount)", on: .disk)
-        try await session.unpack(archive, into: folder)
-        return folder
+    /// Turns a kept folder, or else an empty one, into the context, and returns its path in the builder.
+    private func send(_ context: PackedContext, of source: BuildSource) async throws -> String {
+        var folder = KeptFolders.Folder(owner: owner)
+        let similar = try await blocking { [keptFolders, owner] in keptFolders.take(resembling: context.tree, of: owner)
+        }
+        if let similar, try await session.take(similar.name) { folder = similar }
+        let path = session.path(folder.name, on: .disk)
+        let earlier = folder.tree
+        try await session.remove(blocking { earlier.removals(toBecome: context.tree) }, from: path)
+        try await session.unpack(source.tar(of: context, changedSince: earlier), into: path)
+        folder.tree = context.tree
+        folders.append(folder)
+        return path
     }
 
     /// Returns the builder's path of a small file.

@@ -6,7 +6,8 @@ import LaunchModel
 import NodeKit
 import Waiting
 
-/// The agent's side of `Files/session.sh`, which has the protocol. The build ends when this is dropped.
+/// The agent's side of `Files/session.sh`, which has the protocol, during one build. If this is dropped before
+/// ``end()``, the script ends, and with it the build.
 ///
 /// A builder runs its organisation's code, so no answer is trusted further than a step of the Dockerfile would be.
 struct BuilderSession: Sendable {
@@ -24,21 +25,28 @@ struct BuilderSession: Sendable {
 
     private static let mostAnswerBytes = 1 << 20
 
-    /// Differs for each session. BuildKit would trust the sizes and times of a folder whose name it has seen before.
-    let name = String(UInt64.random(in: 0 ... .max), radix: 16)
-    private let command: PipedCommand
+    private let name = String(UInt64.random(in: 0 ... .max), radix: 16)
+    private let connection: BuilderConnection
     private let use: Builders.Use
 
-    /// The name under which the builder keeps the image.
+    private var command: PipedCommand { connection.command }
+
+    /// The image's name, if the builder has to store it.
     var result: String { "result.invalid/\(name)" }
 
     /// Returns once the builder is ready.
-    init(in container: String, of engine: ContainerEngine, use: Builders.Use, log: BuildLog) async throws {
+    init(on connection: BuilderConnection, use: Builders.Use, log: BuildLog) async throws {
+        self.connection = connection
         self.use = use
-        command = try await PipedCommand(
-            ["/bin/bash", "-c", BuildKit.sessionScript, "session", name], in: container, of: engine
-        ) { log.add(bytes: $0) }
-        _ = try await answer()
+        connection.report(to: log)
+        _ = try await ask(["begin", name])
+    }
+
+    /// Deletes the session's files, and leaves the connection to the next build.
+    func end() async throws {
+        _ = try await ask(["end"])
+        connection.report(to: nil)
+        use.keep(connection)
     }
 
     /// The builder's path of a file of this session.
@@ -54,13 +62,26 @@ struct BuilderSession: Sendable {
         _ = try await ask(["load", image.description, id], sending: TarStream([archive]))
     }
 
+    /// Moves a kept folder among the session's files on disk. Returns false if the builder has deleted it.
+    func take(_ folder: String) async throws -> Bool { try await !ask(["take", folder]).isEmpty }
+
+    /// Moves a folder from there to the kept ones.
+    func keep(_ folder: String) async throws { _ = try await ask(["keep", folder]) }
+
+    /// - Parameter paths: each ends with a zero byte.
+    func remove(_ paths: [UInt8], from folder: String) async throws {
+        guard !paths.isEmpty else { return }
+        try await command.send(Array("remove \(folder) \(paths.count)\n".utf8) + paths)
+        _ = try await answer()
+    }
+
     func unpack(_ archive: OpenFile, into folder: String) async throws {
         _ = try await ask(["unpack", folder], sending: TarStream([archive]))
     }
 
     /// Builds the service `result` of a ``BakeFile``.
     func build(_ file: String) async throws -> ImageManifest {
-        let json = try await ask(["build", file, result])
+        let json = try await ask(["build", file])
         guard let manifest = try? ImageManifest(json: json), manifest.isSound else {
             throw AgentError("BuildKit has made no single image")
         }

@@ -14,9 +14,14 @@ import Waiting
 final class Builders: Sendable {
     /// Counts as one of a builder's sessions while it lives.
     final class Use: Sendable {
+        /// Takes a connection whose session has ended.
+        let keep: @Sendable (BuilderConnection) -> Void
         private let end: @Sendable () -> Void
 
-        fileprivate init(end: @escaping @Sendable () -> Void) { self.end = end }
+        fileprivate init(keep: @escaping @Sendable (BuilderConnection) -> Void, end: @escaping @Sendable () -> Void) {
+            self.keep = keep
+            self.end = end
+        }
 
         deinit { end() }
     }
@@ -38,6 +43,9 @@ final class Builders: Sendable {
     private let engine: ContainerEngine
     private let turns = KeyedLock<String>()
     private let sessions = Mutex<[String: Int]>([:])
+    private let endedSessions = ChangeSignal()
+    /// Each builder's last connection, with the labels of the container that it leads to.
+    private let idle = Mutex<[String: (labels: [String: String], connection: BuilderConnection)]>([:])
 
     private var notes: String { "\(context.data.path)/builders" }
 
@@ -81,13 +89,19 @@ final class Builders: Sendable {
         let labels = [Self.nameLabel: name, Self.settingsLabel: Digest.sha256(Array(wish.joined().utf8)).hexadecimal]
         return try await turns.withLock([name]) {
             // A builder may be ending just now, so a failure here only leads to a new one.
+            if let kept = idle.withLock({ $0.removeValue(forKey: name) }), kept.labels == labels,
+                let session = try? await beginSession(in: name, labels: labels, on: kept.connection, log: log)
+            {
+                return session
+            }
             if try await !engine.containers(labelled: labels).isEmpty,
-                let session = try? await beginSession(in: name, log: log)
+                let session = try? await beginSession(in: name, labels: labels, log: log)
             {
                 return session
             }
             if !isUnused(name) { log.add("waiting for the builds in the former builder\n") }
-            try await poll(every: .milliseconds(200)) { isUnused(name) }
+            await endedSessions.wait { isUnused(name) }
+            try Task.checkCancellation()
             log.add("starting BuildKit\n")
             var settings = try await settings(of: name, image: image)
             settings.labels = labels
@@ -98,7 +112,7 @@ final class Builders: Sendable {
             }
             do {
                 try await start(settings, named: name)
-                return try await beginSession(in: name, log: log)
+                return try await beginSession(in: name, labels: labels, log: log)
             } catch {
                 try? await engine.remove(name)
                 let cause = error is PipedCommand.Ended ? log.lines.last ?? "" : "\(error)"
@@ -124,7 +138,8 @@ final class Builders: Sendable {
 
     private func dropCache(of name: String, unusedFor limit: Duration) async throws {
         try await turns.withLock([name]) {
-            guard isUnused(name), let idle = idleTime(of: name), idle > limit else { return }
+            guard isUnused(name), let unused = idleTime(of: name), unused > limit else { return }
+            idle.withLock { $0[name] = nil }
             try await engine.remove(name)
             try await engine.removeVolume(name)
             unlink("\(notes)/\(name)")
@@ -141,11 +156,19 @@ final class Builders: Sendable {
 
     private func isUnused(_ name: String) -> Bool { sessions.withLock { $0[name] == nil } }
 
-    private func beginSession(in name: String, log: BuildLog) async throws -> BuilderSession {
+    private func beginSession(
+        in name: String, labels: [String: String], on kept: BuilderConnection? = nil, log: BuildLog
+    ) async throws -> BuilderSession {
         utimes("\(notes)/\(name)", nil)
         sessions.withLock { $0[name, default: 0] += 1 }
-        let use = Use { [self] in sessions.withLock { $0[name] = $0[name].flatMap { $0 > 1 ? $0 - 1 : nil } } }
-        return try await BuilderSession(in: name, of: engine, use: use, log: log)
+        let use = Use { [self] connection in
+            idle.withLock { $0[name] = (labels, connection) }
+        } end: { [self] in
+            sessions.withLock { $0[name] = $0[name].flatMap { $0 > 1 ? $0 - 1 : nil } }
+            endedSessions.send()
+        }
+        if let kept { return try await BuilderSession(on: kept, use: use, log: log) }
+        return try await BuilderSession(on: BuilderConnection(to: name, of: engine), use: use, log: log)
     }
 
     private func start(_ settings: NestingSettings, named name: String) async throws {

@@ -17,17 +17,13 @@ struct BuildSource: Sendable {
     private let owner: String
 
     init(_ recipe: ImageBuild, of order: BuildOrder, files: NodeFiles, times: FileTimes) async throws {
-        func fetch(_ bundle: FileBundle) async throws -> PackedContext {
-            let packed = try await files.obtain(bundle)
-            return try await DispatchQueue.global().result { try PackedContext(packed) }
-        }
         self.recipe = recipe
         self.times = times
         owner = "\(order.shareholder)/\(order.assembly)"
-        context = try await fetch(recipe.context)
+        context = try await files.obtain(context: recipe.context)
         var folders: [String: PackedContext] = [:]
         for named in recipe.contexts ?? [] {
-            if let folder = named.folder { folders[named.name] = try await fetch(folder) }
+            if let folder = named.folder { folders[named.name] = try await files.obtain(context: folder) }
         }
         self.folders = folders
         (dockerfile, ownIgnoreFile) = try await DispatchQueue.global().result { [context] in
@@ -41,12 +37,13 @@ struct BuildSource: Sendable {
     var dockerfileText: String { String(decoding: dockerfile ?? [], as: UTF8.self) }
 
     /// Writes the context, or one of the ``folders``, as a tar archive.
-    func tar(of folder: PackedContext? = nil, adding extra: [String: [UInt8]] = [:]) async throws
-        -> OpenFile
-    {
+    func tar(
+        of folder: PackedContext? = nil, changedSince earlier: ContextTree = ContextTree(),
+        adding extra: [String: [UInt8]] = [:]
+    ) async throws -> OpenFile {
         let now = Int(Timestamp.now.milliseconds / 1_000)
         return try await DispatchQueue.global().result {
-            try (folder ?? context).tar(adding: extra) { path, digest in
+            try (folder ?? context).tar(changedSince: earlier, adding: extra) { path, digest in
                 digest.map { times.time(of: path, in: owner, digest: $0, now: now) } ?? now
             }
         }

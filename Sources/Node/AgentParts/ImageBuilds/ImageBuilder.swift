@@ -21,6 +21,7 @@ struct ImageBuilder: Sendable {
     private let previewWalls: PreviewBuildWalls
     private let frontends = Frontends()
     private let times = FileTimes()
+    private let keptFolders = KeptFolders()
 
     init(
         _ context: NodeContext, engine: ContainerEngine, walled: WalledEngine?, files: NodeFiles,
@@ -76,15 +77,37 @@ struct ImageBuilder: Sendable {
         }
         let images = try await BaseImages(of: order, context)
         let build = BuildKitBuild(
-            session: session, engine: engine, walled: walled, images: images, frontends: frontends, log: log)
+            session: session, engine: engine, walled: walled, images: images, frontends: frontends,
+            keptFolders: keptFolders, owner: "\(order.cacheHolder) \(order.assembly)", log: log)
         do {
             let manifest = try await build.make(from: source, bases: bases)
-            let archive = try await sender.send(manifest, from: session, of: order.cacheHolder, log: log)
-            // Docker with containerd's store names an image by a manifest that it writes itself.
-            return (try await engine.isPodman() ? manifest.config.digest : try await loader.load(archive).id, archive)
+            let image = try await sender.pack(manifest, from: session, of: order.cacheHolder, log: log)
+            async let id = store(image, id: manifest.config.digest, of: order, log: log)
+            await build.finish()
+            return (try await id, image.archive)
         } catch is PipedCommand.Ended {
             throw AgentError("the builder has ended meanwhile, which a lack of memory can cause; try again")
         }
+    }
+
+    /// Sends the last pieces to the holders, and loads them into the node's engine meanwhile. Returns the image's id.
+    private func store(_ image: ImageSender.Pieces, id: String, of order: BuildOrder, log: BuildLog) async throws
+        -> String
+    {
+        guard try await engine.isPodman() else {
+            // Docker with containerd's store names an image by a manifest that it writes itself.
+            async let loaded = loader.load(image.archive, atHand: image.unsent).id
+            try await sender.send(image.unsent, log: log)
+            return try await loaded
+        }
+        // The revision need not wait for this. Its preflight joins the load, or repeats a failed one and reports the error.
+        Task {
+            let needs = BundleNeeds(of: context.configuration.nodeName, in: context.client)
+            guard (try? await needs.includesImage(of: order.assembly)) == true else { return }
+            try? await loader.provide(id, from: image.archive, atHand: image.unsent) { _ in }
+        }
+        try await sender.send(image.unsent, log: log)
+        return id
     }
 
     /// Returns nil if the engine must build. The log then has a warning, unless the node's owner wants it so.

@@ -28,13 +28,19 @@ actor ImageLoader {
         self.own = own
     }
 
-    /// Instances that need the same image take turns, so it is loaded once.
     func provide(_ container: ContainerSpecification?, progress: PreparedRun.Progress) async throws {
         guard let id = container?.imageId, let archive = container?.imageBuild?.archive else { return }
+        try await provide(id, from: archive, progress: progress)
+    }
+
+    /// Callers that need the same image take turns, so it is loaded once.
+    func provide(_ id: String, from archive: [FileBundle], atHand: [PackedBundle] = [], progress: PreparedRun.Progress)
+        async throws
+    {
         try await turns.withLock([id]) {
             guard try await engine.inspect(ImageName(id)) == nil else { return }
             progress("fetching its built image")
-            guard OwnImages.key(try await load(archive).id) == OwnImages.key(id) else {
+            guard OwnImages.key(try await load(archive, atHand: atHand).id) == OwnImages.key(id) else {
                 throw AgentError(
                     "the engine has loaded the built image \(id) under another id; use one kind of engine on all nodes")
             }
@@ -42,13 +48,15 @@ actor ImageLoader {
     }
 
     /// Returns the image, under the id that the engine gives it.
-    func load(_ archive: [FileBundle]) async throws -> StoredImage {
+    ///
+    /// - Parameter atHand: pieces that need not be fetched.
+    func load(_ archive: [FileBundle], atHand: [PackedBundle] = []) async throws -> StoredImage {
         var image: StoredImage?
         if archive.contains(where: { layers[$0] != nil }), try await engine.isPodman() {
             // podman does not read a layer that it has, and refuses an empty file in place of one that it has deleted since.
-            do { image = try await send(try await fetch(archive, sparing: true)) } catch DockerError.refused {}
+            do { image = try await send(try await fetch(archive, atHand, sparing: true)) } catch DockerError.refused {}
         }
-        let loaded = if let image { image } else { try await send(try await fetch(archive, sparing: false)) }
+        let loaded = if let image { image } else { try await send(try await fetch(archive, atHand, sparing: false)) }
         own.add(loaded, before: [])
         return loaded
     }
@@ -60,7 +68,7 @@ actor ImageLoader {
     /// Fetches the pieces, and notes the layers among them.
     ///
     /// - Parameter sparing: whether an empty file stands for each layer that was noted before.
-    private func fetch(_ archive: [FileBundle], sparing: Bool) async throws -> [OpenFile] {
+    private func fetch(_ archive: [FileBundle], _ atHand: [PackedBundle], sparing: Bool) async throws -> [OpenFile] {
         var opened: [OpenFile] = []
         var rest = archive[...]
         var isAtEntry = true
@@ -72,16 +80,21 @@ actor ImageLoader {
                 rest = rest.dropFirst(layer.pieces.count)
                 continue
             }
-            let file = try await files.obtain(first).file
+            let file = try await open(first, atHand)
             let layer = isAtEntry ? Self.layer(beginning: file, among: rest) : nil
             isAtEntry = layer != nil
             opened.append(file)
-            for piece in layer?.pieces.dropFirst() ?? [] { opened.append(try await files.obtain(piece).file) }
+            for piece in layer?.pieces.dropFirst() ?? [] { opened.append(try await open(piece, atHand)) }
             rest = rest.dropFirst(layer?.pieces.count ?? 1)
             if layers.count >= Self.mostLayers { layers = [:] }
             layers[first] = layer
         }
         return opened
+    }
+
+    private func open(_ piece: FileBundle, _ atHand: [PackedBundle]) async throws -> OpenFile {
+        if let packed = atHand.first(where: { $0.bundle == piece }) { return packed.file }
+        return try await files.obtain(piece).file
     }
 
     /// Returns nil unless the first pieces are exactly one file of the archive.

@@ -18,6 +18,18 @@ final class ImageSender: Sendable {
         var range: Range<Int>
     }
 
+    /// The place of each blob in an archive.
+    private typealias Places = [ImageManifest.Blob: Range<Int>]
+
+    /// The pieces of an image's archive.
+    struct Pieces: Sendable {
+        var archive: [FileBundle] = []
+        /// The last new pieces, which the holders do not have yet.
+        var unsent: [PackedBundle] = []
+    }
+
+    /// Larger pieces are sent at once, so that an image is not on the disk twice.
+    private static let mostUnsentBytes: Int64 = 64 << 20
     /// A bundle has at most 512 MiB.
     private static let pieceBytes = 256 << 20
     private static let mostBytes = ImageBuild.mostPieces * pieceBytes
@@ -38,15 +50,16 @@ final class ImageSender: Sendable {
     func send(_ id: String, from engine: ContainerEngine, log: BuildLog) async throws -> [FileBundle] {
         log.add("\nsending the image to the nodes\n")
         let saved = try await Self.save(id, from: engine)
-        var archive: [FileBundle] = []
-        for piece in try await Self.pieces(of: saved) { archive.append(try await send(piece, of: saved, log: log)) }
-        return archive
+        var image = Pieces()
+        for piece in try await Self.pieces(of: saved) { _ = try await add(piece, of: saved, to: &image, log: log) }
+        try await send(image.unsent, log: log)
+        return image.archive
     }
 
-    /// Sends an image of a builder, which hands out only the layers that no earlier build has sent.
-    func send(_ manifest: ImageManifest, from session: BuilderSession, of organisation: String, log: BuildLog)
-        async throws
-        -> [FileBundle]
+    /// Packs an image of a builder, which hands out only the layers that no earlier build has sent. The caller must send
+    /// the unsent pieces, and can load them meanwhile.
+    func pack(_ manifest: ImageManifest, from session: BuilderSession, of organisation: String, log: BuildLog)
+        async throws -> Pieces
     {
         log.add("\nsending the image to the nodes\n")
         guard manifest.blobs.reduce(0, { $0 + min($1.size, Self.mostBytes) }) < Self.mostBytes else {
@@ -56,36 +69,35 @@ final class ImageSender: Sendable {
         let saved = try OpenFile.scratch()
         var holes = try manifest.writeOutline(to: saved)
         let places = holes
-        var archive: [FileBundle] = []
-        for piece in try await Self.pieces(of: saved) {
-            let ranges = piece.compactMap { if case .copied(let range) = $0 { range } else { nil } }
-            let inside = places.filter { _, place in ranges.contains(where: place.overlaps) }
-            var stretch: Stretch?
-            // The last piece also has the list of the layers.
-            if inside.count == 1, let (blob, place) = inside.first, let range = ranges.last,
-                place.contains(range.lowerBound),
-                range.upperBound < place.upperBound + Tar.blockBytes
-            {
-                let own = range.lowerBound - place.lowerBound..<range.upperBound - place.lowerBound
-                stretch = Stretch(organisation: organisation, blob: blob, range: own)
-            }
-            if let stretch, let known = sent.withLock({ $0[stretch] }), try await BundleUpload(client).isKept(known) {
-                archive.append(known)
+        let pieces = try await Self.pieces(of: saved)
+        let stretches = pieces.map { Self.stretch(in: $0, among: places, of: organisation) }
+        let earlier: [FileBundle?] = sent.withLock { sent in stretches.map { $0.flatMap { sent[$0] } } }
+        let kept = try await BundleUpload(client).kept(among: earlier.compactMap { $0?.digest })
+        var image = Pieces()
+        for (index, piece) in pieces.enumerated() {
+            if let known = earlier[index], kept.contains(known.digest) {
+                image.archive.append(known)
                 continue
             }
-            for blob in inside.keys {
+            for blob in Self.blobs(in: piece, among: places).keys {
                 guard let hole = holes.removeValue(forKey: blob) else { continue }
                 try saved.seek(to: hole.lowerBound)
                 try await session.copy(blob, to: saved)
             }
-            let bundle = try await send(piece, of: saved, log: log)
-            archive.append(bundle)
+            let bundle = try await add(piece, of: saved, to: &image, log: log)
             sent.withLock { sent in
                 if sent.count >= Self.mostStretches { sent = [:] }
-                if let stretch { sent[stretch] = bundle }
+                if let stretch = stretches[index] { sent[stretch] = bundle }
             }
         }
-        return archive
+        return image
+    }
+
+    /// Returns once the holders have confirmed their copies.
+    func send(_ pieces: [PackedBundle], log: BuildLog) async throws {
+        for warning in try await BundleUpload(client).send(pieces) where !log.lines.contains(warning) {
+            log.add(warning + "\n")
+        }
     }
 
     /// Writes an image of the node's engine into a scratch file.
@@ -108,11 +120,34 @@ final class ImageSender: Sendable {
         return pieces
     }
 
-    /// Takes one piece at a time, so that the image is not on the disk twice.
-    private func send(_ piece: [TarCut.Part], of saved: OpenFile, log: BuildLog) async throws -> FileBundle {
+    private static func ranges(of piece: [TarCut.Part]) -> [Range<Int>] {
+        piece.compactMap { if case .copied(let range) = $0 { range } else { nil } }
+    }
+
+    private static func blobs(in piece: [TarCut.Part], among places: Places) -> Places {
+        let own = ranges(of: piece)
+        return places.filter { _, place in own.contains(where: place.overlaps) }
+    }
+
+    /// Returns nil unless the piece has nothing but a part of one blob. The last piece also has the list of the layers.
+    private static func stretch(in piece: [TarCut.Part], among places: Places, of organisation: String) -> Stretch? {
+        let inside = blobs(in: piece, among: places)
+        guard inside.count == 1, let (blob, place) = inside.first, let range = ranges(of: piece).last,
+            place.contains(range.lowerBound), range.upperBound < place.upperBound + Tar.blockBytes
+        else { return nil }
+        let own = range.lowerBound - place.lowerBound..<range.upperBound - place.lowerBound
+        return Stretch(organisation: organisation, blob: blob, range: own)
+    }
+
+    private func add(_ piece: [TarCut.Part], of saved: OpenFile, to image: inout Pieces, log: BuildLog) async throws
+        -> FileBundle
+    {
         let packed = try await DispatchQueue.global().result { try PackedBundle(piece: piece, of: saved) }
-        for warning in try await BundleUpload(client).send([packed]) where !log.lines.contains(warning) {
-            log.add(warning + "\n")
+        image.archive.append(packed.bundle)
+        image.unsent.append(packed)
+        if image.unsent.reduce(0, { $0 + $1.bundle.bytes }) > Self.mostUnsentBytes {
+            try await send(image.unsent, log: log)
+            image.unsent = []
         }
         return packed.bundle
     }

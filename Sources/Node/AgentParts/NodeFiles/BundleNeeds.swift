@@ -39,6 +39,16 @@ package struct BundleNeeds {
         }
     }
 
+    /// Whether the node has an assignment that runs a built image of the assembly.
+    func includesImage(of assembly: String) async throws -> Bool {
+        try await client.get(.prefix(Keys.agent(node))).kvs.contains { stored in
+            guard case .assignment(_, let instance) = StoreKey(key: stored.key), instance.assembly == assembly else {
+                return false
+            }
+            return (try? Assignment(json: stored.value))?.component.container?.imageBuild != nil
+        }
+    }
+
     /// - Returns: for the preflights, the assemblies by digest.
     private func orders() async throws -> (assigned: Set<String>, preflights: [String: Set<String>]) {
         var assigned: Set<String> = []

@@ -27,6 +27,7 @@ final class BundleShelf: Sendable {
     private static let partSuffix = ".part"
     /// A transfer that has been silent for this long has lost its sender.
     private static let abandonedSeconds = 600
+    private static var noDigest: RPCError { RPCError(.invalidArgument, "a digest has 64 hexadecimal digits") }
 
     private let data: DataDirectory
     private let logger: Logger
@@ -77,10 +78,26 @@ final class BundleShelf: Sendable {
         return nil
     }
 
+    /// Returns those of these bundles that are intact, and keeps them as ``promise(_:)`` does.
+    func promiseIntact(among digests: Set<String>) throws -> Set<String> {
+        guard digests.allSatisfy(Self.isDigest) else { throw Self.noDigest }
+        let folder = try folder()
+        return try digests.filter { try holdsIntact($0, in: folder) && promise($0, in: folder) }
+    }
+
+    /// Opens an intact copy without reading it again. The caller checks each file that it takes from it.
+    func open(_ digest: String) throws -> PackedBundle {
+        let folder = try folder(for: digest)
+        guard try holdsIntact(digest, in: folder) else {
+            throw BundleError("the node has just lost its copy of the files \(digest.prefix(12)); try again")
+        }
+        return try PackedBundle(file: OpenFile(digest, in: folder), digest: digest)
+    }
+
     /// Like ``verified(_:)``, but it does not read a copy again that nothing has written to. A release would otherwise read
     /// all layers of its image on three nodes. Each use and the daily scrub still find what a disk has damaged.
-    func holdsIntact(_ digest: String) throws -> Bool {
-        guard let status = try folder(for: digest).status(of: digest) else { return false }
+    private func holdsIntact(_ digest: String, in folder: OpenFile) throws -> Bool {
+        guard let status = try folder.status(of: digest) else { return false }
         return try checked.withLock { $0[digest] } == Version(status) || verified(digest) != nil
     }
 
@@ -126,9 +143,11 @@ final class BundleShelf: Sendable {
     }
 
     /// Keeps a bundle for a revision that is about to be written. Returns false if the bundle has just been dropped.
-    func promise(_ digest: String) throws -> Bool {
+    func promise(_ digest: String) throws -> Bool { try promise(digest, in: folder(for: digest)) }
+
+    private func promise(_ digest: String, in folder: OpenFile) throws -> Bool {
         retention.withLock { $0.promise(digest, at: .now) }
-        return try folder(for: digest).status(of: digest) != nil
+        return try folder.status(of: digest) != nil
     }
 
     /// Drops the bundles whose grace has passed, by a survey that began at `start`.
@@ -157,7 +176,7 @@ final class BundleShelf: Sendable {
     }
 
     private func folder(for digest: String) throws -> OpenFile {
-        guard Self.isDigest(digest) else { throw RPCError(.invalidArgument, "a digest has 64 hexadecimal digits") }
+        guard Self.isDigest(digest) else { throw Self.noDigest }
         return try folder()
     }
 

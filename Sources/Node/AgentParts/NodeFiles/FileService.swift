@@ -84,9 +84,7 @@ final class FileService: RPCLoopService {
             }
         case .verify:
             let digests = Set(try Megam_Digests(serializedBytes: request).digests)
-            answer.digests = try await blocking {
-                try digests.filter { try shelf.holdsIntact($0) && shelf.promise($0) }
-            }
+            answer.digests = try await blocking { try Array(shelf.promiseIntact(among: digests)) }
         case .keep:
             let digests = try Megam_Digests(serializedBytes: request).digests.filter(BundleShelf.isDigest)
             let sizes = try await blocking { try shelf.takeStock() }

@@ -51,6 +51,22 @@ package struct NodeFiles: AgentPart, Preflighting {
     /// Returns an intact copy of a bundle, from the shelf or from a peer.
     package func obtain(_ bundle: FileBundle) async throws -> PackedBundle { try await fetcher.obtain(bundle.digest) }
 
+    /// Returns the context of a build. Of a large one, it fetches only the parts that the shelf lacks.
+    func obtain(context bundle: FileBundle) async throws -> PackedContext {
+        let shelf = shelf
+        let packed = try await obtain(bundle)
+        guard let parts = try await blocking({ try PartList(in: packed) })?.parts else {
+            return try await blocking { try PackedContext(packed) }
+        }
+        let held = try await blocking { try shelf.promiseIntact(among: Set(parts.map(\.digest))) }
+        for part in parts where !held.contains(part.digest) {
+            guard try await obtain(part).bundle == part else {
+                throw BundleError("a part of the context has another size")
+            }
+        }
+        return try await blocking { try PackedContext(parts: parts) { try shelf.open($0.digest) } }
+    }
+
     package func run() async {
         async let fetching: Void = fetcher.run()
         var upkeep = ShelfUpkeep(context, shelf: shelf, fetcher: fetcher)
@@ -66,7 +82,7 @@ package struct NodeFiles: AgentPart, Preflighting {
 
     /// The names that the node's record must list among its features.
     package static func features(_ configuration: AgentConfiguration) -> [String] {
-        configuration.holdsCopies ? [] : [BundleTransfer.holdsNoCopies]
+        [BundleTransfer.knowsParts] + (configuration.holdsCopies ? [] : [BundleTransfer.holdsNoCopies])
     }
 }
 

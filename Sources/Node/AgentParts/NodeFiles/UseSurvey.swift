@@ -1,3 +1,5 @@
+import AgentCalls
+import Bundles
 import EtcdClient
 import LaunchModel
 import NodeKit
@@ -14,14 +16,16 @@ struct UseSurvey {
         return try read.first.map { try ClusterIdentity(json: $0.value).id } == cluster ? read.header.revision : nil
     }
 
-    /// Returns the digests that some revision names; nil if the store is not the cluster's.
+    /// Returns the digests that some revision names, also through a `PartList`; nil if the store is not the cluster's.
     func used(among held: Set<String>) async throws -> Set<String>? {
         guard let revision = try await ownRevision() else { return nil }
         var unseen = held
         // An upgrade's packages and the builder's image stay while the cluster states them.
         unseen.subtract(Self.digests(in: try await client.get(.key(Keys.rollout)).first?.value ?? []))
         unseen.subtract(try await client.get(.prefix(Keys.builders)).kvs.flatMap { Self.digests(in: $0.value) })
+        var lists: Set<FileBundle> = []
         let areOpen = try await readSpecifications(at: revision) { value in
+            lists.formUnion(Self.bundles(in: value).filter(PartList.mayBe))
             // A search of the text also finds digests in records that this release cannot decode.
             for word in value.split(whereSeparator: { !BundleShelf.isDigit($0) }) where word.count == 64 {
                 unseen.remove(String(decoding: word, as: UTF8.self))
@@ -29,32 +33,51 @@ struct UseSurvey {
             return !unseen.isEmpty
         }
         // A record that does not open may name any bundle.
-        return areOpen ? held.subtracting(unseen) : held
+        guard areOpen else { return held }
+        for list in lists where !unseen.isEmpty { unseen.subtract(try await parts(of: list)) }
+        return held.subtracting(unseen)
     }
 
     /// Returns the digests of all bundles that a revision names.
     func named() async throws -> Set<String> {
-        var named: Set<String> = []
+        var named: Set<FileBundle> = []
         guard let revision = try await ownRevision(),
             try await readSpecifications(
                 at: revision,
                 wantsMore: {
-                    named.formUnion(Self.digests(in: $0))
+                    named.formUnion(Self.bundles(in: $0))
                     return true
                 })
         else { throw AgentError("the store is another cluster's, or a record in it does not open") }
-        return named
+        var digests = Set(named.map(\.digest))
+        for list in named where PartList.mayBe(list) { digests.formUnion(try await parts(of: list)) }
+        return digests
     }
 
+    /// Returns the digests of a list's parts. A lost list must not keep all bundles for ever, so it names none. The parts
+    /// of one that is only out of reach outlast three more surveys.
+    private func parts(of list: FileBundle) async throws -> [String] {
+        do {
+            let parts = try await PartList(in: BundleDownload(client).fetch(list))?.parts ?? []
+            return parts.map(\.digest).filter(BundleShelf.isDigest)
+        } catch is BundleError {
+            return []
+        }
+    }
+
+    private static func digests(in json: [UInt8]) -> [String] { bundles(in: json).map(\.digest) }
+
     /// Finds each ``FileBundle`` in the JSON of a record, whose keys are sorted.
-    static func digests(in json: [UInt8]) -> [String] {
+    private static func bundles(in json: [UInt8]) -> [FileBundle] {
         let words = json.split(separator: UInt8(ascii: "\""))
-        return words.indices.dropLast(4).compactMap { index in
+        return words.indices.dropLast(4).compactMap { index -> FileBundle? in
             guard words[index].elementsEqual("bytes".utf8), words[index + 2].elementsEqual("digest".utf8) else {
                 return nil
             }
+            // The size stands between a colon and a comma.
+            let bytes = Int64(String(decoding: words[index + 1].dropFirst().dropLast(), as: UTF8.self))
             let digest = String(decoding: words[index + 4], as: UTF8.self)
-            return BundleShelf.isDigest(digest) ? digest : nil
+            return BundleShelf.isDigest(digest) ? FileBundle(digest: digest, bytes: bytes ?? 0) : nil
         }
     }
 

@@ -1,4 +1,5 @@
 import AssemblySources
+import Bundles
 import EventStream
 import GatewayClient
 import LaunchModel
@@ -37,6 +38,8 @@ public protocol Cluster: DeploymentAccess,
     func update(_ file: GivenFile, warn: Warn) async throws -> Revised
     func plan(_ inputs: GivenInputs) async throws -> Plan
     func update(_ inputs: GivenInputs, warn: Warn) async throws -> Revised
+    /// Whether the gateway and all holders are new enough for a context that is packed in parts.
+    func takesParts(of list: PackedBundle) async throws -> Bool
     /// Returns the current revision's file, as its author wrote it.
     func keptFile(of name: String) async throws -> ShownFile
     func cancelUpdate(_ name: String) async throws -> Revised

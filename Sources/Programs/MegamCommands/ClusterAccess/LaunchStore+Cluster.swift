@@ -28,7 +28,10 @@ extension LaunchStore: Cluster {
             _ = try file.source.load(name: file.name, inputs: file.inputs)
             throw error
         }
-        var loaded = try file.source.load(name: file.name, inputs: file.inputs, waiting: waiting)
+        var source = file.source
+        var loaded = try await packing(&source, bundles: \LoadedAssembly.bundles) {
+            try $0.load(name: file.name, inputs: file.inputs, waiting: waiting)
+        }
         if file.hasOwnMachines { loaded.specification.reserveMachines() }
         loaded.warnings.forEach(warn)
         return try await release(loaded, warn: warn, progress: file.progress) {
@@ -100,8 +103,9 @@ extension LaunchStore: Cluster {
         }
         var source = file.source
         if earlier == nil { source.settingOrder = try await waitingSettings(of: file, organisation: organisation) }
-        let loaded = try source.load(
-            name: file.name, inputs: file.inputs, resetting: file.reset, after: earlier)
+        let loaded = try await packing(&source, bundles: \LoadedAssembly.bundles) {
+            try $0.load(name: file.name, inputs: file.inputs, resetting: file.reset, after: earlier)
+        }
         return (loaded, earlier?.specification)
     }
 

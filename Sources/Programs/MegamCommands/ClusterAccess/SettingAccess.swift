@@ -87,12 +87,18 @@ extension RemoteCluster {
         -> Excerpt.Reading
     {
         let failure: SourceError
+        var source = file.source
         do {
-            return try file.source.excerpt(name: file.name, inputs: inputs, lacksInputs: lacksInputs)
+            return try await packing(&source, bundles: \Excerpt.Reading.bundles) {
+                try $0.excerpt(name: file.name, inputs: inputs, lacksInputs: lacksInputs)
+            }
         } catch let error as SourceError {
             failure = error
         }
-        guard let reading = try? file.source.excerptToDeploy(name: file.name, inputs: inputs),
+        let reading = try? await packing(&source, bundles: \Excerpt.Reading.bundles) {
+            try $0.excerptToDeploy(name: file.name, inputs: inputs)
+        }
+        guard let reading,
             let list = try? await settings(of: reading.name, organisation: organisation),
             list.variables.contains(where: { $0.origin == .setting })
         else { throw failure }

@@ -151,7 +151,13 @@ struct DeployOptions: ParsableArguments {
             if let follower { session.inform("using the name \(follower), which follows this repository") }
         }
         let chosen: String? = name ?? noted ?? follower ?? folderName
-        let own = Result { try read(source, name: chosen, inputs: values) }
+        let own: Result<Excerpt.Reading, any Error>
+        do {
+            let reading = try await session.cluster.packing(&source, bundles: \Excerpt.Reading.bundles) {
+                try read($0, name: chosen, inputs: values)
+            }
+            own = .success(reading)
+        } catch { own = .failure(error) }
         let (reading, planned): (Excerpt.Reading, DeploymentPlan)
         do {
             (reading, planned) = try await plan(own, of: source, name: chosen, inputs: values, in: session)

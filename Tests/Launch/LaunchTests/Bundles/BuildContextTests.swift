@@ -114,6 +114,16 @@ import Testing
         #expect(throws: BundleError.self) { try bundle.tar() }
     }
 
+    @Test func noPartPutsALinkInThePlaceOfAnotherPartsFolder() throws {
+        let parts = [
+            try PackedBundle(entries: [.init(path: "a", content: .link("b"))]),
+            try PackedBundle(entries: [.init(path: "a/file", content: .file([], isExecutable: false))]),
+        ]
+        #expect(throws: BundleError.self) {
+            try PackedContext(parts: parts.map(\.bundle)) { $0 == parts[0].bundle ? parts[0] : parts[1] }
+        }
+    }
+
     @Test func tarUnpacksLongNamesLinksAndPrograms() throws {
         let long = String(repeating: "ä", count: 80) + "/" + String(repeating: "b", count: 120)
         let content = [UInt8](repeating: 7, count: 513)

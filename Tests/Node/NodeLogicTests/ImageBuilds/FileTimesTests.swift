@@ -12,4 +12,11 @@ import Testing
             ])
         #expect(times.time(of: [7], in: "blog", digest: [1], now: 300) == 300)
     }
+
+    @Test func aForgottenFileGetsNoTimeThatItHadWithAnotherContent() {
+        let times = FileTimes(mostFiles: 2)
+        let first = times.time(of: [7], in: "shop", digest: [1], now: 100)
+        for path: UInt8 in [8, 9] { _ = times.time(of: [path], in: "shop", digest: [1], now: 100) }
+        #expect(times.time(of: [7], in: "shop", digest: [2], now: 100) > first)
+    }
 }

@@ -12,7 +12,12 @@ chmod +x /run/builder/bin/runc
 # Each session holds this file's lock as a reader, and sets its time when it ends.
 exec 9>/run/builder/busy
 rm -rf $cache/sessions
+mkdir -p $cache/contexts
 mkdir $cache/sessions $cache/sessions/{lower,upper,work,both}
+
+# BuildKit knows a kept context by its folder's name and this id, which would be random after each start.
+mkdir -p $HOME/.docker/buildx
+printf builder >$HOME/.docker/buildx/.buildNodeID
 
 # An overlay cannot lie on every file system. Without one, each step copies its files.
 driver=native options=lowerdir=lower,upperdir=upper,workdir=work
@@ -32,16 +37,26 @@ trap exit TERM
 
 is_too_large() { [ "$(du -sxB1 $cache 2>/dev/null | cut -f 1)" -gt "$cache_bytes" ]; }
 
-# BuildKit bounds its steps by itself, but not the images. The newest results stay, because the daemon unpacks each result,
+# They are moved first, so that none is left half deleted if the builder is killed.
+drop_contexts() {
+    mv $cache/contexts $cache/sessions/dropped
+    mkdir $cache/contexts
+    rm -rf $cache/sessions/dropped
+}
+
+# BuildKit bounds its steps by itself, but not the images. The newest stored results stay, because the daemon unpacks each,
 # and would otherwise unpack all its layers again for the next release.
 trim() {
     docker image ls --format '{{.Repository}}' 'result.invalid/*' | tail -n +33 | xargs -r docker image rm
     docker image prune --force
     is_too_large || return 0
+    drop_contexts
+    is_too_large || return 0
     docker image ls --format '{{.Repository}}' 'result.invalid/*' | xargs -r docker image rm
     is_too_large || return 0
     docker builder prune --all --force --keep-storage $((cache_bytes / 4))
     is_too_large || return 0
+    rm -rf $cache/base-notes
     docker image prune --all --force
     docker builder prune --all --force
 }

@@ -1,23 +1,31 @@
 #!/bin/bash
-# One build, as a conversation with the agent: session.sh NAME
+# Builds, one after the other, as a conversation with the agent.
 # Requests are lines on standard input. Each is answered on standard output by "ok BYTES" and that many bytes, or by
-# "failed" or "out-of-memory". The first "ok" says that the builder is ready. Standard error is the build's log.
+# "failed" or "out-of-memory". Standard error is the build's log.
 #
+#   begin NAME            starts a session, and answers when the builder is ready
 #   has IMAGE             answers with the node's id of the image that `load` has given this name, if it is still there
 #   load IMAGE ID BYTES   takes the archive of a base image
+#   take FOLDER           moves a kept context into the session, and answers with nothing if it is gone
+#   remove FOLDER BYTES   takes paths to delete, each with a zero byte at its end
 #   unpack FOLDER BYTES   takes an archive of files
-#   build FILE IMAGE      bakes the service "result", and answers with the manifest of its image
+#   build FILE            bakes the service "result", and answers with the manifest of its image
 #   blob DIGEST BYTES     answers with a layer, or with the image's settings
+#   keep FOLDER           moves a context from the session to the kept ones
+#   end                   deletes the session's files
 #
 # The end of the input ends the build, so nothing runs on for an agent that is gone.
 set -u -o pipefail
 export PATH=/usr/sbin:/usr/bin:/usr/libexec/docker/cli-plugins HOME=/run/builder BUILDX_NO_DEFAULT_ATTESTATIONS=1 BUILDX_GIT_INFO=0
 cache=/var/lib/docker
-session=$1
+blobs=$cache/containerd/daemon/io.containerd.content.v1.content/blobs
+most_contexts=32
+session='' held=''
 
 answer() { printf 'ok %d\n%s' "${#1}" "$1"; }
+fail() { cat log >&2; echo failed; }
 # Each start of a client such as ctr or docker adds about a twentieth of a second to every release.
-content() { cat "$cache/containerd/daemon/io.containerd.content.v1.content/blobs/${1/://}"; }
+content() { cat "$held/$1" 2>/dev/null || cat "$blobs/${1/://}"; }
 killed_for_memory() { grep -hs '^oom_kill ' /sys/fs/cgroup/memory.events /sys/fs/cgroup/memory/memory.oom_control; }
 
 # Passes the next bytes of the input to a command. All are read, also if the command ends early.
@@ -30,34 +38,45 @@ pass() {
     }
 }
 
-note_of() { echo "$cache/bases/$(sha256sum <<<"$1" | cut -c 1-64)"; }
+# daemon.sh deletes these notes before it deletes base images.
+note_of() { echo "$cache/base-notes/$(sha256sum <<<"$1" | cut -c 1-64)"; }
 
-has() { if docker image inspect "$1" >/dev/null 2>&1; then answer "$(cat "$(note_of "$1")" 2>/dev/null)"; else answer ""; fi; }
+has() { answer "$(cat "$(note_of "$1")" 2>/dev/null)"; }
 
 load() {
+    rm -f "$(note_of "$1")"
     if pass "$3" docker image load && docker image tag "$(sed -n '$s/.* //p' log)" "$1" >log 2>&1; then
-        mkdir -p $cache/bases && echo "$2" >"$(note_of "$1")"
+        mkdir -p $cache/base-notes && echo "$2" >"$(note_of "$1")"
         answer ""
     else
-        cat log >&2
-        echo failed
+        fail
     fi
 }
+
+take() { if mv "$cache/contexts/$1" "$cache/sessions/$session" 2>/dev/null; then answer taken; else answer ""; fi; }
+
+remove() { if pass "$2" env --chdir="$1" xargs --null rm -rf --; then answer ""; else fail; fi; }
 
 unpack() {
     mkdir -p "$1"
-    if pass "$2" tar --extract --directory="$1" --numeric-owner --warning=no-timestamp; then
-        answer ""
-    else
-        cat log >&2
-        echo failed
-    fi
+    if pass "$2" tar --extract --directory="$1" --numeric-owner --warning=no-timestamp; then answer ""; else fail; fi
 }
 
-build() {
-    local before ended status manifest
-    before=$(killed_for_memory)
-    docker-buildx bake --progress=plain --file="$1" result </dev/null >&2 &
+# The oldest contexts go into the session, and are deleted with it. Another session could take one that is half deleted.
+keep() {
+    local own=$cache/sessions/$session
+    touch "$own/$1" && mv "$own/$1" $cache/contexts
+    # shellcheck disable=SC2012 # The agent names them in hexadecimal digits.
+    ls -td $cache/contexts/* 2>/dev/null | tail -n +$((most_contexts + 1)) | xargs -r mv -t "$own" 2>/dev/null
+    answer ""
+}
+
+# The file has an object for each service.
+digest_of_result() { sed -n '/^  "result": {/,/^  }/s/^    "containerimage.digest": "\(sha256:[0-9a-f]*\)".*/\1/p' result.json; }
+
+bake() {
+    local ended status
+    docker-buildx bake --progress=plain --metadata-file=result.json "$@" result </dev/null >&2 &
     local building=$!
     read -r <&0 &
     local listening=$!
@@ -66,7 +85,25 @@ build() {
     [ "$ended" = $building ] || exit
     kill $listening
     wait $listening
-    if [ $status = 0 ] && manifest=$(content "$(docker image inspect --format '{{.Id}}' "$2")"); then
+    return $status
+}
+
+# Links the result's blobs into the session, where the trimming of the cache cannot reach them.
+hold_result() {
+    local manifest digest
+    manifest=$(digest_of_result)
+    for digest in "$manifest" $(content "$manifest" | grep -o 'sha256:[0-9a-f]\{64\}' | sort -u); do
+        ln -f "$blobs/${digest/://}" "$held/$digest" 2>/dev/null || return
+    done
+}
+
+# The daemon unpacks each image that it stores, which is a fifth of a small build's work. So the image is stored only if a blob
+# is missing: the cache has just been trimmed, or BuildKit has not needed to pull a layer of a base image.
+build() {
+    local before manifest
+    before=$(killed_for_memory)
+    if bake --file="$1" --set=result.output=type=image,compression=uncompressed,store=false &&
+        { hold_result || bake --file="$1"; } && manifest=$(content "$(digest_of_result)"); then
         answer "$manifest"
     elif [ "$(killed_for_memory)" != "$before" ]; then
         echo out-of-memory
@@ -80,28 +117,42 @@ blob() {
     content "$1" || exit
 }
 
-finish() {
-    jobs -p | xargs -r kill 2>/dev/null
-    rm -rf "$cache/sessions/$session" "/run/builder/sessions/$session"
-    touch /run/builder/busy
+begin() {
+    local deadline=$((SECONDS + 300))
+    until [ -e /run/builder/ready ] || { [ -S /run/docker.sock ] && docker version >/dev/null 2>&1; }; do
+        if [ -e /run/builder/failed ] || [ $SECONDS -gt $deadline ]; then
+            tail -n 3 /run/builder/log >&2
+            exit 1
+        fi
+        sleep 0.1
+    done
+    : >/run/builder/ready
+    exec 9</run/builder/busy
+    flock --shared 9
+    session=$1 held=$cache/sessions/$1/blobs
+    mkdir -p "$held" "/run/builder/sessions/$session" && cd "$_" || exit
+    answer ""
 }
 
-until [ -e /run/builder/ready ] || { [ -S /run/docker.sock ] && docker version >/dev/null 2>&1; }; do
-    if [ -e /run/builder/failed ] || [ $SECONDS -gt 300 ]; then
-        tail -n 3 /run/builder/log >&2
-        exit 1
-    fi
-    sleep 0.1
-done
-: >/run/builder/ready
-exec 9</run/builder/busy
-flock --shared 9
-mkdir -p "/run/builder/sessions/$session" && cd "$_" || exit
-trap finish EXIT
-answer ""
+# Without the lock, the builder may trim its cache or end while this script waits for the next build.
+finish() {
+    [ -n "$session" ] || return 0
+    cd /
+    rm -rf "$cache/sessions/$session" "/run/builder/sessions/$session"
+    touch /run/builder/busy
+    session=
+    exec 9<&-
+}
+
+end() {
+    finish
+    answer ""
+}
+
+trap 'jobs -p | xargs -r kill 2>/dev/null; finish' EXIT
 while read -r request first second third; do
     case $request in
-        has | load | unpack | build | blob) $request "$first" "$second" "$third" ;;
+        begin | has | load | take | remove | unpack | build | blob | keep | end) $request "$first" "$second" "$third" ;;
         *) exit 1 ;;
     esac
 done
