@@ -1,9 +1,10 @@
 """A one-line release and the network between containers, beside Debian 13's Docker (`make bench-docker`). It needs root.
 
 Both sides are those of Tests/Oracle, and take turns with the application in bench/shop. A release counts from the changed line until
-another host gets the new text. The launch and the first update only warm the caches.
+another host gets the new text. The launch and the first update only warm the caches. `large` is the same release with a further
+gigabyte in the context and in the image, and needs 15 GB in $TMPDIR.
 
-    bench/beside_docker.py [release] [throughput]      (both)
+    bench/beside_docker.py [release] [large] [throughput]      (all)
 
     GULPD           the program, with the others beside it   (.build-optimised/release/gulpd)
     BENCH_ROUNDS    the rounds of each row                   (5)
@@ -15,6 +16,7 @@ import contextlib
 import http.client
 import json
 import os
+import random
 import re
 import shutil
 import statistics
@@ -40,7 +42,7 @@ from side import Deployment, Side
 from waiting import measure_waits, wait_until
 
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", 5))
-ROWS = ["release", "throughput"]
+ROWS = ["release", "large", "throughput"]
 SHOP = Project(ROOT / "bench/shop")
 BASE_IMAGE = "localhost/debian-python:12"
 PORT = 8080
@@ -48,6 +50,7 @@ PORT = 8080
 CONNECT_SECONDS = 0.05
 # These packages of Python stand for the application's other source files.
 SOURCES = ["asyncio", "email", "encodings", "xml"]
+LARGE_FILES, LARGE_FILE_BYTES = 1_000, 1_000_000
 
 
 @dataclass
@@ -94,6 +97,15 @@ class Shop:
             check_deploy()
         return changed, served
 
+    def add_large_files(self) -> None:
+        """Gives them a layer of their own, so that a release changes a layer of the same size as before."""
+        folder = self.deployment.folder
+        (folder / "data").mkdir()
+        for number in range(LARGE_FILES):
+            (folder / f"data/{number}").write_bytes(random.Random(number).randbytes(LARGE_FILE_BYTES))
+        dockerfile = folder / "Dockerfile"
+        dockerfile.write_text(dockerfile.read_text().replace("COPY . /app", "COPY data /data\nCOPY *.py sources /app/"))
+
     def gigabits_a_second(self) -> float:
         """The rate of one connection from `web` to `sink`."""
         return float(wait_until(lambda: self.get("/send"), "web to reach the sink")) * 8 / 1e9
@@ -126,7 +138,8 @@ def measure_throughput(docker: Shop, megam: Shop) -> None:
     show("TCP between two containers of a node, by name", " Gbit/s", theirs, ours, "at least 0.9×")
 
 
-def measure_releases(docker: Shop, megam: Shop, cluster: MegamSide) -> None:
+def measure_releases(work: str, docker: Shop, megam: Shop, cluster: MegamSide) -> list[list[float]]:
+    """Returns the times of the steps in each round."""
     theirs, ours, steps = [], [], []
     # The watching goes on in Docker's rounds, so that its small cost falls on both sides.
     with watching(cluster) as seen:
@@ -138,9 +151,13 @@ def measure_releases(docker: Shop, megam: Shop, cluster: MegamSide) -> None:
             changed, served = megam.release()
             ours.append(served - changed)
             steps.append(step_seconds(cluster, SHOP, seen, changed, served))
-    show("a one-line release, until it is served", " s", theirs, ours, "at most 1.2×")
-    print("\n| step of `megam update` | takes | until |\n| --- | ---: | --- |")
-    for (step, end), seconds in zip(STEP_ENDS.items(), zip(*steps)):
+    show(work, " s", theirs, ours, "at most 1.2×")
+    return steps
+
+
+def show_steps(work: str, rounds: list[list[float]]) -> None:
+    print(f"\n| step of {work} | takes | until |\n| --- | ---: | --- |")
+    for (step, end), seconds in zip(STEP_ENDS.items(), zip(*rounds)):
         print(f"| {step} | {spread(list(seconds), ' s')} | {end} |", flush=True)
 
 
@@ -164,8 +181,18 @@ def measure(folder: Path, rows: list[str]) -> None:
         print("| work | Docker | megam | megam : Docker | aim |\n| --- | ---: | ---: | ---: | --- |", flush=True)
         if "throughput" in rows:
             measure_throughput(docker, megam)
+        steps = {}
         if "release" in rows:
-            measure_releases(docker, megam, cluster)
+            steps["`megam update`"] = measure_releases("a one-line release, until it is served", docker, megam, cluster)
+        if "large" in rows:
+            for shop in docker, megam:
+                shop.add_large_files()
+            for shop in docker, megam:
+                shop.release()
+            subprocess.run(["sync", "--file-system", folder], check=True)
+            steps["the same with 1 GB"] = measure_releases("the same with a context of 1 GB", docker, megam, cluster)
+        for work, rounds in steps.items():
+            show_steps(work, rounds)
 
 
 def main() -> None:

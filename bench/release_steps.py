@@ -1,7 +1,7 @@
 """Splits the time of a `megam update` into its steps, for beside_docker.py.
 
-The build's log arrives only once a second, so it cannot time a step. The moments come from the builder's processes, a watch on the
-store, and the engine's events. All are seconds since 1970, as the engine's are.
+The build's log arrives only once a second, so it cannot time a step. The moments come from the builder's files and processes, a watch
+on the store, and the engine's events. All are seconds since 1970, as the engine's are.
 """
 
 import base64
@@ -12,6 +12,7 @@ import threading
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from compose_projects import Project
 from harness import built
@@ -24,8 +25,8 @@ STEP_ENDS = {
     "pack": "the context is stored, and a session begins in the builder",
     "context's way": "`buildx bake` starts",
     "build": "it ends",
-    "layers' way": "the changed layers are stored, and the session ends",
-    "revision": "the engine orders the preflight",
+    "layers' way": "the changed layers are read, and the session ends",
+    "revision": "the layers are stored, and the engine orders the preflight",
     "preflight": "the node has loaded the image, and says so",
     "stop": "the old container has ended",
     "start": "the new container has started",
@@ -48,16 +49,16 @@ def watching(cluster: MegamSide) -> Iterator[Sightings]:
     builders = [run for run in cluster.engines[0].runs() if "io.megam.builder" in run.labels and not run.ended]
     assert builders, "no builder runs, so BuildKit has not built the image"
     members = cgroup_folder(builders[-1].pid, "memory") / "cgroup.procs"
+    sessions = Path(f"/proc/{builders[-1].pid}/root/run/builder/sessions")
     seen, is_over = Sightings(), threading.Event()
 
     def sample_builder() -> None:
         while not is_over.wait(SAMPLE_SECONDS):
+            if any(sessions.iterdir()):
+                seen.session.append(time.time())
             for pid in members.read_text().split():
                 with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                    words = command_of(int(pid)).split(" ")
-                    if words[-2:-1] == ["session"]:
-                        seen.session.append(time.time())
-                    elif words[:2] == ["docker-buildx", "bake"]:
+                    if command_of(int(pid)).startswith("docker-buildx bake"):
                         seen.bake.append(time.time())
 
     def follow_store() -> None:
