@@ -38,7 +38,7 @@ def patched_files(mistakes: list[Variant]) -> dict[str, str]:
 
 
 def source_files(root: Path) -> set[str]:
-    paths = [*root.glob("Package.*"), *root.glob("Sources/**/*"), *root.glob("Tests/**/*")]
+    paths = [*root.glob("Package.*"), *root.glob("Sources/**/*"), *root.glob("Tests/**/*"), root / "cluster/build/link.cfg"]
     return {str(path.relative_to(root)) for path in paths if path.is_file()}
 
 

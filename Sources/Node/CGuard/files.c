@@ -6,6 +6,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -27,10 +28,10 @@ int cguard_change_owner(int descriptor, uid_t uid, gid_t gid) {
 int cguard_enter_mounts(int mounts) { return unshare(CLONE_FS) < 0 ? -1 : setns(mounts, CLONE_NEWNS); }
 
 int cguard_bind(int descriptor, const char *place) {
-    // Unlike mount(2), these two calls need no /proc that shows the caller.
-    int tree = open_tree(descriptor, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH);
+    // Unlike mount(2), these two calls need no /proc that shows the caller. Their wrappers would make `megam` need a newer glibc.
+    int tree = syscall(SYS_open_tree, descriptor, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH);
     if (tree < 0) return -1;
-    int result = move_mount(tree, "", AT_FDCWD, place, MOVE_MOUNT_F_EMPTY_PATH);
+    int result = syscall(SYS_move_mount, tree, "", AT_FDCWD, place, MOVE_MOUNT_F_EMPTY_PATH);
     int error = errno;
     close(tree);
     errno = error;

@@ -10,7 +10,10 @@ import StandardLog
 /// An asynchronous `main` would end this thread, and valgrind, which counts for Tests/Counts, cannot follow that.
 func runAndExit(_ program: @escaping @Sendable () async -> Int32) -> Never {
     Task.detached { exit(await program()) }
-    while true { pause() }
+    // The other threads block signals, and the parent may have left them blocked for this one.
+    var noSignals = sigset_t()
+    sigemptyset(&noSignals)
+    while true { sigsuspend(&noSignals) }
 }
 
 func runService(_ name: ProgramName, _ service: @escaping @Sendable () async -> Int32) -> Never {

@@ -2,6 +2,8 @@
 
 import re
 import shutil
+import signal
+import socket
 import subprocess
 from pathlib import Path
 
@@ -50,3 +52,18 @@ def test_the_start_needs_only_the_libraries_that_all_programs_use() -> None:
 def test_the_c_library_allocates_where_we_free() -> None:
     exported = run("nm", "--dynamic", "--defined-only", "--format=just-symbols", built("gulpd")).split()
     assert {"malloc", "calloc", "realloc", "free", "posix_memalign", "aligned_alloc", "malloc_usable_size"} <= set(exported)
+
+
+def test_a_command_ends_at_a_signal_that_its_parent_had_blocked() -> None:
+    def block() -> None:
+        signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGTERM})
+
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        command = [built("gulpctl"), f"--endpoints=127.0.0.1:{silent.getsockname()[1]}", "--dial-timeout=600s", "watch", "key"]
+        with subprocess.Popen(command, preexec_fn=block) as watch:
+            try:
+                with silent.accept()[0]:
+                    watch.terminate()
+                    assert watch.wait(timeout=120) == -signal.SIGTERM
+            finally:
+                watch.kill()
