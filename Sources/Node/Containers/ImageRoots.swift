@@ -34,7 +34,8 @@ enum ImageRoots {
     ///
     /// - Returns: no bytes for a missing file, and nil if the engine must be asked, as for a symlink.
     static func read(_ path: String, below root: String) -> Data? {
-        guard (try? ComponentFile(root)) != nil else { return nil }
+        // Under a runtime with a kernel of its own, the process has another root than the container.
+        guard (try? ComponentFile(root, ContainerPlan.credentialsInside)) != nil else { return nil }
         let found: ComponentFile
         do { found = try ComponentFile(root, path) } catch { return error.isMissing ? Data() : nil }
         guard let file = found.open() else { return nil }
