@@ -1,5 +1,6 @@
 import Digests
 import LaunchRecords
+import Synchronization
 
 /// Some neighbouring entries of a large context on this machine. A release reads, sends and stores only the parts that
 /// have changed.
@@ -7,8 +8,9 @@ package struct ContextPart: Sendable {
     private static let averageBytes = 4 << 20
     /// An entry counts for this much more than its content, so that a part has no more than some thousand small files.
     private static let entryBytes = 4 << 10
-    /// The most parts that stay packed until they are sent. Each holds a file open.
+    /// The most parts of a command's contexts that stay packed until they are sent. Each holds a file open.
     private static let mostPacked = 64
+    private static let packedCount = Atomic(0)
 
     package let bundle: FileBundle
     let draft: BundleDraft
@@ -32,13 +34,11 @@ package struct ContextPart: Sendable {
 
     /// Splits a tree, and reads only the files of those parts that the cache does not know.
     static func split(_ tree: BundleDraft, cache: inout PartCache) throws -> [ContextPart] {
-        var packedCount = 0
-        return try cut(tree).map { draft in
+        try cut(tree).map { draft in
             var packed: PackedBundle?
             let bundle = try cache.bundle(of: draft) {
                 let made = try PackedBundle(file: draft.pack())
-                packedCount += 1
-                if packedCount <= mostPacked { packed = made }
+                if packedCount.add(1, ordering: .relaxed).newValue <= mostPacked { packed = made }
                 return made.bundle
             }
             return ContextPart(bundle: bundle, draft: draft, packed: packed, cachePath: cache.path)

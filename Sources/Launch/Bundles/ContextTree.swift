@@ -13,6 +13,30 @@ package struct ContextTree: Sendable {
 
     package var count: Int { entries.count }
 
+    /// The bytes of its paths and of its links' targets.
+    package var nameBytes: Int {
+        entries.reduce(0) { sum, entry in
+            guard case .link(let target) = entry.value.item else { return sum + entry.key.bytes.count }
+            return sum + entry.key.bytes.count + target.utf8.count
+        }
+    }
+
+    /// Returns the paths to unpack over `earlier`, folders before their content. There is at least one batch, and a batch ends
+    /// with the file that fills it.
+    package func changes(since earlier: ContextTree, inBatchesOf bytes: Int) -> [[BundlePath]] {
+        var batches: [[BundlePath]] = [[]]
+        var filled = 0
+        for (path, entry) in entries.filter({ earlier.entries[$0.key] != $0.value }).sorted(by: { $0.key < $1.key }) {
+            if filled >= bytes {
+                batches.append([])
+                filled = 0
+            }
+            batches[batches.count - 1].append(path)
+            filled += entry.item.size
+        }
+        return batches
+    }
+
     /// The number of entries that are the same in both trees.
     package func countShared(with other: ContextTree) -> Int { entries.count { other.entries[$0.key] == $0.value } }
 

@@ -48,12 +48,22 @@ public final class PackedBundle: Sendable {
 
     /// Reads and checks the index. A right digest does not make the bytes trustworthy, because anybody can compute one.
     func readIndex() throws -> BundleIndex {
+        let place = try indexPlace()
+        let index = try BundleIndex(bytes: file.read(place))
+        guard index.entries.reduce(Bundles.signature.count, { $0 + $1.item.size }) == place.lowerBound else {
+            throw BundleError.damaged
+        }
+        return index
+    }
+
+    /// The index has each file's digest, so this one vouches for the whole tree.
+    package func indexDigest() throws -> [UInt8] { try file.digest(of: indexPlace()) }
+
+    private func indexPlace() throws -> Range<Int> {
         let (start, end) = (Bundles.signature.count, Int(bundle.bytes) - 4)
         guard start <= end, try file.read(0..<start) == Bundles.signature else { throw BundleError.damaged }
         let length = try file.read(end..<end + 4).reversed().reduce(0) { $0 << 8 | Int($1) }
         guard length <= min(end - start, BundleLimits.indexBytes) else { throw BundleError.damaged }
-        let index = try BundleIndex(bytes: file.read(end - length..<end))
-        guard index.entries.reduce(start, { $0 + $1.item.size }) == end - length else { throw BundleError.damaged }
-        return index
+        return end - length..<end
     }
 }

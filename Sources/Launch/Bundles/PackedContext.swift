@@ -17,6 +17,7 @@ package struct PackedContext: Sendable {
     private struct Content {
         var part: FileBundle
         var range: Range<Int>
+        var digest: [UInt8]
     }
 
     static let detailsPath = "\(FileBundle.buildFolder)/details.json"
@@ -26,14 +27,21 @@ package struct PackedContext: Sendable {
     package private(set) var outwardLink: String?
     private var contents: [BundlePath: Content] = [:]
     private let open: @Sendable (FileBundle) throws -> PackedBundle
+    private let onDamage: @Sendable (FileBundle) -> Void
 
-    package init(_ packed: PackedBundle) throws { try self.init(parts: [packed.bundle]) { _ in packed } }
+    package init(_ packed: PackedBundle) throws { try self.init(parts: [packed.bundle], open: { _ in packed }) }
 
     /// Reads the indexes, which are untrusted, and no content.
     ///
-    /// - Parameter open: is called for each use of a part, so that a thousand parts do not hold a thousand files open.
-    package init(parts: [FileBundle], open: @escaping @Sendable (FileBundle) throws -> PackedBundle) throws {
+    /// - Parameters:
+    ///   - open: is called for each use of a part, so that a thousand parts do not hold a thousand files open.
+    ///   - onDamage: gets a part in which a file does not have its digest.
+    package init(
+        parts: [FileBundle], open: @escaping @Sendable (FileBundle) throws -> PackedBundle,
+        onDamage: @escaping @Sendable (FileBundle) -> Void = { _ in }
+    ) throws {
         self.open = open
+        self.onDamage = onDamage
         let items = try readIndexes(of: parts)
         let json = try read(Self.detailsPath, atMost: 2 * BundleLimits.indexBytes)
         guard let details = try? json.map({ try Details(json: $0) }) ?? Details() else { throw BundleError.damaged }
@@ -67,17 +75,17 @@ package struct PackedContext: Sendable {
     /// Writes the context into a scratch file as a tar archive.
     ///
     /// - Parameters:
-    ///   - earlier: the entries that are unpacked already, and are left out.
+    ///   - paths: one of ``ContextTree/changes(since:inBatchesOf:)``; nil for all entries.
     ///   - extra: files that are added at the root, or in place of those there.
     ///   - time: returns an entry's time in seconds since 1970. Only a file has a digest.
     package func tar(
-        changedSince earlier: ContextTree = ContextTree(), adding extra: [String: [UInt8]] = [:],
+        of paths: [BundlePath]? = nil, adding extra: [String: [UInt8]] = [:],
         time: (_ path: [UInt8], _ digest: [UInt8]?) -> Int
     ) throws -> OpenFile {
         let output = try OpenFile.scratch()
-        let changed = tree.entries.filter { earlier.entries[$0.key] != $0.value && extra[$0.key.description] == nil }
-        var part: PackedBundle?
-        for (path, entry) in changed.sorted(by: { $0.key < $1.key }) {
+        var lastPart: PackedBundle?
+        for path in paths ?? tree.entries.keys.sorted() where extra.isEmpty || extra[path.description] == nil {
+            guard let entry = tree.entries[path] else { throw BundleError.damaged }
             let name = path.bytes
             switch entry.item {
             case .folder: try output.append(Tar.header(.folder, name, mode: entry.mode, time: time(name, nil)))
@@ -86,12 +94,10 @@ package struct PackedContext: Sendable {
                 try output.append(Tar.header(.link, name, mode: entry.mode, link: link, time: time(name, nil)))
             case .file(let size, let digest, _):
                 guard let content = contents[path] else { throw BundleError.damaged }
-                if part?.bundle != content.part { part = try open(content.part) }
+                let part = try lastPart.flatMap { $0.bundle == content.part ? $0 : nil } ?? open(content.part)
+                lastPart = part
                 try output.append(Tar.header(.file, name, mode: entry.mode, size: size, time: time(name, digest)))
-                // A wrong digest would let a later context pass for unchanged.
-                guard try part?.file.digest(of: content.range, copyingTo: output) == digest else {
-                    throw BundleError.damaged
-                }
+                try check(content, in: part, copyingTo: output)
                 try output.append(Tar.padding(after: size))
             }
         }
@@ -117,7 +123,8 @@ package struct PackedContext: Sendable {
                 switch item {
                 case .folder: break
                 case .link(let target): nameBytesLeft -= target.utf8.count
-                case .file: contents[path] = Content(part: part, range: offset..<offset + item.size)
+                case .file(let size, let digest, _):
+                    contents[path] = Content(part: part, range: offset..<offset + size, digest: digest)
                 }
                 offset += item.size
                 guard earlier == nil || earlier == .folder && item == .folder,
@@ -130,7 +137,16 @@ package struct PackedContext: Sendable {
 
     private func read(_ path: String, atMost limit: Int) throws -> [UInt8]? {
         guard let place = try? BundlePath(path), let content = contents[place] else { return nil }
-        return try open(content.part).file.read(content.range.prefix(limit))
+        let part = try open(content.part)
+        try check(content, in: part)
+        return try part.file.read(content.range.prefix(limit))
+    }
+
+    /// A part is not read whole for each build. And a wrong digest would let a later context pass for unchanged.
+    private func check(_ content: Content, in part: PackedBundle, copyingTo copy: OpenFile? = nil) throws {
+        guard try part.file.digest(of: content.range, copyingTo: copy) != content.digest else { return }
+        onDamage(content.part)
+        throw BundleError.damaged
     }
 }
 

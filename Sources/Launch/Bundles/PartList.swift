@@ -23,13 +23,18 @@ package struct PartList: Record {
 
     init(parts: [FileBundle]) { self.parts = parts }
 
-    /// Reads untrusted bytes. Returns nil for a bundle of another kind.
+    /// Reads untrusted bytes. Returns nil for anything but a sound list; a malformed one then fails as a damaged tree.
     package init?(in packed: PackedBundle) throws {
         let start = Self.signature.count
         guard Self.mayBe(packed.bundle), try packed.file.read(0..<start) == Self.signature else { return nil }
         let json = try packed.file.read(start..<Int(packed.bundle.bytes))
-        guard let list = try? PartList(json: json), list.isWithinLimits else { throw BundleError.damaged }
+        guard let list = try? PartList(json: json), list.isWithinLimits else { return nil }
         self = list
+    }
+
+    /// Returns the digests of a list's parts, and none for a bundle of another kind. It throws only for an error of the disk.
+    package static func digests(in packed: PackedBundle) throws -> [String] {
+        try PartList(in: packed)?.parts.map(\.digest) ?? []
     }
 
     /// A node fetches the parts before it can check their contents. Their indexes add far less than a quarter.

@@ -1,5 +1,4 @@
 import Synchronization
-import Waiting
 
 /// Lets any number of tasks wait for a condition on shared state. The task that changes the state calls ``signal()``.
 package final class StateChanges: Sendable {
@@ -15,20 +14,21 @@ package final class StateChanges: Sendable {
 
     /// Returns true as soon as the condition holds, and false after `limit`. Throws if the task is cancelled.
     @discardableResult
-    package func wait(atMost limit: Duration? = nil, until holds: @escaping @Sendable () -> Bool) async throws -> Bool {
-        if holds() { return true }
-        guard let limit else { return try await waitForSignals(until: holds) }
-        return try await within(limit) { try await self.waitForSignals(until: holds) } ?? false
-    }
-
-    private func waitForSignals(until holds: () -> Bool) async throws -> Bool {
+    package func wait(
+        atMost limit: Duration? = nil, isolation: isolated (any Actor)? = #isolation, until holds: () -> Bool
+    ) async throws -> Bool {
         let (signals, waiter) = AsyncStream.makeStream(of: Void.self, bufferingPolicy: .bufferingNewest(1))
         let number = lastNumber.add(1, ordering: .relaxed).newValue
+        // The waiter is listed first, so that no change between the check and the wait is missed.
         waiters.withLock { $0[number] = waiter }
         defer { waiters.withLock { $0[number] = nil } }
-        // The state may have changed before the waiter was listed.
-        waiter.yield()
+        if holds() { return true }
+        let timer = limit.map { limit in
+            Task { if (try? await Task.sleep(for: limit)) != nil { waiter.finish() } }
+        }
+        defer { timer?.cancel() }
         for await _ in signals where holds() { return true }
-        throw CancellationError()
+        try Task.checkCancellation()
+        return false
     }
 }

@@ -5,6 +5,9 @@ import NodeKit
 
 /// Builds one image in a builder: it copies the base images and the contexts there, and has BuildKit bake them.
 final class BuildKitBuild {
+    /// A context goes to the builder in archives of about this size, because `$TMPDIR` may be in memory.
+    private static let archiveBytes = 32 << 20
+
     private let session: BuilderSession
     private let engine: ContainerEngine
     private let walled: WalledEngine?
@@ -167,7 +170,9 @@ final class BuildKitBuild {
         let path = session.path(folder.name, on: .disk)
         let earlier = folder.tree
         try await session.remove(blocking { earlier.removals(toBecome: context.tree) }, from: path)
-        try await session.unpack(source.tar(of: context, changedSince: earlier), into: path)
+        for batch in try await blocking({ context.tree.changes(since: earlier, inBatchesOf: Self.archiveBytes) }) {
+            try await session.unpack(source.tar(of: context, only: batch), into: path)
+        }
         folder.tree = context.tree
         folders.append(folder)
         return path

@@ -43,7 +43,7 @@ final class Builders: Sendable {
     private let engine: ContainerEngine
     private let turns = KeyedLock<String>()
     private let sessions = Mutex<[String: Int]>([:])
-    private let endedSessions = ChangeSignal()
+    private let endedSessions = StateChanges()
     /// Each builder's last connection, with the labels of the container that it leads to.
     private let idle = Mutex<[String: (labels: [String: String], connection: BuilderConnection)]>([:])
 
@@ -100,8 +100,7 @@ final class Builders: Sendable {
                 return session
             }
             if !isUnused(name) { log.add("waiting for the builds in the former builder\n") }
-            await endedSessions.wait { isUnused(name) }
-            try Task.checkCancellation()
+            try await endedSessions.wait { isUnused(name) }
             log.add("starting BuildKit\n")
             var settings = try await settings(of: name, image: image)
             settings.labels = labels
@@ -165,7 +164,7 @@ final class Builders: Sendable {
             idle.withLock { $0[name] = (labels, connection) }
         } end: { [self] in
             sessions.withLock { $0[name] = $0[name].flatMap { $0 > 1 ? $0 - 1 : nil } }
-            endedSessions.send()
+            endedSessions.signal()
         }
         if let kept { return try await BuilderSession(on: kept, use: use, log: log) }
         return try await BuilderSession(on: BuilderConnection(to: name, of: engine), use: use, log: log)

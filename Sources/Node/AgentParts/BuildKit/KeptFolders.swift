@@ -13,10 +13,17 @@ final class KeptFolders: Sendable {
         /// ``FileTimes`` gives each new content a new time, but forgets at a restart. So no name is used twice.
         let name = String(UInt64.random(in: 0 ... .max), radix: 16)
         var tree = ContextTree()
+        /// An estimate of the memory that it takes, which is set when it is listed.
+        fileprivate var bytes = 0
+
+        init(owner: String) { self.owner = owner }
     }
 
-    /// Bounds the memory. A folder counts for a thousand more than it has.
-    private static let mostEntries = 400_000
+    private static let mostBytes = 64 << 20
+    /// The memory of an entry without its names.
+    private static let entryBytes = 192
+    /// Each folder counts for this much more, which bounds their number.
+    private static let folderBytes = 128 << 10
 
     /// The oldest first.
     private let folders = Mutex<[Folder]>([])
@@ -36,14 +43,16 @@ final class KeptFolders: Sendable {
         return nil
     }
 
-    /// Lists a folder. Beyond the limit, the owner with the most entries loses its oldest folder.
+    /// Lists a folder. Beyond the limit, the owner with the most memory loses its oldest folder.
     func add(_ folder: Folder) {
+        var weighed = folder
+        weighed.bytes = Self.folderBytes + folder.tree.count * Self.entryBytes + folder.tree.nameBytes
         folders.withLock { folders in
-            folders.append(folder)
+            folders.append(weighed)
             while true {
-                let entries = Dictionary(folders.map { ($0.owner, $0.tree.count + 1_000) }, uniquingKeysWith: +)
-                guard entries.values.reduce(0, +) > Self.mostEntries,
-                    let largest = entries.max(by: { $0.value < $1.value })?.key,
+                let bytes = Dictionary(folders.map { ($0.owner, $0.bytes) }, uniquingKeysWith: +)
+                guard bytes.values.reduce(0, +) > Self.mostBytes,
+                    let largest = bytes.max(by: { $0.value < $1.value })?.key,
                     let oldest = folders.firstIndex(where: { $0.owner == largest })
                 else { return }
                 folders.remove(at: oldest)

@@ -1,4 +1,5 @@
 import LaunchModel
+import NodeKit
 import Synchronization
 
 /// The end of a build's output, in numbered lines.
@@ -23,8 +24,8 @@ final class BuildLog: Sendable {
     }
 
     let attempt = String(UInt64.random(in: 0 ... .max), radix: 16)
-    /// Is sent after each addition.
-    let changes = ChangeSignal()
+    /// Is signalled after each addition.
+    let changes = StateChanges()
     private let state = Mutex(State())
 
     /// The last lines, including an unfinished one.
@@ -83,7 +84,7 @@ final class BuildLog: Sendable {
                 }
             }
         }
-        changes.send()
+        changes.signal()
     }
 
     private static func finishLine(_ state: inout State) {

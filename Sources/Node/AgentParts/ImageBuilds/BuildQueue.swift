@@ -1,5 +1,6 @@
 import Containers
 import LaunchModel
+import NodeKit
 import Shares
 
 /// Runs a node's builds, two of an organisation at a time, and keeps each result until its caller has asked again.
@@ -28,7 +29,7 @@ actor BuildQueue {
     private let unfinished = Shares(each: 32, assured: 4)
     /// Builds are heavy, so no organisation is assured of a turn while four run.
     private let turns = Shares(each: 2, assured: 0)
-    private let freedTurns = ChangeSignal()
+    private let freedTurns = StateChanges()
 
     init(build: @escaping Build) { self.build = build }
 
@@ -48,7 +49,7 @@ actor BuildQueue {
         if call.isCancelled == true {
             let job = jobs.removeValue(forKey: order)
             job?.task?.cancel()
-            job?.log.changes.send()
+            job?.log.changes.signal()
             return answer
         }
         if jobs[order] == nil {
@@ -87,12 +88,11 @@ actor BuildQueue {
         let longest = Duration.milliseconds(BuildOrder.longestWaitMilliseconds)
         // With each call the caller has the context checked or sent again, so a large one is answered less often.
         let shortest = Duration.seconds(1 + min(max(0, order.recipe.context.bytes) >> 22, 60))
-        if await changes.wait(
-            atMost: min(shortest, longest), until: { hasNews(of: order, lines: BuildLog.mostLines / 2) })
-        {
-            return
+        let hasMany = try? await changes.wait(atMost: min(shortest, longest)) {
+            hasNews(of: order, lines: BuildLog.mostLines / 2)
         }
-        if shortest < longest { await changes.wait(atMost: longest - shortest) { hasNews(of: order, lines: 1) } }
+        guard hasMany == false, shortest < longest else { return }
+        _ = try? await changes.wait(atMost: longest - shortest) { hasNews(of: order, lines: 1) }
     }
 
     private func hasNews(of order: BuildOrder, lines: Int) -> Bool {
@@ -103,14 +103,14 @@ actor BuildQueue {
     private func run(_ order: BuildOrder, log: BuildLog) async {
         var turn = turns.take(for: order.shareholder)
         if turn == nil { log.add("waiting for other builds\n") }
-        await freedTurns.wait {
+        _ = try? await freedTurns.wait {
             if turn == nil { turn = turns.take(for: order.shareholder) }
             return turn != nil
         }
         defer {
             turn?.hold()
             turn = nil
-            freedTurns.send()
+            freedTurns.signal()
         }
         if Task.isCancelled { return }
         let work = Task.detached { [build] in try await build(order, log) }
@@ -142,7 +142,7 @@ actor BuildQueue {
         log.add("\n")
         jobs[order]?.result = result
         jobs[order]?.lastUse = .now
-        log.changes.send()
+        log.changes.signal()
     }
 }
 

@@ -38,12 +38,12 @@ struct BuildSource: Sendable {
 
     /// Writes the context, or one of the ``folders``, as a tar archive.
     func tar(
-        of folder: PackedContext? = nil, changedSince earlier: ContextTree = ContextTree(),
+        of folder: PackedContext? = nil, only paths: [BundlePath]? = nil,
         adding extra: [String: [UInt8]] = [:]
     ) async throws -> OpenFile {
         let now = Int(Timestamp.now.milliseconds / 1_000)
         return try await DispatchQueue.global().result {
-            try (folder ?? context).tar(changedSince: earlier, adding: extra) { path, digest in
+            try (folder ?? context).tar(of: paths, adding: extra) { path, digest in
                 digest.map { times.time(of: path, in: owner, digest: $0, now: now) } ?? now
             }
         }

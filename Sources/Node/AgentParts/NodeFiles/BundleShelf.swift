@@ -27,6 +27,7 @@ final class BundleShelf: Sendable {
     private static let partSuffix = ".part"
     /// A transfer that has been silent for this long has lost its sender.
     private static let abandonedSeconds = 600
+    private static let mostIndexDigests = 20_000
     private static var noDigest: RPCError { RPCError(.invalidArgument, "a digest has 64 hexadecimal digits") }
 
     private let data: DataDirectory
@@ -35,6 +36,8 @@ final class BundleShelf: Sendable {
     private let retention = Mutex(Retention())
     /// The copies that were intact when they were last read, by digest.
     private let checked = Mutex<[String: Version]>([:])
+    /// The digests of the indexes of the trees that ``open(_:)`` has read whole, by the tree's digest.
+    private let indexDigests = Mutex<[String: [UInt8]]>([:])
 
     init(_ data: DataDirectory, logger: Logger) {
         self.data = data
@@ -85,13 +88,20 @@ final class BundleShelf: Sendable {
         return try digests.filter { try holdsIntact($0, in: folder) && promise($0, in: folder) }
     }
 
-    /// Opens an intact copy without reading it again. The caller checks each file that it takes from it.
+    /// Opens a tree, and reads only its index if that is known from an intact copy. The caller checks each file that it takes.
     func open(_ digest: String) throws -> PackedBundle {
-        let folder = try folder(for: digest)
-        guard try holdsIntact(digest, in: folder) else {
-            throw BundleError("the node has just lost its copy of the files \(digest.prefix(12)); try again")
+        let copy = try PackedBundle(file: OpenFile(digest, in: folder(for: digest)), digest: digest)
+        if let known = indexDigests.withLock({ $0[digest] }), (try? copy.indexDigest()) == known { return copy }
+        guard let intact = try verified(digest) else {
+            throw BundleError(
+                "the node's copy of the files \(digest.prefix(12)) is damaged; try again, which fetches another")
         }
-        return try PackedBundle(file: OpenFile(digest, in: folder), digest: digest)
+        let index = try intact.indexDigest()
+        indexDigests.withLock { known in
+            if known.count >= Self.mostIndexDigests { known = [:] }
+            known[digest] = index
+        }
+        return intact
     }
 
     /// Like ``verified(_:)``, but it does not read a copy again that nothing has written to. A release would otherwise read

@@ -63,7 +63,8 @@ final class FileService: RPCLoopService {
         let lacking = Set(offered.filter { sizes[$0, default: 0] == 0 })
         guard !lacking.isEmpty else { return Megam_Digests() }
         guard context.configuration.holdsCopies, let cluster = try context.data.readCluster()?.id,
-            let used = try await UseSurvey(client: context.client, cluster: cluster).used(among: lacking)
+            let used = try await UseSurvey(client: context.client, cluster: cluster).used(
+                among: lacking, fetchingListsBy: fetcher)
         else { throw RPCError(.failedPrecondition, "it keeps no copies for this cluster") }
         await fetcher.wish(for: Array(used))
         return .with { $0.coming = Array(used) }

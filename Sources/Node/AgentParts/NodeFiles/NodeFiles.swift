@@ -64,7 +64,11 @@ package struct NodeFiles: AgentPart, Preflighting {
                 throw BundleError("a part of the context has another size")
             }
         }
-        return try await blocking { try PackedContext(parts: parts) { try shelf.open($0.digest) } }
+        return try await blocking {
+            // The check empties a damaged copy, so the next build fetches it again.
+            try PackedContext(
+                parts: parts, open: { try shelf.open($0.digest) }, onDamage: { _ = try? shelf.verified($0.digest) })
+        }
     }
 
     package func run() async {

@@ -63,7 +63,7 @@ struct ShelfUpkeep {
         if isSurveyDue {
             let used =
                 try await context.configuration.holdsCopies
-                ? survey.used(among: held) : neededByWorker(among: held)
+                ? survey.used(among: held, fetchingListsBy: fetcher) : neededByWorker(among: held)
             guard let used else { return }
             try await blocking { try shelf.dropUnused(among: held, used: used, start: start, grace: grace) }
             lastSurvey = start

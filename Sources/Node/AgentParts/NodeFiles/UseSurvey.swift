@@ -17,7 +17,7 @@ struct UseSurvey {
     }
 
     /// Returns the digests that some revision names, also through a `PartList`; nil if the store is not the cluster's.
-    func used(among held: Set<String>) async throws -> Set<String>? {
+    func used(among held: Set<String>, fetchingListsBy fetcher: BundleFetcher) async throws -> Set<String>? {
         guard let revision = try await ownRevision() else { return nil }
         var unseen = held
         // An upgrade's packages and the builder's image stay while the cluster states them.
@@ -34,35 +34,39 @@ struct UseSurvey {
         }
         // A record that does not open may name any bundle.
         guard areOpen else { return held }
-        for list in lists where !unseen.isEmpty { unseen.subtract(try await parts(of: list)) }
+        for list in lists where !unseen.isEmpty {
+            // The list stays on the shelf, so it is fetched once, and outlasts its other holders.
+            if let packed = try? await fetcher.obtain(list.digest) {
+                unseen.subtract(try await blocking { try PartList.digests(in: packed) })
+            } else if try await !isLost(list) {
+                // A list that is only out of reach may name any bundle.
+                return held
+            }
+        }
         return held.subtracting(unseen)
     }
 
-    /// Returns the digests of all bundles that a revision names.
+    /// Returns the digests of all bundles that a revision names itself, without the parts of lists.
     func named() async throws -> Set<String> {
-        var named: Set<FileBundle> = []
+        var named: Set<String> = []
         guard let revision = try await ownRevision(),
             try await readSpecifications(
                 at: revision,
                 wantsMore: {
-                    named.formUnion(Self.bundles(in: $0))
+                    named.formUnion(Self.digests(in: $0))
                     return true
                 })
         else { throw AgentError("the store is another cluster's, or a record in it does not open") }
-        var digests = Set(named.map(\.digest))
-        for list in named where PartList.mayBe(list) { digests.formUnion(try await parts(of: list)) }
-        return digests
+        return named
     }
 
-    /// Returns the digests of a list's parts. A lost list must not keep all bundles for ever, so it names none. The parts
-    /// of one that is only out of reach outlast three more surveys.
-    private func parts(of list: FileBundle) async throws -> [String] {
-        do {
-            let parts = try await PartList(in: BundleDownload(client).fetch(list))?.parts ?? []
-            return parts.map(\.digest).filter(BundleShelf.isDigest)
-        } catch is BundleError {
-            return []
+    /// Whether every holder says that it has no copy. Such a list must not keep all bundles for ever.
+    private func isLost(_ list: FileBundle) async throws -> Bool {
+        for peer in try await Peer.recordedHolders(in: client) {
+            let hasCopy = try? await PeerConnection.open(to: peer, as: client) { try await $0.verify(list.digest) }
+            if hasCopy != false { return false }
         }
+        return true
     }
 
     private static func digests(in json: [UInt8]) -> [String] { bundles(in: json).map(\.digest) }

@@ -107,12 +107,16 @@ struct ClusterBackup: Sendable {
         try SealingKeyFile(sealingKeys: keys, exported: Date(), revocations: revocations).write(
             to: "\(data)/sealing-key.json")
         var missing = 0
-        for digest in try await UseSurvey(client: client, cluster: context.data.readCluster()?.id ?? "").named() {
+        var seen = try await UseSurvey(client: client, cluster: context.data.readCluster()?.id ?? "").named()
+        var waiting = Array(seen)
+        while let digest = waiting.popLast() {
             let own = "\(context.data.path)/\(shelf)/\(digest)"
             // A lost bundle of an old revision must not cost the cluster its backups.
-            let isHere = (try? await files.obtain(FileBundle(digest: digest, bytes: 0))) != nil
+            let packed = try? await files.obtain(FileBundle(digest: digest, bytes: 0))
             try Task.checkCancellation()
-            if !isHere || link(own, "\(data)/\(shelf)/\(digest)") != 0 { missing += 1 }
+            if packed == nil || link(own, "\(data)/\(shelf)/\(digest)") != 0 { missing += 1 }
+            guard let packed else { continue }
+            waiting += try await blocking { try PartList.digests(in: packed) }.filter { seen.insert($0).inserted }
         }
         return (missing, KeyExport(keyID: current.id, time: Date()))
     }

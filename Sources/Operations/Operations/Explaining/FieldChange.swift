@@ -1,3 +1,4 @@
+import Bundles
 import LaunchModel
 
 /// A field that differs between two specifications, named as in an assembly's file.
@@ -147,11 +148,9 @@ extension ComponentSpecification {
             fields["mounts.\(mount.path).uid"] = mount.uid.map(String.init)
             fields["mounts.\(mount.path).gid"] = mount.gid.map(String.init)
         }
-        fields["build.context"] = container?.imageBuild.map {
-            "\($0.context.digest.prefix(12)) (\($0.context.bytes) bytes)"
-        }
+        fields["build.context"] = container?.imageBuild?.context.textOfContext
         for context in container?.imageBuild?.contexts ?? [] {
-            let folder = context.folder.map { "\($0.digest.prefix(12)) (\($0.bytes) bytes)" }
+            let folder = context.folder?.textOfContext
             fields["build.contexts.\(context.name)"] = folder ?? context.image ?? context.component
         }
         for told in ["build.context.digest", "build.context.bytes"] { fields[told] = nil }
@@ -235,4 +234,9 @@ extension JSONTree {
         return ["memoryBytes", "sharedMemoryBytes"].contains(key) && number % (1 << 20) == 0
             ? "\(number >> 20)MiB" : "\(number)"
     }
+}
+
+extension FileBundle {
+    /// The size of a list of parts says nothing about its context.
+    fileprivate var textOfContext: String { digest.prefix(12) + (PartList.mayBe(self) ? "" : " (\(bytes) bytes)") }
 }

@@ -223,7 +223,10 @@ struct DeployOptions: ParsableArguments {
         }
         guard let accepted else { return (try own.get(), try answer.get()) }
         session.warn(accepted.warnings)
-        let reading: Excerpt.Reading = try read(accepted.source, name: name, inputs: inputs)
+        var offered: SourceFile = accepted.source
+        let reading = try await session.cluster.packing(&offered, bundles: \Excerpt.Reading.bundles) {
+            try read($0, name: name, inputs: inputs)
+        }
         return (reading, try await ask(reading))
     }
 

@@ -1,4 +1,5 @@
 import AgentCalls
+import Bundles
 import EtcdClient
 import LaunchModel
 import SecretHiding
@@ -35,7 +36,8 @@ extension LaunchStore {
         let components = specification.components.filter { $0.pendingBuild.map { seen.insert($0).inserted } ?? false }
         guard !components.isEmpty else { return BuildRound() }
         guard components.count <= 32 else { throw OperationError(.invalid, "an assembly builds at most 32 images") }
-        let (name, nodes) = (specification.name, try await builders(for: specification.name))
+        let name = specification.name
+        let nodes = try await builders(for: name, preferringParts: specification.mayHaveSplitContext)
         let isPreview = TrialID(ofAssembly: name) != nil
         let ofOrganisation: Permissions? = try await enforcedPermissions(of: organisation)
         let granted: Permissions? = isPreview ? ofOrganisation?.ofTrialCopy : ofOrganisation
@@ -76,7 +78,9 @@ extension LaunchStore {
 
     /// Returns the nodes that may build, in an order that depends only on the assembly. So a repeated call finds its build,
     /// and the next build finds the engine's cache. A worker of a secure cluster is not trusted with other nodes' images.
-    func builders(for assembly: String) async throws -> [NodeRecord] {
+    ///
+    /// - Parameter preferringParts: whether nodes of release 0.5, which cannot read a `PartList`, come last.
+    func builders(for assembly: String, preferringParts: Bool = false) async throws -> [NodeRecord] {
         let records = try await inventory([.prefix(Keys.nodes)]).nodes
         let able = try await Peer.holders(in: client).ranked(for: assembly).compactMap { records[$0.name]?.value }
             .filter {
@@ -84,11 +88,21 @@ extension LaunchStore {
             }
         // An older agent would build a preview with production's cache, and without its walls.
         let fit: [NodeRecord] = TrialID(ofAssembly: assembly) == nil ? able : able.filter { $0.has(Capability.git) }
-        return fit.filter { $0.fullDisk == nil } + fit.filter { $0.fullDisk != nil }
+        let ordered = fit.filter { $0.fullDisk == nil } + fit.filter { $0.fullDisk != nil }
+        func suits(_ node: NodeRecord) -> Bool {
+            !preferringParts || node.features?.contains(BundleTransfer.knowsParts) == true
+        }
+        return ordered.filter(suits) + ordered.filter { !suits($0) }
     }
 }
 
 extension AssemblySpecification {
+    fileprivate var mayHaveSplitContext: Bool {
+        components.compactMap(\.container?.imageBuild).contains { build in
+            ([build.context] + (build.contexts ?? []).compactMap(\.folder)).contains(where: PartList.mayBe)
+        }
+    }
+
     /// The components whose images a launch or an update would build.
     var componentsToBuild: [String] { components.filter { $0.pendingBuild != nil }.map(\.name) }
 }
