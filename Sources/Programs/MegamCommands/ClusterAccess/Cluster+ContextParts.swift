@@ -30,7 +30,8 @@ extension RemoteCluster {
         do {
             let outcome: BundleRelay.Outcome = try await gateway.send(.post, ["bundles"], body: step, mayRepeat: true)
             return outcome.keptParts != nil
-        } catch let error as GatewayError where error.refuses(onlyFields: ["parts"]) {
+        } catch let error as GatewayError where error.status == 400 {
+            // A gateway of release 0.5 does not know the step's field.
             return false
         }
     }
