@@ -12,7 +12,7 @@ import pytest
 from cloud_scene import delete, put
 from harness import Processes, Server
 from launch_harness import Programs, tidy
-from live_folder import stats_in
+from live_folder import paths_in, stats_in
 from test_built_images import Nodes, running_nodes
 from test_remote_commands import Laptop
 from waiting import holds_for, wait_until
@@ -55,7 +55,7 @@ def make_project(nodes: Nodes, folder: Path, is_direct: bool) -> Laptop:
 
 
 def check_image(nodes: Nodes, megam: Laptop) -> None:
-    paths = [*sorted(megam.home.glob("data/*")), megam.home / "edition"]
+    paths = [*paths_in(megam.home, "data/*"), megam.home / "edition"]
     sums = "".join(f"{hashlib.md5(path.read_bytes()).hexdigest()}  {path.relative_to(megam.home)}\n" for path in paths)
     assert megam(f"run {nodes.site.name('app')} -- cat /sums").out == sums
 
@@ -108,7 +108,7 @@ def test_a_lost_part_is_sent_again_although_the_cache_knows_it(nodes: Nodes, pro
     megam("launch . --wait")
     lost = min(large_bundles(nodes) - others).name
     for agent in nodes.site.agents:
-        for path in agent.data.glob(f"**/files/*/{lost}"):
+        for path in paths_in(agent.data, f"**/files/*/{lost}"):
             path.write_bytes(b"damaged")
     megam.write({"edition": "2"})
     megam("update . --wait")

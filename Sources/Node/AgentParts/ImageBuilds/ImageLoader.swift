@@ -80,11 +80,11 @@ actor ImageLoader {
                 rest = rest.dropFirst(layer.pieces.count)
                 continue
             }
-            let file = try await open(first, atHand)
-            let layer = isAtEntry ? Self.layer(beginning: file, among: rest) : nil
+            let start = try await file(of: first, atHand)
+            let layer = isAtEntry ? Self.layer(beginning: start, among: rest) : nil
             isAtEntry = layer != nil
-            opened.append(file)
-            for piece in layer?.pieces.dropFirst() ?? [] { opened.append(try await open(piece, atHand)) }
+            opened.append(start)
+            for piece in layer?.pieces.dropFirst() ?? [] { opened.append(try await file(of: piece, atHand)) }
             rest = rest.dropFirst(layer?.pieces.count ?? 1)
             if layers.count >= Self.mostLayers { layers = [:] }
             layers[first] = layer
@@ -92,7 +92,7 @@ actor ImageLoader {
         return opened
     }
 
-    private func open(_ piece: FileBundle, _ atHand: [PackedBundle]) async throws -> OpenFile {
+    private func file(of piece: FileBundle, _ atHand: [PackedBundle]) async throws -> OpenFile {
         if let packed = atHand.first(where: { $0.bundle == piece }) { return packed.file }
         return try await files.obtain(piece).file
     }
