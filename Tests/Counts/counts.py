@@ -34,6 +34,7 @@ from waiting import wait_until
 IS_OPTIMISED = "--optimised" in sys.argv
 THRESHOLDS = HERE / ("thresholds.json" if IS_OPTIMISED else "thresholds-quick.json")
 REQUESTS = 5_000
+RANGE_KEYS = 100
 WATCHERS = 50
 # Of one range: what each takes must not grow with their number.
 MANY_WATCHERS = 10_000
@@ -153,7 +154,7 @@ def compare_and_two_puts() -> rpc_pb2.TxnRequest:
 
 
 def measure(binary):
-    """Instructions and allocations of a Range, a Put, a Txn, an event, and the end of one of many watches."""
+    """Instructions and allocations of a Range, a Put, a Txn, a Range of many keys, an event, and the end of one of many watches."""
     directory = Path(tempfile.mkdtemp(prefix="gulp-counts-"))
     server = None
     try:
@@ -171,6 +172,13 @@ def measure(binary):
             server.load(method, request, 1_000)
             total = server.count(lambda: server.load(method, request, REQUESTS))
             results[name] = {what: number / REQUESTS for what, number in total.items()}
+
+        for number in range(RANGE_KEYS):
+            server.kv.Put(rpc_pb2.PutRequest(key=b"many/%03d" % number, value=VALUE), timeout=120)
+        many, ranges = rpc_pb2.RangeRequest(key=b"many/", range_end=b"many0"), REQUESTS // 5
+        server.load("Range", many, 200)
+        total = server.count(lambda: server.load("Range", many, ranges))
+        results[f"range of {RANGE_KEYS}"] = {what: number / ranges for what, number in total.items()}
 
         take, end = watch(server, WATCHERS)
         puts = REQUESTS // 5

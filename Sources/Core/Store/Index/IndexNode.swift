@@ -161,25 +161,22 @@ final class IndexNode: @unchecked Sendable {
         return liveBelow[..<index].reduce(0, +) + children[index].liveRank(of: key)
     }
 
-    /// Visits the keys from `first` (nil: all) and below `last` (nil: all); false once `body` said so.
-    func visit(
+    /// Calls `body` with each leaf, and the positions of its keys from `first` (nil: all) and below `last` (nil: all).
+    /// Returns false once `body` said so.
+    func visitLeaves(
         from first: [UInt8]?, before last: [UInt8]?, needsDeleted: Bool,
-        _ body: (_ key: [UInt8], _ entry: KeyEntry) throws -> Bool
+        _ body: (_ leaf: IndexNode, _ positions: Range<Int>) throws -> Bool
     ) rethrows -> Bool {
         if isLeaf {
-            var position = first.map { lowerBound($0).position } ?? 0
+            let begin = first.map { lowerBound($0).position } ?? 0
             let end = last.map { lowerBound($0).position } ?? keys.count
-            while position < end {
-                if try !body(keys[position], entries[position]) { return false }
-                position += 1
-            }
-            return true
+            return try begin >= end || body(self, begin..<end)
         }
         let begin = first.map(childIndex(of:)) ?? 0
         let end = last.map(childIndex(of:)) ?? children.count - 1
         guard begin <= end else { return true }
         for index in begin...end where needsDeleted || liveBelow[index] > 0 {
-            let more = try children[index].visit(
+            let more = try children[index].visitLeaves(
                 from: index == begin ? first : nil, before: index == end ? last : nil, needsDeleted: needsDeleted, body)
             if !more { return false }
         }

@@ -100,7 +100,7 @@ struct KeyIndex: Sendable {
         return effect
     }
 
-    /// Adds a record found in the history at start; revisions come in ascending order.
+    /// Adds a record found in the history at start; the revisions of a key come in ascending order.
     mutating func restore(
         _ key: [UInt8], at revision: Revision, createRevision: Int64, version: Int64, tombstone: Bool, recordBytes: Int
     ) {
@@ -196,13 +196,33 @@ struct KeyIndex: Sendable {
     func visit(_ range: KeyRange, needsDeleted: Bool = true, _ body: (_ key: [UInt8], _ entry: KeyEntry) throws -> Bool)
         rethrows
     {
-        switch range.end {
-        case .single:
+        if case .single = range.end {
             if let entry = entry(range.key) { _ = try body(range.key, entry) }
-        case .before(let last):
-            if !range.isEmpty { _ = try root.visit(from: range.key, before: last, needsDeleted: needsDeleted, body) }
-        case .unbounded:
-            _ = try root.visit(from: range.key, before: nil, needsDeleted: needsDeleted, body)
+            return
         }
+        try visitLeaves(range, needsDeleted: needsDeleted) { leaf, positions in
+            try positions.allSatisfy { try body(leaf.keys[$0], leaf.entries[$0]) }
+        }
+    }
+
+    /// Lends `body` the entries of the range in order, one leaf at a time, until it answers false. Deleted keys may be
+    /// among them.
+    func visitEntries(_ range: KeyRange, _ body: (UnsafeBufferPointer<KeyEntry>) throws -> Bool) rethrows {
+        try visitLeaves(range, needsDeleted: false) { leaf, positions in
+            try leaf.entries.withUnsafeBufferPointer { try body(UnsafeBufferPointer(rebasing: $0[positions])) }
+        }
+    }
+
+    private func visitLeaves(
+        _ range: KeyRange, needsDeleted: Bool, _ body: (_ leaf: IndexNode, _ positions: Range<Int>) throws -> Bool
+    ) rethrows {
+        if range.isEmpty { return }
+        let last: [UInt8]? =
+            switch range.end {
+            case .single: range.key + [0]
+            case .before(let last): last
+            case .unbounded: nil
+            }
+        _ = try root.visitLeaves(from: range.key, before: last, needsDeleted: needsDeleted, body)
     }
 }

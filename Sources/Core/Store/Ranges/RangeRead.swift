@@ -43,6 +43,7 @@ struct RangeRead: Sendable {
         case .uncached(let revision): return KeyLookup.result(with: try source([revision])[0], at: currentRevision)
         case nil: break
         }
+        if isPlain(query) { return try readPlain(query, source) }
         var result = RangeResult(revision: currentRevision)
         switch try visit(query, source, { result.kvs.append($0) }) {
         case .failure(let error): return .failure(error)

@@ -29,7 +29,10 @@ extension DeleteRangeResult {
 /// The answers' fields after the header.
 extension ByteBuffer {
     package mutating func write(_ result: RangeResult) {
-        for kv in result.kvs { writeBytesField(2, kv) }
+        let bytes = result.kvs.reduce(0) { $0 + FieldSize.bytes($1.count) }
+        writeFields(atMost: bytes + FieldWriter.largestVarintField) { fields in
+            for kv in result.kvs { fields.bytes(2, kv) }
+        }
         write(RangeExtent(more: result.more, count: result.count))
     }
 

@@ -53,6 +53,50 @@ import Testing
         #expect(try store.range(error, effort: 200) == .failure(.compacted))
     }
 
+    @Test(arguments: [64 << 20, 16 << 10, 0])
+    func aPlainRangeIsAnsweredAsByAVisit(cacheBytes: Int) throws {
+        let store = try store(seed: 4, cacheBytes: cacheBytes)
+        var random = SplitMix64(seed: 5)
+        for _ in 0..<300 {
+            let ends: [[UInt8]] = [[], [0], bytes("k\(100 + random.below(300))")]
+            let limits: [Int64] = [-1, 0, 1, Int64(random.below(300)), .max]
+            let query = RangeQuery(
+                key: bytes("k\(100 + random.below(300))"), rangeEnd: ends[random.below(3)],
+                limit: limits[random.below(5)], revision: random.below(2) == 0 ? 0 : store.revision,
+                sortOrder: random.below(2) == 0 ? .none : .ascend)
+            let read = store.core.read(at: store.revision)
+            let source: RecordSource = { try store.history.records(at: $0) }
+            var records: [[UInt8]] = []
+            let extent = try read.visit(query, source) { records.append($0) }.get()
+            let expected = RangeResult(revision: store.revision, kvs: records, more: extent.more, count: extent.count)
+            #expect(read.isPlain(query))
+            #expect(try read.readPlain(query, source) == .success(expected))
+        }
+    }
+
+    @Test func aPlainRangeThatCostsTooMuchFetchesNothing() throws {
+        var written = try MemoryStore(history: MemoryHistory())
+        for number in 1000..<1500 { try written.run(put("k\(number)", "v")) }
+        let store = try MemoryStore(history: written.history)
+        var read = store.core.read(at: store.revision)
+        read.effort = 2_000
+        var fetched = 0
+        #expect(throws: Effort.Exceeded.self) {
+            try read(RangeQuery(key: [0], rangeEnd: [0])) { revisions in
+                fetched += revisions.count
+                return try store.history.records(at: revisions)
+            }
+        }
+        #expect(fetched == 0)
+    }
+
+    @Test func aPlainRangeWhoseRecordIsGoneIsCompacted() throws {
+        let store = try MemoryStore(history: self.store(seed: 6).history)
+        let read = store.core.read(at: store.revision)
+        let result = try read(RangeQuery(key: [0], rangeEnd: [0])) { revisions in revisions.map { _ in nil } }
+        #expect(result == .failure(.compacted))
+    }
+
     @Test func fewLargeValuesAreLeftToAViewToo() throws {
         var store = try MemoryStore(history: MemoryHistory(), cacheBytes: 64 << 20)
         for number in 0..<10 { try store.run(put("k\(number)", String(repeating: "v", count: 50_000))) }
