@@ -83,18 +83,33 @@ package enum Files {
         guard descriptor >= 0 else { throw error("open", path) }
         defer { close(descriptor) }
         let size = min(try size(of: path), limit)
-        var filled = 0
-        let bytes = try [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
-            while filled < size {
-                let got = Glibc.read(descriptor, buffer.baseAddress! + filled, size - filled)
-                if got < 0, errno == EINTR { continue }
-                guard got >= 0 else { throw error("read", path) }
-                if got == 0 { break }
-                filled += got
-            }
-            count = filled
+        return try [UInt8](unsafeUninitializedCapacity: size) { buffer, count in
+            let room = UnsafeMutableRawBufferPointer(start: buffer.baseAddress, count: size)
+            count = try fill(room, from: descriptor, path)
         }
-        return bytes
+    }
+
+    /// Reads as much of a file as fits into `buffer`, and returns the part that was filled.
+    static func read(_ path: String, into buffer: UnsafeMutableRawBufferPointer) throws -> UnsafeRawBufferPointer {
+        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw error("open", path) }
+        defer { close(descriptor) }
+        return UnsafeRawBufferPointer(rebasing: buffer[..<(try fill(buffer, from: descriptor, path))])
+    }
+
+    /// Reads until `buffer` is full or the file ends, and returns the number of bytes.
+    private static func fill(_ buffer: UnsafeMutableRawBufferPointer, from descriptor: Int32, _ path: String) throws
+        -> Int
+    {
+        var filled = 0
+        while filled < buffer.count {
+            let got = Glibc.read(descriptor, buffer.baseAddress! + filled, buffer.count - filled)
+            if got < 0, errno == EINTR { continue }
+            guard got >= 0 else { throw error("read", path) }
+            if got == 0 { break }
+            filled += got
+        }
+        return filled
     }
 
     /// Writes a file whole or not at all: beside it first, synced, then renamed over it.

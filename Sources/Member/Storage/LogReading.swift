@@ -70,62 +70,68 @@ struct LogReading {
             }
             begun.append((header, path))
         }
-        for (place, file) in begun.enumerated() { try read(file.header, file.path, isNewest: place == begun.count - 1) }
+        // All files share one buffer, because the page faults of new memory take longer than the reading.
+        let largest = try begun.map { try Files.size(of: $0.path) }.max() ?? 0
+        let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: largest, alignment: LogRecord.alignment)
+        defer { buffer.deallocate() }
+        for (place, file) in begun.enumerated() {
+            let bytes = try Files.read(file.path, into: buffer)
+            try read(bytes, file.header, file.path, isNewest: place == begun.count - 1)
+        }
         try settle()
     }
 
-    private mutating func read(_ header: LogSegment.Header, _ path: String, isNewest: Bool) throws {
-        let bytes = try Files.read(path)
-        try bytes.withUnsafeBytes { bytes in
-            if let former = segments.last {
-                guard header.predecessor == outline.mark || !checks.contains(.chain) else {
-                    throw StorageError.damaged(
-                        former.path,
-                        "it ends after record \(outline.mark.sequence), and \(path) goes on after record "
-                            + "\(header.predecessor.sequence): one of the two files is of another time, or lacks a part"
-                    )
+    private mutating func read(
+        _ bytes: UnsafeRawBufferPointer, _ header: LogSegment.Header, _ path: String, isNewest: Bool
+    ) throws {
+        if let former = segments.last {
+            guard header.predecessor == outline.mark || !checks.contains(.chain) else {
+                throw StorageError.damaged(
+                    former.path,
+                    "it ends after record \(outline.mark.sequence), and \(path) goes on after record "
+                        + "\(header.predecessor.sequence): one of the two files is of another time, or lacks a part"
+                )
+            }
+        } else {
+            outline.mark = header.predecessor
+        }
+        segments.append(LogSegment(number: header.number, path: path, size: bytes.count))
+        salt = header.salt
+        var reader = LogSegmentReader(bytes, header, checks: checks.contains(.chain))
+        var isFirst = true
+        // Where the last record begins, the file's header counted to the first.
+        var lastStart = 0
+        defer {
+            if isNewest, !isFirst {
+                tail = LogTailBytes(
+                    offset: lastStart, bytes: [UInt8](UnsafeRawBufferPointer(rebasing: bytes[lastStart..<end])))
+            }
+        }
+        reading: while true {
+            end = reader.offset
+            switch reader.next() {
+            case .record(let mark, let parts, let content):
+                guard let record = LogRecord(UnsafeRawBufferPointer(rebasing: bytes[content]), parts: parts) else {
+                    throw StorageError.damaged(path, "the record at byte \(end) has a form that is not known here")
                 }
-            } else {
-                outline.mark = header.predecessor
-            }
-            segments.append(LogSegment(number: header.number, path: path, size: bytes.count))
-            salt = header.salt
-            var reader = LogSegmentReader(bytes, header, checks: checks.contains(.chain))
-            var isFirst = true
-            // Where the last record begins, the file's header counted to the first.
-            var lastStart = 0
-            defer {
-                if isNewest, !isFirst {
-                    tail = LogTailBytes(
-                        offset: lastStart, bytes: [UInt8](UnsafeRawBufferPointer(rebasing: bytes[lastStart..<end])))
+                guard isFirst == (record.end != nil) || !checks.contains(.chain) else {
+                    throw StorageError.damaged(path, "the record at byte \(end) is out of its place")
                 }
-            }
-            reading: while true {
-                end = reader.offset
-                switch reader.next() {
-                case .record(let mark, let parts, let content):
-                    guard let record = LogRecord(UnsafeRawBufferPointer(rebasing: bytes[content]), parts: parts) else {
-                        throw StorageError.damaged(path, "the record at byte \(end) has a form that is not known here")
-                    }
-                    guard isFirst == (record.end != nil) || !checks.contains(.chain) else {
-                        throw StorageError.damaged(path, "the record at byte \(end) is out of its place")
-                    }
-                    if !isFirst { lastStart = end }
-                    isFirst = false
-                    try replay(record, mark)
-                case .end: break reading
-                case .invalid:
-                    guard isNewest, !isFirst, !reader.hasLaterRecords() else {
-                        throw StorageError.damaged(path, "the record at byte \(end) is not what was written")
-                    }
-                    torn = TornRecord(path: path, offset: end)
-                    return
+                if !isFirst { lastStart = end }
+                isFirst = false
+                try replay(record, mark)
+            case .end: break reading
+            case .invalid:
+                guard isNewest, !isFirst, !reader.hasLaterRecords() else {
+                    throw StorageError.damaged(path, "the record at byte \(end) is not what was written")
                 }
+                torn = TornRecord(path: path, offset: end)
+                return
             }
-            // (A file is made with its first record.)
-            guard !isFirst, !isNewest || !reader.hasLaterRecords() else {
-                throw StorageError.damaged(path, "the record at byte \(end) is missing")
-            }
+        }
+        // (A file is made with its first record.)
+        guard !isFirst, !isNewest || !reader.hasLaterRecords() else {
+            throw StorageError.damaged(path, "the record at byte \(end) is missing")
         }
     }
 
