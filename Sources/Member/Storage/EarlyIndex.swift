@@ -26,7 +26,7 @@ public struct EarlyIndex: Sendable {
     mutating func offer(_ record: UnsafeRawBufferPointer, at key: HistoryKey) {
         guard rest == nil else { return }
         guard room > 0, let summary = try? RecordSummary(record, at: key.revision, tombstone: key.tombstone),
-            (try? index.add(summary)) != nil
+            (try? index.add(summary, of: record)) != nil
         else {
             rest = key.revision
             return

@@ -7,13 +7,12 @@ import Synchronization
 /// A member that starts makes its index from the whole history: half of that is reading, and the two take turns without this.
 /// Values stay on the reading thread, because each that passed to another core would miss its cache.
 final class ReadAhead: Sendable {
-    private typealias Part = [RecordSummary]
-
-    /// A part ends when its summaries and their keys take this many bytes.
-    private static let partBytes = 256 << 10
+    /// A part ends when its summaries and their keys take this many bytes. The index sorts each part by key, which
+    /// pays only if a part has several records for each of its leaves.
+    static let partBytes = 4 << 20
 
     private struct Line: Sendable {
-        var parts: [Part] = []
+        var parts: [HistoryPart] = []
         /// How the reading ended.
         var ending: Result<Void, any Error>?
         var isAbandoned = false
@@ -23,35 +22,32 @@ final class ReadAhead: Sendable {
     private let room = DispatchSemaphore(value: 0)
     private let filled = DispatchSemaphore(value: 0)
 
-    /// Calls `body` for each record of the files' history from `first` on, in order.
-    static func scan(_ files: StateFiles, from first: Revision, _ body: (RecordSummary) throws -> Void) throws {
+    /// Calls `body` with each part of the files' history from `first` on, in order.
+    static func scan(
+        _ files: StateFiles, from first: Revision, partBytes: Int = partBytes, _ body: (HistoryPart) throws -> Void
+    ) throws {
         let ahead = ReadAhead()
-        for _ in 0..<3 { ahead.room.signal() }
-        let reader = WorkerThread(name: "read-ahead") { ahead.read(files, from: first) }
+        ahead.room.signal()
+        let reader = WorkerThread(name: "read-ahead") { ahead.read(files, from: first, partBytes: partBytes) }
         defer {
             ahead.abandon()
             // Wait for the thread's end, not only its last read: the last holder of the files closes them, and that
             // must not be the reader.
             reader.join()
         }
-        while let part = try ahead.next() {
-            for summary in part { try body(summary) }
-        }
+        while let part = try ahead.next() { try body(part) }
     }
 
     // MARK: The reading thread
 
-    private func read(_ files: StateFiles, from first: Revision) {
+    private func read(_ files: StateFiles, from first: Revision, partBytes: Int) {
         let ending = Result {
-            var (part, bytes) = (Part(), 0)
+            var part = HistoryPart()
             try files.scan(from: first, through: Revision(main: .max, sub: .max)) { key, record in
-                let summary = try RecordSummary(record, at: key.revision, tombstone: key.tombstone)
-                part.append(summary)
-                bytes += MemoryLayout<RecordSummary>.stride + summary.key.count
-                if bytes < Self.partBytes { return true }
-                let full = exchange(&part, with: [])
-                part.reserveCapacity(full.count)
-                bytes = 0
+                part.append(try RecordSummary(record, at: key.revision, tombstone: key.tombstone), of: record)
+                if part.byteCount < partBytes { return true }
+                let full = part
+                part = HistoryPart(sizedLike: full)
                 return put(full)
             }
             _ = put(part)
@@ -61,7 +57,7 @@ final class ReadAhead: Sendable {
     }
 
     /// False when nobody wants more.
-    private func put(_ part: Part) -> Bool {
+    private func put(_ part: HistoryPart) -> Bool {
         room.wait()
         let isWanted = line.withLock { line in
             line.parts.append(part)
@@ -73,9 +69,9 @@ final class ReadAhead: Sendable {
 
     // MARK: The other
 
-    private func next() throws -> Part? {
+    private func next() throws -> HistoryPart? {
         filled.wait()
-        let part = try line.withLock { line -> Part? in
+        let part = try line.withLock { line -> HistoryPart? in
             if line.parts.isEmpty {
                 try line.ending?.get()
                 return nil

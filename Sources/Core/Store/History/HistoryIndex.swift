@@ -9,18 +9,33 @@ public struct HistoryIndex: Sendable {
     public init() {}
 
     /// Adds the history's next record. Throws, and changes nothing, if it is out of order.
-    public mutating func add(_ record: RecordSummary) throws(CodecError) {
-        guard record.revision.main >= revision else {
-            throw CodecError("revision \(record.revision.main) follows \(revision) in the history")
-        }
+    public mutating func add(_ summary: RecordSummary, of record: UnsafeRawBufferPointer) throws(CodecError) {
+        try advance(to: summary.revision.main)
+        restore(summary, key: Array(summary.key(in: record)))
+    }
+
+    /// Adds the history's next records. Throws if they are out of order, and must not be used then.
+    ///
+    /// In the history's order, each record would go to another leaf of the index and miss the CPU's cache several
+    /// times. Keys are independent of each other, so the order of the keys gives the same index.
+    public mutating func add(_ part: HistoryPart) throws(CodecError) {
+        for summary in part.summaries { try advance(to: summary.revision.main) }
+        part.visitInKeyOrder { restore($0, key: $1) }
+    }
+
+    private mutating func advance(to next: Int64) throws(CodecError) {
+        guard next >= revision else { throw CodecError("revision \(next) follows \(revision) in the history") }
+        revision = next
+    }
+
+    private mutating func restore(_ record: RecordSummary, key: [UInt8]) {
         keys.restore(
-            record.key, at: record.revision, createRevision: record.createRevision, version: record.version,
+            key, at: record.revision, createRevision: record.createRevision, version: record.version,
             tombstone: record.tombstone, recordBytes: record.byteCount)
         if !record.tombstone, record.lease != 0 {
-            leaseOfKey[record.key] = record.lease
+            leaseOfKey[key] = record.lease
         } else if !leaseOfKey.isEmpty {
-            leaseOfKey[record.key] = nil
+            leaseOfKey[key] = nil
         }
-        revision = record.revision.main
     }
 }

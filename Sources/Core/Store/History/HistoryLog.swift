@@ -62,7 +62,7 @@ extension HistoryLog {
     public func makeIndex() throws -> HistoryIndex {
         var index = HistoryIndex()
         try scan(from: Revision(main: 0), through: Revision(main: .max, sub: .max)) { revision, tombstone, record in
-            try index.add(RecordSummary(record, at: revision, tombstone: tombstone))
+            try index.add(RecordSummary(record, at: revision, tombstone: tombstone), of: record)
             return true
         }
         return index

@@ -1,11 +1,11 @@
-/// A record of the history without its value: all that the index and the leases are rebuilt from.
+/// The numbers of a record of the history. With its key, they are all that the index and the leases are rebuilt from.
 public struct RecordSummary: Sendable, Equatable {
     /// The record's place in the history.
     public let revision: Revision
     /// Whether it records a deletion.
     public let tombstone: Bool
-    /// The key that was put or deleted.
-    public let key: [UInt8]
+    /// The place of the key: in the record, or among the keys of a ``HistoryPart``.
+    public internal(set) var key: Range<Int>
     let createRevision: Int64
     let version: Int64
     let lease: Int64
@@ -20,10 +20,15 @@ public struct RecordSummary: Sendable, Equatable {
         else { throw CodecError("the record of revision \(revision.main) has impossible revisions") }
         self.revision = revision
         self.tombstone = tombstone
-        key = Array(UnsafeRawBufferPointer(rebasing: record[layout.key]))
+        key = layout.key
         createRevision = layout.createRevision
         version = layout.version
         lease = layout.lease
         byteCount = record.count
+    }
+
+    /// The key, given the bytes that hold it.
+    func key(in bytes: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: bytes[key])
     }
 }

@@ -136,7 +136,8 @@ import Testing
     /// Enough for several parts, which another thread reads.
     @Test func aScanOfAllIsThatOfTheWholeRange() throws {
         let state = try open()
-        var expected: [RecordSummary] = []
+        let partBytes = 256 << 10
+        var expected = [HistoryPart()]
         for main in 2...9_000 as ClosedRange<Int64> {
             let (revision, tombstone) = (Revision(main: main), main.isMultiple(of: 11))
             let record = KeyValueRecord(
@@ -144,20 +145,34 @@ import Testing
                 version: main % 7, value: [1], lease: main % 3
             ).encoded()
             state.append(revision, tombstone: tombstone, record: record)
-            expected.append(try record.withUnsafeBytes { try RecordSummary($0, at: revision, tombstone: tombstone) })
+            try record.withUnsafeBytes {
+                expected[expected.count - 1].append(try RecordSummary($0, at: revision, tombstone: tombstone), of: $0)
+            }
+            if expected[expected.count - 1].byteCount >= partBytes { expected.append(HistoryPart()) }
         }
         try state.commit(applied: LogIndex(1), term: Term(1), configuration: configuration)
-        var all: [RecordSummary] = []
-        try ReadAhead.scan(state.files, from: Revision(main: 0)) { all.append($0) }
+        var all: [HistoryPart] = []
+        try ReadAhead.scan(state.files, from: Revision(main: 0), partBytes: partBytes) { all.append($0) }
         #expect(all == expected)
         struct Refusal: Error {}
-        for last in [2, 700, 9_000] as [Int64] {
+        for last in [expected[0], expected[1], expected[expected.count - 1]] {
             #expect(throws: Refusal.self) {
-                try ReadAhead.scan(state.files, from: Revision(main: 0)) {
-                    if $0.revision.main == last { throw Refusal() }
+                try ReadAhead.scan(state.files, from: Revision(main: 0), partBytes: partBytes) {
+                    if $0 == last { throw Refusal() }
                 }
             }
         }
+    }
+
+    /// An index of 200,000 keys has about 3,200 leaves. Smaller parts would bring too few records to each.
+    @Test func aPartHoldsFortyThousandRecordsOfShortKeys() throws {
+        let state = try open()
+        let record = KeyValueRecord(key: [UInt8](repeating: 1, count: 16), createRevision: 2, version: 1).encoded()
+        for main in 2..<40_002 as Range<Int64> { state.append(Revision(main: main), tombstone: false, record: record) }
+        try state.commit(applied: LogIndex(1), term: Term(1), configuration: configuration)
+        var parts = 0
+        try ReadAhead.scan(state.files, from: Revision(main: 0)) { _ in parts += 1 }
+        #expect(parts == 1)
     }
 
     @Test func aMalformedRecordEndsAScanOfAll() throws {
