@@ -151,7 +151,7 @@ def measure_releases(work: str, docker: Shop, megam: Shop, cluster: MegamSide) -
             changed, served = megam.release()
             ours.append(served - changed)
             steps.append(step_seconds(cluster, SHOP, seen, changed, served))
-    show(work, " s", theirs, ours, "at most 1.2×")
+    show(work, " s", theirs, ours, "at most 1.0×")
     return steps
 
 

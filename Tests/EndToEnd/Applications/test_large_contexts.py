@@ -128,3 +128,19 @@ def test_a_context_travels_whole_while_an_older_node_may_hold_it(nodes: Nodes, p
         delete(site, "/megam/nodes/older")
     assert len(large_bundles(nodes) - others) == 1
     check_image(nodes, megam)
+
+
+def test_parts_stay_while_their_list_is_out_of_reach(nodes: Nodes, processes: Processes) -> None:
+    megam, (first, second) = make_project(nodes, processes.directory, is_direct=True), nodes.site.agents
+    others = large_bundles(nodes)
+    megam("launch . --wait")
+    parts = large_bundles(nodes) - others
+    second.kill()
+    try:
+        lists = [path for path in paths_in(first.data, "**/files/*/*") if path.read_bytes().startswith(b"gulp parts 1")]
+        assert lists and len(parts) == FILES
+        for path in lists:
+            path.unlink()
+        holds_for(lambda: parts - large_bundles(nodes), 15, "the parts stay")
+    finally:
+        second.start()

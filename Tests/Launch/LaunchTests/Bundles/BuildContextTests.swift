@@ -124,6 +124,32 @@ import Testing
         }
     }
 
+    @Test func aDamagedFileOfAPartIsReportedAndNotUsed() throws {
+        let part = try PackedBundle(entries: [.init(path: "Dockerfile", content: .file([1, 2], isExecutable: false))])
+        let reported = Mutex<[FileBundle]>([])
+        let context = try PackedContext(
+            parts: [part.bundle], open: { _ in part }, onDamage: { damaged in reported.withLock { $0.append(damaged) } })
+        #expect(try context.text(at: "Dockerfile") == [1, 2])
+        #expect(pwrite(part.file.descriptor, "x", 1, Bundles.signature.count) == 1)
+        #expect(throws: BundleError.self) { try context.text(at: "Dockerfile") }
+        #expect(throws: BundleError.self) { try context.tar { _, _ in 0 } }
+        #expect(reported.withLock { $0 } == [part.bundle, part.bundle])
+    }
+
+    @Test func changesComeInBatchesWithFoldersFirst() throws {
+        func tree(_ sizes: [String: Int]) throws -> ContextTree {
+            let entries: [BundleEntry] = sizes.map {
+                .init(path: $0.key, content: .file([UInt8](repeating: 1, count: $0.value), isExecutable: false))
+            }
+            return try PackedContext(PackedBundle(entries: entries)).tree
+        }
+        let earlier = try tree(["same": 50, "edited": 1])
+        let later = try tree(["same": 50, "edited": 10, "new/a": 4, "new/b": 6, "new/c": 1])
+        let batches = later.changes(since: earlier, inBatchesOf: 10).map { $0.map(\.description) }
+        #expect(batches == [["edited"], ["new", "new/a", "new/b"], ["new/c"]])
+        #expect(later.changes(since: later, inBatchesOf: 10) == [[]])
+    }
+
     @Test func tarUnpacksLongNamesLinksAndPrograms() throws {
         let long = String(repeating: "ä", count: 80) + "/" + String(repeating: "b", count: 120)
         let content = [UInt8](repeating: 7, count: 513)
