@@ -774,7 +774,9 @@ package.targets += [
 
 if hasJemalloc {
     let object: LinkerSetting? = Context.environment["JEMALLOC_OBJECT"].map { .unsafeFlags(["-Xlinker", $0]) }
-    let linking: [LinkerSetting] = [object ?? .linkedLibrary("jemalloc"), .linkedLibrary("m"), .linkedLibrary("stdc++")]
+    let linking: [LinkerSetting] = [
+        object ?? .linkedLibrary("jemalloc"), .linkedLibrary("m"), .linkedLibrary("stdc++"),
+    ]
     addWing("Shared", [.target(name: "CJemalloc", linkerSettings: linking)])
     package.targets.append(.program("index-memory", at: "Tests/Counts/IndexMemory", imports: "CJemalloc Store"))
 }

@@ -1,6 +1,8 @@
 """Backups in a real S3 store, with the restic of Debian 12 and of Debian 13: their cost, and what its refusals and faults lead to."""
 
+import hashlib
 import hmac
+import json
 import os
 import random
 import re
@@ -11,6 +13,7 @@ from pathlib import Path
 
 import pytest
 from bucket_front import DROP, Front, Request
+from etcd3.etcdrpc import rpc_pb2
 from harness import ROOT, Processes, Server, clean_environment
 from launch_harness import Programs, Site, running_site
 from live_folder import paths_in
@@ -197,6 +200,27 @@ def test_restic_never_calls_the_bucket_for_the_clusters_own_backup_and_restore(b
     subprocess.run([Path(bed.site.programs.gulpd).parent / "gulpctl", "snapshot", "status", tmp_path / "data/store.db"], check=True)
     assert not [request for request in bed.front.requests[start:] if "user-agent" in request.headers]
     bed.run("offsite/shop/cluster", bed.recovery_key, "restic", "check", "--read-data")
+
+
+def test_the_clusters_backup_has_the_parts_of_a_large_context(bed: Bed, tmp_path: Path) -> None:
+    """A revision names only the list. The nodes here build nothing, so the test stores the three things itself."""
+    cluster = bed.site.keys()["/megam/cluster"].value["id"]
+
+    def store(content: bytes) -> dict[str, object]:
+        digest = hashlib.sha256(content).hexdigest()
+        shelf = bed.site.agent("n1").data / "agent/files" / cluster
+        shelf.parent.mkdir(mode=0o700, exist_ok=True)
+        shelf.mkdir(mode=0o700, exist_ok=True)
+        (shelf / digest).write_bytes(content)
+        return {"bytes": len(content), "digest": digest}
+
+    part = store(b"a part")
+    listed = store((b"gulp parts 1\n" + json.dumps({"parts": [part]}).encode()).ljust(4_099))
+    revision = rpc_pb2.PutRequest(key=b"/megam/assemblies/gone/revisions/1", value=json.dumps(listed, separators=(",", ":")).encode())
+    bed.site.store.members[0].kv.Put(revision, timeout=60)
+    bed.site.megam("offsite", "run")
+    bed.run("offsite/shop/cluster", bed.recovery_key, "restic", "restore", "latest", "--target", tmp_path)
+    assert {part["digest"], listed["digest"]} <= {path.name for path in paths_in(tmp_path / "data/files", "*/*")}
 
 
 @BOTH_BUCKETS

@@ -12,7 +12,7 @@ import pytest
 from cloud_scene import delete, put
 from harness import Processes, Server
 from launch_harness import Programs, tidy
-from live_folder import paths_in, stats_in
+from live_folder import contents_in, paths_in, stats_in
 from test_built_images import Nodes, running_nodes
 from test_remote_commands import Laptop
 from waiting import holds_for, wait_until
@@ -137,7 +137,7 @@ def test_parts_stay_while_their_list_is_out_of_reach(nodes: Nodes, processes: Pr
     parts = large_bundles(nodes) - others
     second.kill()
     try:
-        lists = [path for path in paths_in(first.data, "**/files/*/*") if path.read_bytes().startswith(b"gulp parts 1")]
+        lists = [path for path, content in contents_in(first.data, "**/files/*/*").items() if content.startswith(b"gulp parts 1")]
         assert lists and len(parts) == FILES
         for path in lists:
             path.unlink()

@@ -1,5 +1,6 @@
 import Foundation
 import LaunchModel
+import Synchronization
 import Testing
 
 @testable import Bundles
@@ -128,7 +129,8 @@ import Testing
         let part = try PackedBundle(entries: [.init(path: "Dockerfile", content: .file([1, 2], isExecutable: false))])
         let reported = Mutex<[FileBundle]>([])
         let context = try PackedContext(
-            parts: [part.bundle], open: { _ in part }, onDamage: { damaged in reported.withLock { $0.append(damaged) } })
+            parts: [part.bundle], open: { _ in part }, onDamage: { damaged in reported.withLock { $0.append(damaged) } }
+        )
         #expect(try context.text(at: "Dockerfile") == [1, 2])
         #expect(pwrite(part.file.descriptor, "x", 1, Bundles.signature.count) == 1)
         #expect(throws: BundleError.self) { try context.text(at: "Dockerfile") }
