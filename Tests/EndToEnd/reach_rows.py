@@ -62,7 +62,7 @@ NO_PLACE = {
     "BackupSpecification": "accessKey before formerComponents keep password region schedule secretKey timeZone verify",
     "BackupSpecificationVolume": "copy name",
     "Binding": "replicasOf signal",
-    "BundleRelayStep": "data offset upload",
+    "BundleRelayStep": "data offset parts upload",
     "CertificateUpload": "name organisation pem",
     "ChannelOrder": "login name organisation secret",
     "CodeEntry": "code",
