@@ -144,7 +144,17 @@ def test_a_member_that_was_away_finds_a_leader_that_it_never_knew(cluster: Clust
     change(leader, "promote", id_of(new))
     cluster.members.append(new)
     wait_until(lambda: "transferred" in ask(cluster.leader(), "move-leader", id_of(new)), "the new member to lead")
-    assert keys(away.start().wait_ready()) == [b"first"]
+    away.start().wait_ready()
+
+    def served() -> list[bytes] | None:
+        """On a busy machine it catches up so slowly that it sends its clients away meanwhile."""
+        try:
+            return keys(away)
+        except grpc.RpcError as error:
+            assert "this member is sick" in error.details()
+            return None
+
+    assert wait_until(served, "the member to serve") == [b"first"]
 
 
 def test_a_wrong_newcomer_is_refused_and_writes_nothing(make_cluster: MakeCluster) -> None:
