@@ -65,7 +65,10 @@ candidate: deps-runner
 release: deps-build
 	@$(QUICK_BUILD) --target TestedPrograms
 
-optimised: deps-build
+# The second build only links again, with the functions in the order that the script has found.
+optimised: deps-deb
+	$(OPTIMISED) --target ShippedPrograms
+	cluster/build/order_functions.py .build-optimised
 	$(OPTIMISED) --target ShippedPrograms
 
 # Debian packages of the optimised build, in .build/packages: see docs/operate/operating.md.
@@ -75,7 +78,7 @@ deb: deps-deb
 	@$(QUICK_BUILD) --target ShippedPrograms
 	@PROGRAMS=.build/release PACKAGE_SUFFIX='~quick' PACKAGE_PACKING='-Zgzip -z3' bash cluster/debian/build.sh
 else
-deb: optimised deps-deb
+deb: optimised
 	@PROGRAMS=$(MEASURED) bash cluster/debian/build.sh
 endif
 

@@ -174,7 +174,7 @@ def measure(processes: Processes, engine: ContainerEngine) -> None:
     both = [Megam(processes, engine), Nomad(processes)]
     print("| work | the peer | gulp | gulp : peer |\n| --- | ---: | ---: | ---: |")
     time.sleep(10)
-    show("resident memory when idle", "MiB", *(mebibytes(one.processes, "Rss") for one in both))
+    show("memory when idle, a shared page counted once (PSS)", "MiB", *(mebibytes(one.processes, "Pss") for one in both))
     show("of that, not mapped from files", "MiB", *(mebibytes(one.processes, "Anonymous") for one in both))
     for one in both:
         one.launch("listed", 1)

@@ -11,7 +11,7 @@
 #   test        as `build`, and the command-line tools of `make test`: linters, .venv (pytest, etcd 3.5.1) and .venv/etcd (etcd 3.5.16).
 #               It has no browser, container engine or service.
 #   system      as `test` and `containers`, and what the other end-to-end tests start: Chromium, Ganglia, a registry, an ACME service
-#   deb         as `build`, and what makes Debian packages
+#   deb         as `build`, and what makes the optimised build and Debian packages
 #   packages    as `system` and `deb`, and systemd-nspawn with Debian images in .build-packages: all that `make test-system` needs
 #   oracle      as `packages`, and Debian 13's Docker, Buildx and Compose, unpacked into .build-oracle
 #   long        as `system`, and Django, Celery, Gitea, Kubernetes, lintian, libvirt, QEMU, MariaDB, MinIO, moto, MySQL, OpenStack,
@@ -84,7 +84,7 @@ needs long libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-bas
 needs long openssh-server
 needs long syslinux syslinux-common mtools fdisk e2fsprogs
 # These make and sign a release, also in the tests of its scripts.
-needs deb dpkg-dev gpg gpg-agent gpgv
+needs deb dpkg-dev gpg gpg-agent gpgv valgrind
 needs test dpkg-dev gpg gpg-agent gpgv
 needs packages debootstrap systemd systemd-container
 # The libraries of cloud-init, which itself is only unpacked.
