@@ -21,8 +21,10 @@ public struct Location: Sendable, CustomStringConvertible {
     /// Parses a location. The errors do not quote it, because it may hold a password.
     public init(_ text: String) throws {
         self.text = text
-        let settings = Self.settings(in: text)
+        // Only the text of a server goes to libpq, so that a gateway on SQLite never loads that library.
+        var settings: [String: String]?
         if let scheme = ["postgres://", "postgresql://"].first(where: text.hasPrefix) {
+            settings = Self.settings(in: text)
             // After a bare @ or / libpq takes a part of the password for the host, and would quote it in its errors.
             let parts = text.dropFirst(scheme.count).split(separator: "@", omittingEmptySubsequences: false)
             let isClear = parts.count == 1 || parts.count == 2 && !parts[0].contains { "/?".contains($0) }
@@ -34,6 +36,7 @@ public struct Location: Sendable, CustomStringConvertible {
             isFile = false
             description = scheme + address.prefix { $0 != "?" }
         } else if Self.isConnectionString(text) {
+            settings = Self.settings(in: text)
             isFile = false
             description = try Self.describe(connectionString: text, settings)
         } else {
