@@ -3,7 +3,7 @@
 export SWIFT ?= swift
 FUZZ_SECONDS ?= 60
 PYTHON = .venv/bin/python
-PAGE = Sources/Platform/Page
+PAGE = Sources/WebUI
 RUNNER = python3 Tests/Runner/run.py
 # A test's name may hold quotes and dollar signs, so it reaches the shell by the environment.
 export GULP_ONLY = $(value ONLY)

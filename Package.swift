@@ -2,115 +2,264 @@
 import Foundation
 import PackageDescription
 
-// The modules are grouped in wings. docs/ARCHITECTURE.md says which wing may import which, and Tests/Layout checks it.
+// MARK: Contents
 
-/// The modules of other packages, with the product and the package that bring each.
-let foreign: [String: (product: String, package: String)] = [
-    "ArgumentParser": ("ArgumentParser", "swift-argument-parser"), "CYaml": ("Yams", "Yams"),
-    "GRDB": ("GRDB", "GRDB.swift"),
-    "Histogram": ("Histogram", "hdrhistogram-swift"), "HTTPTypes": ("HummingbirdCore", "hummingbird"),
-    "HummingbirdCore": ("HummingbirdCore", "hummingbird"), "Logging": ("Logging", "swift-log"),
-    "NIOConcurrencyHelpers": ("NIOConcurrencyHelpers", "swift-nio"), "NIOCore": ("NIOCore", "swift-nio"),
-    "NIOEmbedded": ("NIOEmbedded", "swift-nio"), "NIOHTTP1": ("NIOHTTP1", "swift-nio"),
-    "NIOHTTPTypes": ("HummingbirdCore", "hummingbird"), "NIOPosix": ("NIOPosix", "swift-nio"),
-    "SwiftProtobuf": ("SwiftProtobuf", "swift-protobuf"), "Yams": ("Yams", "Yams"),
+/// The modules, by their folders below `Sources`. A module has the name of its folder, and its file of that name says what
+/// it is for. It owns all folders below its own, except those that have a line here. docs/ARCHITECTURE.md has the picture.
+let sources: [Module] = [
+    .library("Raft"),  // consensus, without I/O
+
+    // The etcd-compatible store.
+    .library("Store/StateMachine", isHot: true),  // keys, revisions, leases, watches and users, without I/O
+    .library("Store/Replica", isHot: true),  // joins Raft and the state machine, without I/O
+    .library("Store/Storage", isHot: true, links: ["CRocksDBChecksum"]),  // the log and the database on the disk
+    .library("Store/Transport"),  // connections between members
+    .library("Store/Snapshots"),  // snapshot files, in etcd's format
+    .library("Store/Authentication", isHot: true),  // passwords and tokens
+    .library("Store/MemberIdentity"),  // the IDs and URLs of members
+    .library("Store/GulpdFlags"),  // gulpd's flags, variables and configuration file
+    .library("Store/MemberRuntime", isHot: true),  // a member's threads, timers and peers
+    .library("Store/EtcdServer", isHot: true),  // etcd's v3 API
+    .library("Store/V2API"),  // etcd's v2 API
+    .library("Store/DiscoveryService"),  // serves discovery URLs
+    .library("Store/TrustService"),  // the certificate authority of a secure cluster
+    .library("Store/Proxy"),  // serves the API on machines that do not vote
+    .library("Store/MemberProcess"),  // startup, joining, changes of role and self-repair
+
+    // The clients' side of the store.
+    .library("StoreClient/EtcdClient"),  // keys, watches, leases, locks and elections
+    .library("StoreClient/MessageQueues"),  // durable queues
+    .library("StoreClient/EventStream"),  // reads the events of assemblies
+    .library("StoreClient/Voters"),  // reads and changes the set of voters
+    .library("StoreClient/Controllers"),  // reports a control loop that keeps failing
+    .library("StoreClient/StoreFlags"),  // the flags for TLS and logins
+    .library("Trust"),  // admission, identities and sealed secrets of a secure cluster
+    .library("Trust/LocalCredentials"),  // the credentials on a machine's disk
+
+    // The agent, which runs instances on its node.
+    .library(
+        "Agent",
+        embedding: ["Dockerfile", "daemon.sh", "runtime.sh", "session.sh"].map { "ImageBuilds/BuildKit/Files/\($0)" }),
+    .library("Agent/AgentCore"),  // decides when a run starts, restarts and stops, without I/O
+    .library("Agent/Ingress/IngressCore"),  // HAProxy's configuration, without I/O
+    .library("Agent/LocalNode"),  // the node's directories, volumes, packet filter and processes
+    .library("Agent/Containers"),  // Docker and podman
+    .library("Agent/Isolation"),  // a component's user, limits and credentials
+    .library("Agent/ComponentFiles"),  // safe access to directories that a component can write
+    .library("Agent/LifecycleRunner"),  // runs the scripts of a TOSCA host
+    .library("Agent/Guard"),  // the small process that supervises one run
+    .library("Agent/RunModel"),  // how a run ended
+    .clang("Agent/CGuard"),
+
+    // The engine and its decisions.
+    .library("Engine"),  // the leader's control loops
+    .library("Engine/Ingress/IngressPlanning"),  // plans certificates, the public address and DNS records
+    .library("Engine/EngineProgram"),  // megamd's flags and startup
+    .library("Scheduler"),  // places and updates instances, without I/O
+    .library("Scheduler/PolicyPlanning"),  // autoscaling and healing, without I/O
+    .library("Scheduler/PoolPlanning"),  // plans the machines of pools, without I/O
+    .library("Scheduler/AdmissionReader"),  // tells the scheduler which machines are admitted
+    .library("Incidents"),  // finds faults and forecasts losses, without I/O
+
+    // The requests of users. The gateway, megam and the engine share this code.
+    .library("Operations"),
+    .library("Operations/AssemblySources"),  // loads a folder, an upload or a commit
+    .library("Operations/Deployments"),  // stored deployments, git sources and previews
+
+    // The gateway, the web UI and the analytics.
+    .library("Gateway/APIHandlers"),  // the REST API's handlers
+    .library("Gateway/APIRequests"),  // the bodies that megam and the gateway exchange
+    .library("Gateway/AccountModel"),  // the values and rules of accounts
+    .library("Gateway/Accounts", linking: .qrCodes),  // people, organisations, API keys and the audit, in SQL
+    .library("Gateway/OpenID"),  // single sign-on
+    .library("Gateway/CAMP"),  // the OASIS CAMP API
+    .library("Gateway/GatewayProgram"),  // megam-gateway's flags and startup
+    .library("WebUI", excluding: ["Files", "Lint"]),
+    .library("Analytics"),  // keeps, searches and exports logs and metrics
+    .library("Analytics/AnalyticsModel"),  // queries and retention, without I/O
+    .library("Analytics/AnalyticsClient"),
+    .library("Analytics/AnalyticsProgram"),  // megam-analytics' flags and startup
+
+    // Machines and whole clusters.
+    .library("Clouds/Provisioners"),  // the drivers: EC2, OpenStack, libvirt and external programs
+    .library(
+        "Clouds/MachineBoot",  // boot scripts and packages for a new machine
+        embedding: ["boot", "found", "hostkey", "join", "links", "setup"].map { "Files/\($0).sh" }),
+    .library("Clouds/CloudOperations"),  // the requests of admins about clouds, pools and upgrades
+    .library("Clouds/ClusterPlanning"),  // the steps that create or destroy a cluster, without I/O
+    .library(
+        "Clouds/ClusterBuilding",  // performs those steps
+        embedding: "claim close collect describe find forget listen ports probe remove root session store undo"
+            .split(separator: " ").map { "Scripts/\($0).sh" }),
+    .program("Clouds/cloud-call"),  // one call of a driver, for tests
+
+    // The command lines and the shipped programs.
+    .library("CommandLines/MegamCommands"),
+    .library("CommandLines/GulpctlCommands"),
+    .program("Programs/gulpd", links: ["COpenSSLStart", "CStartPriority"] + Jemalloc.modules, linking: .staticSwift),
+    .program("Programs/gulp-guard", linking: .staticSwift),
+    .library("Programs/ShippedPrograms", links: ["gulpd", "gulp-guard"]),
+
+    // The records and values that the programs share.
+    .library("DataModel/LaunchRecords"),  // the store's keys, and most records
+    .library("DataModel/LaunchModel"),  // specifications, assignments and their validation
+    .library("DataModel/IngressModel"),  // host names and certificates
+    .library("DataModel/CloudModel"),  // clouds, pools and machines
+    .library("DataModel/TOSCAModel"),  // a service template that has been read
+    .library("DataModel/TOSCALifecycle"),  // the order of a TOSCA host's scripts
+    .library("DataModel/Bundles"),  // trees of files, named by their content
+    .library("DataModel/Feedback"),  // the metrics that agents sample
+    .library("DataModel/SecretRedaction"),  // finds and hides secrets
+    .library("DataModel/Timetable"),  // the due times of scheduled jobs
+
+    // The files that users write. These modules do no I/O.
+    .library("FileFormats/AssemblyFile"),  // megam's own format
+    .library("FileFormats/ComposeFile"),  // Docker Compose
+    .library("FileFormats/TOSCA"),  // reads a service template
+    .library("FileFormats/TOSCAMapping"),  // turns it into an assembly
+    .library("FileFormats/YAMLInput"),
+
+    // Clients of all services but the store.
+    .library("Clients/AgentClient"),
+    .library("Clients/GatewayClient"),
+    .library("Clients/BackupBucket"),  // the cluster's backups in S3
+    .library("Clients/ACME"),  // orders certificates
+
+    // Protocols.
+    .library("Networking/GRPC"),
+    .library("Networking/TLS"),
+    .library("Networking/WebClient"),  // HTTP/1.1
+    .library("Networking/REST"),  // routing, JSON schemas and OpenAPI, without sockets
+    .library("Networking/RESTServer"),
+    .library("Networking/StatusPages"),  // /metrics and /health
+    .library("Networking/AWSProtocol"),  // signatures and XML
+    .library("Networking/EtcdAPI", excluding: ["Protos"]),  // generated messages
+    .library("Networking/AgentAPI", excluding: ["Protos"]),  // generated messages
+
+    // Simulators and benchmarks.
+    .library("Simulators/StoreSimulation"),  // clusters of the store in virtual time
+    .library("Simulators/Linearizability"),  // checks a history of operations
+    .library("Simulators/RaftScenario"),  // runs scenario files against Raft
+    .program("Simulators/simulate"),
+    .program("Simulators/simulate-platform"),  // members, engines and agents in virtual time
+    .program("Simulators/judge-history"),
+    .program("Simulators/raft-scenario"),
+    .clang("Simulators/CVirtualOS"),
+    .library("Benchmarks/StoreBenchmark", isHot: true),  // measures gulpd and etcd
+    .program("Benchmarks/bench", linking: .staticSwift),
+    .program("Benchmarks/raft-bench"),
+    .program("Benchmarks/simulated-nodes"),
+
+    // Small libraries that every module may import.
+    .library("Utilities/AtomicFiles"),
+    .library("Utilities/ByteCoding"),
+    .library("Utilities/Certificates"),
+    .library("Utilities/ChildProcess"),
+    .library("Utilities/Digests"),
+    .library("Utilities/FairShares"),  // a bounded pool that no holder can use up
+    .library("Utilities/HostPort"),
+    .library("Utilities/Prometheus"),
+    .library("Utilities/Refusals"),  // the typed reason of a refused call
+    .library("Utilities/Release"),  // the version
+    .library("Utilities/Retry"),
+    .library("Utilities/SeededRandom"),
+    .library("Utilities/StandardLog"),
+    .library("Utilities/TextParsing"),  // sizes, durations, times and text encodings
+    .library("Utilities/Waiting"),  // control loops, locks and timeouts
+    .library("Utilities/WebSignatures"),  // for JSON Web Tokens
+    Module(.target(name: "EmbeddedFiles", path: "Sources/Utilities/EmbeddedFiles", plugins: ["EmbedFiles"])),
+    Module(.plugin(name: "EmbedFiles", capability: .buildTool(), path: "Sources/Utilities/EmbedFiles")),
+
+    // The system's libraries, and the C code that adapts them.
+    .system("CArchive", pkgConfig: "libarchive", debian: "libarchive-dev"),
+    .system("CArgon2", pkgConfig: "libargon2", debian: "libargon2-dev"),
+    .system("CCrypt", pkgConfig: "libcrypt", debian: "libcrypt-dev"),
+    .system("CFileSync"),
+    .system("CLinux"),
+    .system("CNghttp2", pkgConfig: "libnghttp2", debian: "libnghttp2-dev"),
+    .system("COpenSSL", pkgConfig: "openssl", debian: "libssl-dev"),
+    .system("CPostgres", pkgConfig: "libpq", debian: "libpq-dev"),
+    .system("CQRCode"),
+    .system("CResolver"),
+    .system("CRocksDB"),
+    .system("CSpawn"),
+    .system("CSystemd", pkgConfig: "libsystemd", debian: "libsystemd-dev"),
+    .system("CXattr"),
+    .system("CZlib", pkgConfig: "zlib", debian: "zlib1g-dev"),
+    .clang("SystemLibraries/CChecksum"),
+    .clang("SystemLibraries/CLazyLibraries", linking: .asNeeded),
+    .clang("SystemLibraries/COpenSSLStart", linking: [.linkedLibrary("crypto")]),
+    .clang(
+        "SystemLibraries/CRocksDBChecksum", links: ["CChecksum"], linking: .wrap("_ZN7rocksdb6crc32c6ExtendEjPKcm")),
+    .clang("SystemLibraries/CRocksDBHooks", linking: .rocksDB),
+    .clang("SystemLibraries/CStartPriority", linking: .wrap("setpriority")),
 ]
 
-/// `imports` are the modules that a target imports, and `links` those that it needs without importing them.
-extension Target {
-    static func library(
-        _ name: String, at path: String? = nil, imports: String = "", links: [String] = [], exclude: [String] = [],
-        embedding files: [String] = [], settings: [SwiftSetting] = [], linking: [LinkerSetting]? = nil
-    ) -> Target {
-        let resources = files.isEmpty ? nil : files.map(Resource.embedInCode)
-        return Target.target(
-            name: name, path: path, exclude: exclude, resources: resources, swiftSettings: settings,
-            linkerSettings: linking
-        )
-        .importing(imports, links: links)
-    }
-
-    static func program(
-        _ name: String, at path: String? = nil, imports: String, links: [String] = [], linking: [LinkerSetting] = []
-    ) -> Target {
-        Target.executableTarget(name: name, path: path, linkerSettings: linking).importing(imports, links: links)
-    }
-
-    static func tests(
-        _ name: String, at path: String? = nil, imports: String, links: [String] = [], exclude: [String] = []
-    ) -> Target {
-        Target.testTarget(name: name, path: path, exclude: exclude).importing(imports, links: links)
-    }
-
-    /// Swift lets a module import whatever has been built before it. So the list also goes to the compiler, as conditions, and
-    /// cluster/build/frontend refuses an import that is not among them.
-    private func importing(_ list: String, links: [String] = []) -> Target {
-        let names = list.split(whereSeparator: \.isWhitespace).map(String.init)
-        var products: Set<String> = []
-        dependencies = (names + links).compactMap { name in
-            guard let (product, package) = foreign[name] else { return .byName(name: name) }
-            return products.insert(product).inserted ? .product(name: product, package: package) : nil
-        }
-        swiftSettings = (swiftSettings ?? []) + (["LISTS_IMPORTS"] + names.map { "IMPORTS_\($0)" }).map { .define($0) }
-        return self
-    }
-}
-
-/// For the modules that every request passes: their generic code is made for the types that gulpd uses, also across modules, and no check at run time
-/// repeats what debug builds and their tests check. Not for what other packages may use, which SwiftPM would refuse them.
-let hot: [SwiftSetting] = [
-    .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release))
+/// The Swift tests, by their folders below `Tests/Unit`.
+let unitTests: [Module] = [
+    .tests("Raft/RaftTests", excluding: ["Scenarios"]),
+    .tests("Store/StateMachineTests"),
+    .tests("Store/MemberLogicTests", links: ["storage-reader"]),
+    .tests("Store/MemberTests"),
+    .tests("Store/EtcdServerTests"),
+    .tests("StoreClient/StoreClientTests"),
+    .tests("Trust/TrustTests"),
+    .tests("Agent/AgentLogicTests"),
+    .tests("Agent/AgentTests"),
+    .tests("Engine/EngineLogicTests"),
+    .tests("Engine/EngineTests"),
+    .tests("Scheduler/PlanningTests"),
+    .tests("Scheduler/SchedulerTests"),
+    .tests("Operations/OperationsTests"),
+    .tests("Gateway/GatewayTests"),
+    .tests("Analytics/AnalyticsTests"),
+    .tests("Clouds/CloudsLogicTests"),
+    .tests("Clouds/CloudsTests"),
+    .tests("CommandLines/GulpctlTests"),
+    .tests("CommandLines/MegamTests"),
+    .tests("DataModel/DataModelTests"),
+    .tests("FileFormats/FileFormatsTests", excluding: ["TOSCA/Scenarios"]),
+    .tests("Clients/ClientsTests"),
+    .tests("Networking/NetworkingLogicTests"),
+    .tests("Networking/NetworkingTests"),
+    .tests("Simulators/SimulatorsTests"),
+    .tests("Utilities/UtilitiesTests"),
 ]
 
-/// The programs allocate with jemalloc where Debian's libjemalloc-dev is installed, as `make` sees to, and else with the C library, more slowly
-/// (docs/decisions/threads.md). cluster/build/swiftpm links it in, because `megam` must start on a machine that lacks it.
-let hasJemalloc = FileManager.default.fileExists(atPath: "/usr/include/jemalloc/jemalloc.h")
-let jemalloc = hasJemalloc ? ["CJemalloc"] : []
-
-/// For the programs that ship: the Swift libraries are linked into them in release builds, so that they run on a machine without a Swift toolchain.
-/// The linker is told of all of Foundation's parts, because the compiler, which does not know of this, names only some; it takes what is used.
-/// `swift build --static-swift-stdlib` would do the same, but a build without that flag would then make everything anew.
-/// By default a program exports all its Swift symbols, whose table takes megabytes of memory. Those that replace a library's stay exported.
-/// Packed relocations take a fiftieth of the 3 MB that each start would read.
-/// No test target may depend on such a program: it would inherit these flags, and the test libraries are not static.
-let staticSwift: [LinkerSetting] = [
-    .unsafeFlags(
-        ["-static-stdlib", "-Xlinker", "--start-group"]
-            + [
-                "Foundation", "FoundationInternationalization", "FoundationEssentials", "CoreFoundation",
-                "_FoundationICU", "_FoundationCShims", "_FoundationCollections", "swiftSynchronization", "swiftCore",
-            ].map { "-l\($0)" }
-            + ["--end-group", "--no-export-dynamic", "-z", "pack-relative-relocs"].flatMap { ["-Xlinker", $0] },
-        .when(configuration: .release))
+/// Programs and libraries that only the tests use.
+let testTools: [Module] = [
+    .library("TestFiles", at: "Tests/Files"),
+    .library("TestSupport", at: "Tests/Support", links: ["CSerialDefault"]),
+    Module(.target(name: "CSerialDefault", path: "Tests/SerialDefault")),
+    // Fuzzing targets look inside the modules, so they need `-enable-testing` when they are built in release.
+    .library("FuzzTargets", at: "Tests/Fuzz/Targets"),
+    .program("fuzz", at: "Tests/Fuzz/Program"),
+    .tests("FuzzTests", at: "Tests/Fuzz/Tests"),
+    .program("gulpd-unsynced", at: "Tests/Unsynced"),  // never syncs, for the tests that must notice lost writes
+    .program("storage-reader", at: "Tests/StorageReader"),
+    .program("crash-workload", at: "Tests/CrashPoints/Workload"),
+    .library(
+        "TestedPrograms", at: "Tests/TestedPrograms",
+        links: [
+            "ShippedPrograms", "simulate", "judge-history", "bench", "gulpd-unsynced", "crash-workload",
+            "simulated-nodes", "cloud-call", "simulate-platform",
+        ] + (Jemalloc.isInstalled ? ["index-memory"] : [])),
 ]
 
-/// Each release of Debian has another RocksDB, so one set of packages must bring its own (docs/decisions/packages.md).
-let rocksDB: [LinkerSetting] = [":librocksdb.a", "snappy", "lz4", "zstd", "bz2", "z"].map { .linkedLibrary($0) }
-
-let asNeeded: [LinkerSetting] = [
-    .unsafeFlags(["-Xclang-linker", "--config=\(Context.packageDirectory)/cluster/build/link.cfg"])
+let withJemalloc: [Module] = [
+    .clang("SystemLibraries/CJemalloc", linking: Jemalloc.linking),
+    .program("index-memory", at: "Tests/Counts/IndexMemory"),
 ]
 
-/// It is linked into the gateway, so that an upgrade needs no further package.
-let qrCodes: [LinkerSetting] = [.linkedLibrary(":libqrcodegen.a")]
+/// gulpctl, megam, megamd, megam-gateway and megam-analytics are further names of gulpd: see Sources/Programs/gulpd.
+let executables = [
+    "gulpd", "gulp-guard", "simulate", "simulate-platform", "judge-history", "cloud-call", "raft-scenario",
+    "raft-bench", "bench", "simulated-nodes", "gulpd-unsynced", "crash-workload", "fuzz",
+]
 
 let package = Package(
     name: "gulp",
-    products: [
-        // gulpctl, megam, megamd, megam-gateway and megam-analytics are further names of this file: see Sources/Programs/gulpd.
-        .executable(name: "gulpd", targets: ["gulpd"]),
-        .executable(name: "gulp-guard", targets: ["gulp-guard"]),
-        .executable(name: "simulate", targets: ["simulate"]),
-        .executable(name: "simulate-platform", targets: ["simulate-platform"]),
-        .executable(name: "judge-history", targets: ["judge-history"]),
-        .executable(name: "cloud-call", targets: ["cloud-call"]),
-        .executable(name: "raft-scenario", targets: ["raft-scenario"]),
-        .executable(name: "raft-bench", targets: ["raft-bench"]),
-        .executable(name: "bench", targets: ["bench"]),
-        .executable(name: "simulated-nodes", targets: ["simulated-nodes"]),
-        .executable(name: "gulpd-unsynced", targets: ["gulpd-unsynced"]),
-        .executable(name: "crash-workload", targets: ["crash-workload"]),
-        .executable(name: "fuzz", targets: ["fuzz"]),
+    products: executables.map { .executable(name: $0, targets: [$0]) } + [
         .library(name: "Raft", targets: ["Raft"]),
         .library(name: "Linearizability", targets: ["Linearizability"]),
         .library(name: "EtcdClient", targets: ["EtcdClient", "MessageQueues"]),
@@ -129,662 +278,379 @@ let package = Package(
     swiftLanguageModes: [.v6]
 )
 
-/// Adds targets that lie in `Sources/WING/NAME`, or in `Tests/WING/NAME` if they are tests.
-@MainActor func addWing(_ wing: String, _ targets: [Target]) {
-    for target in targets { target.path = "\(target.isTest ? "Tests" : "Sources")/\(wing)/\(target.name)" }
-    package.targets += targets
-}
+// MARK: Imports
 
-addWing(
-    "Shared",
-    [
-        .systemLibrary(name: "CArchive", pkgConfig: "libarchive", providers: [.apt(["libarchive-dev"])]),
-        .systemLibrary(name: "CArgon2", pkgConfig: "libargon2", providers: [.apt(["libargon2-dev"])]),
-        .target(name: "CChecksum"),
-        .systemLibrary(name: "CCrypt", pkgConfig: "libcrypt", providers: [.apt(["libcrypt-dev"])]),
-        .systemLibrary(name: "CFileSync"),
-        .target(name: "CLazyLibraries", linkerSettings: asNeeded),
-        .systemLibrary(name: "CLinux"),
-        .systemLibrary(name: "CNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
-        .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
-        .target(name: "COpenSSLStart", linkerSettings: [.linkedLibrary("crypto")]),
-        .systemLibrary(name: "CPostgres", pkgConfig: "libpq", providers: [.apt(["libpq-dev"])]),
-        .systemLibrary(name: "CQRCode"),
-        .systemLibrary(name: "CResolver"),
-        .systemLibrary(name: "CRocksDB"),
-        .target(
-            name: "CRocksDBChecksum", dependencies: ["CChecksum"],
-            linkerSettings: [.unsafeFlags(["-Xlinker", "--wrap=_ZN7rocksdb6crc32c6ExtendEjPKcm"])]),
-        .target(name: "CRocksDBHooks", linkerSettings: rocksDB),
-        .systemLibrary(name: "CSpawn"),
-        .target(name: "CStartPriority", linkerSettings: [.unsafeFlags(["-Xlinker", "--wrap=setpriority"])]),
-        .systemLibrary(name: "CSystemd", pkgConfig: "libsystemd", providers: [.apt(["libsystemd-dev"])]),
-        .systemLibrary(name: "CXattr"),
-        .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
-        .library("AtomicFiles"),
-        .library("ByteCoding", imports: "CChecksum"),
-        .library("ChildProcess", imports: "CSpawn"),
-        .library("Digests", imports: "COpenSSL"),
-        .library("HostPort", imports: "CResolver"),
-        .library("Prometheus"),
-        .library("Refusals"),
-        .library("Release"),
-        .library("Retry"),
-        .library("SeededRandom"),
-        .library("Shares"),
-        .library("StandardLog", imports: "CZlib Logging Waiting"),
-        .library("TextForms"),
-        .library("Waiting", imports: "Logging Retry"),
-        .library("WebSignatures", imports: "COpenSSL"),
-        .tests(
-            "SharedTests",
-            imports: """
-                AtomicFiles ByteCoding Digests HostPort Logging Retry SeededRandom Shares StandardLog TextForms
-                Waiting
-                """),
-    ])
+/// The modules that each module imports. The build refuses any other, and Tests/Layout checks that no name is spare.
+let importTable = """
+    AccountModel: AssemblySources COpenSSL Digests LaunchModel REST TextParsing
+    Accounts: AccountModel AssemblySources Bundles ByteCoding CArgon2 CPostgres CQRCode CloudModel Controllers
+        EmbeddedFiles EtcdClient FairShares GRDB LaunchModel Logging OpenID REST Refusals Retry Trust Waiting
+    ACME: Certificates Digests LaunchRecords NIOCore NIOHTTP1 TLS WebClient
+    AdmissionReader: Certificates EtcdClient Logging Scheduler Trust
+    Agent: AgentAPI AgentClient AgentCore BackupBucket Bundles ByteCoding CGuard CLinux Certificates ChildProcess
+        CloudModel ComponentFiles Containers Controllers Digests EtcdClient EventStream FairShares Feedback GRPC Guard
+        HostPort IngressCore IngressModel Isolation LaunchModel LifecycleRunner LocalNode Logging MessageQueues NIOCore
+        NIOHTTP1 NIOPosix Prometheus Release Retry RunModel SecretRedaction StatusPages SwiftProtobuf TLS TOSCALifecycle
+        TextParsing Timetable Trust Voters Waiting WebClient
+    AgentAPI: SwiftProtobuf
+    AgentClient: AgentAPI Bundles Digests EtcdClient Feedback GRPC LaunchRecords NIOCore SwiftProtobuf Trust
+    AgentCore: LaunchModel Retry RunModel
+    Analytics: AdmissionReader AgentAPI AgentClient AnalyticsModel AssemblySources AtomicFiles ByteCoding Certificates
+        Digests EtcdClient Feedback GRDB GRPC LaunchModel Logging NIOCore NIOHTTP1 NIOPosix Prometheus REST Release
+        Retry Scheduler SecretRedaction TLS TextParsing Trust Waiting WebClient
+    AnalyticsClient: AnalyticsModel Certificates EtcdClient Feedback GRPC LaunchRecords NIOCore NIOHTTP1 TLS Trust
+        WebClient
+    AnalyticsModel: Feedback LaunchRecords
+    AnalyticsProgram: Analytics AnalyticsModel ArgumentParser AssemblyFile Certificates EtcdClient HostPort LaunchModel
+        LocalCredentials Logging Prometheus REST RESTServer Release StandardLog StoreFlags TextParsing Trust
+    APIHandlers: APIRequests AdmissionReader AgentClient AnalyticsClient AnalyticsModel AssemblyFile AssemblySources
+        Bundles CloudModel CloudOperations ClusterPlanning Deployments Digests EtcdClient EventStream FairShares
+        Feedback Incidents IngressModel LaunchModel LaunchRecords Logging MachineBoot MessageQueues Operations
+        Prometheus REST Scheduler SecretRedaction TextParsing Voters Waiting
+    APIRequests: AgentClient AssemblySources CloudOperations Deployments IngressModel LaunchModel Operations REST Voters
+    AssemblyFile: Digests LaunchModel SecretRedaction TextParsing Timetable YAMLInput
+    AssemblySources: AgentClient AssemblyFile Bundles CArchive CZlib ComposeFile Digests EtcdClient LaunchModel
+        Operations SecretRedaction TOSCA TOSCALifecycle TOSCAMapping TOSCAModel TextParsing Waiting YAMLInput
+    Authentication: CCrypt COpenSSL Digests WebSignatures
+    AWSProtocol: COpenSSL Digests
+    BackupBucket: AWSProtocol Certificates CloudModel Digests EtcdClient GRPC LaunchRecords NIOCore NIOHTTP1 NIOPosix
+        Retry TLS WebClient
+    bench: ArgumentParser StoreBenchmark
+    Bundles: ByteCoding CFileSync Digests LaunchRecords TextParsing
+    ByteCoding: CChecksum
+    CAMP: APIHandlers AssemblyFile AssemblySources Bundles Digests EtcdClient LaunchModel Operations REST TOSCAModel
+        TextParsing YAMLInput
+    Certificates: COpenSSL Digests
+    ChildProcess: CSpawn
+    cloud-call: CloudModel Provisioners
+    CloudModel: LaunchRecords Release
+    CloudOperations: AssemblyFile BackupBucket Certificates CloudModel ClusterPlanning Deployments EtcdClient GRPC
+        IngressModel LaunchModel MachineBoot NIOCore Operations PoolPlanning Provisioners Refusals Trust
+    ClusterBuilding: AtomicFiles BackupBucket ChildProcess CloudModel ClusterPlanning Controllers Digests EtcdClient
+        GatewayClient HostPort LaunchModel Logging MachineBoot NIOCore NIOPosix Provisioners Waiting
+    ClusterPlanning: CloudModel HostPort IngressModel LaunchRecords
+    ComponentFiles: CGuard
+    ComposeFile: AssemblyFile LaunchModel SecretRedaction TextParsing YAMLInput
+    Containers: AgentCore Bundles CGuard ChildProcess ComponentFiles Controllers Digests EtcdClient FairShares GRPC
+        Guard HostPort Isolation LaunchModel LocalNode NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix Retry RunModel
+        TLS Waiting WebClient
+    Controllers: EtcdClient LaunchRecords Logging Waiting
+    Deployments: AgentClient AssemblyFile AssemblySources Digests EtcdClient LaunchModel Operations Refusals
+        SecretRedaction
+    Digests: COpenSSL
+    DiscoveryService: EtcdAPI EtcdClient GRPC GulpdFlags MemberIdentity NIOCore Waiting
+    Engine: ACME AdmissionReader AgentClient AssemblySources Certificates ChildProcess CloudModel Controllers
+        Deployments Digests EtcdClient FairShares HostPort Incidents IngressModel IngressPlanning LaunchModel Logging
+        MachineBoot NIOCore NIOHTTP1 Operations PolicyPlanning PoolPlanning Prometheus Provisioners Refusals Retry
+        Scheduler SecretRedaction Timetable Trust Voters Waiting WebClient
+    EngineProgram: ArgumentParser ClusterBuilding Engine EtcdClient LaunchRecords LocalCredentials Logging MachineBoot
+        Release StandardLog StatusPages StoreFlags TextParsing Trust
+    EtcdAPI: SwiftProtobuf
+    EtcdClient: Certificates EtcdAPI GRPC HostPort Logging NIOCore NIOPosix Retry TLS Waiting
+    EtcdServer: Authentication ByteCoding Certificates DiscoveryService EtcdAPI EtcdClient GRPC Logging MemberIdentity
+        MemberRuntime NIOConcurrencyHelpers NIOCore NIOPosix Raft Replica Snapshots Storage TLS Transport Trust
+        TrustService V2API Waiting
+    EventStream: EtcdClient LaunchModel MessageQueues Trust Waiting
+    GatewayClient: HostPort NIOCore NIOHTTP1 Refusals Retry TLS Waiting WebClient
+    GatewayProgram: APIHandlers AccountModel Accounts AnalyticsClient ArgumentParser AtomicFiles CAMP Certificates
+        Controllers EtcdClient HostPort IngressModel LaunchModel LocalCredentials Logging Prometheus REST RESTServer
+        Release StandardLog StoreFlags TextParsing Trust Waiting WebUI
+    GRPC: CNghttp2 CZlib Digests HostPort NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix TLS
+    Guard: AtomicFiles CGuard Retry RunModel
+    gulp-guard: Guard
+    GulpctlCommands: AtomicFiles Certificates EtcdAPI EtcdClient GRPC GulpdFlags HostPort LaunchModel LocalCredentials
+        MemberIdentity NIOCore NIOHTTP1 Raft Release Replica Snapshots Storage TextParsing Trust Voters Waiting
+        WebClient
+    gulpd: Agent AnalyticsProgram CGuard CLazyLibraries Containers EngineProgram EtcdClient GatewayProgram
+        GulpctlCommands GulpdFlags HostPort LaunchModel LifecycleRunner LocalNode Logging MegamCommands MemberIdentity
+        MemberProcess Proxy StandardLog TLS Waiting
+    GulpdFlags: HostPort MemberIdentity Release StandardLog TLS TextParsing Trust WebSignatures Yams
+    HostPort: CResolver
+    Incidents: CloudModel IngressModel LaunchModel PoolPlanning Scheduler Timetable
+    IngressCore: Digests HostPort IngressModel LaunchRecords
+    IngressModel: Certificates LaunchRecords
+    IngressPlanning: CloudModel FairShares IngressModel LaunchModel LaunchRecords Retry
+    Isolation: AgentCore Certificates ComponentFiles Controllers EtcdClient Guard HostPort LaunchModel LocalNode Logging
+        Trust Waiting
+    judge-history: Linearizability
+    LaunchModel: HostPort LaunchRecords
+    LifecycleRunner: AgentCore CGuard EtcdClient Guard LaunchModel LocalNode NIOCore NIOHTTP1 Retry RunModel TLS
+        TOSCALifecycle TOSCAModel Waiting WebClient
+    Linearizability: SeededRandom
+    LocalCredentials: AtomicFiles CXattr Certificates EtcdClient HostPort Logging StandardLog TLS Trust Waiting
+    LocalNode: AgentCore AtomicFiles CGuard Certificates ChildProcess ComponentFiles Controllers EtcdClient GRPC Guard
+        HostPort LaunchModel Logging NIOCore NIOPosix RunModel TLS Trust Waiting
+    MachineBoot: Certificates CloudModel Digests EtcdClient GRPC HostPort LaunchModel Logging NIOCore NIOPosix Release
+        Trust Waiting WebClient
+    MegamCommands: APIRequests AccountModel AgentClient AnalyticsClient AnalyticsModel ArgumentParser AssemblyFile
+        AssemblySources AtomicFiles BackupBucket Bundles Certificates ChildProcess CloudModel CloudOperations
+        ClusterBuilding ClusterPlanning Deployments Digests EtcdClient EventStream Feedback GatewayClient HostPort
+        Incidents IngressModel LaunchModel LocalCredentials MachineBoot MessageQueues NIOCore NIOPosix Operations
+        PolicyPlanning Provisioners REST Refusals Release SecretRedaction StoreFlags TLS TOSCALifecycle TextParsing
+        Trust Voters Waiting Yams
+    MemberIdentity: Certificates Digests HostPort Raft
+    MemberProcess: AtomicFiles CSystemd Certificates EtcdAPI EtcdClient EtcdServer GRPC GulpdFlags HostPort
+        LocalCredentials Logging MemberIdentity MemberRuntime NIOConcurrencyHelpers NIOCore NIOPosix Prometheus Proxy
+        Raft Replica Retry Snapshots StandardLog Storage TLS Transport Trust TrustService Voters Waiting WebClient
+    MemberRuntime: Authentication ByteCoding CLinux EtcdAPI GRPC GulpdFlags HostPort Logging MemberIdentity
+        NIOConcurrencyHelpers NIOCore NIOPosix Prometheus Raft Replica Snapshots Storage TLS Transport Trust
+        WebSignatures
+    MessageQueues: EtcdClient Retry Waiting
+    OpenID: Digests HostPort NIOCore NIOHTTP1 TLS Waiting WebClient WebSignatures
+    Operations: ACME AdmissionReader AgentAPI AgentClient AssemblyFile Bundles Certificates CloudModel Digests
+        EtcdClient Feedback GRPC HostPort Incidents IngressModel LaunchModel MessageQueues NIOCore NIOPosix
+        PolicyPlanning PoolPlanning Refusals Retry Scheduler SecretRedaction TOSCALifecycle TOSCAModel Timetable Trust
+        Voters Waiting WebClient
+    PolicyPlanning: Feedback LaunchModel
+    PoolPlanning: CloudModel LaunchModel Release Scheduler SeededRandom
+    Provisioners: AWSProtocol CArchive ChildProcess CloudModel Digests HostPort LaunchRecords NIOCore NIOHTTP1 Retry TLS
+        TextParsing WebClient Yams
+    Proxy: Certificates DiscoveryService EtcdAPI EtcdClient EtcdServer GRPC GulpdFlags Logging MemberIdentity NIOCore
+        NIOHTTP1 NIOPosix Replica Retry StatusPages TLS Transport Trust V2API Waiting WebClient
+    Raft: SeededRandom
+    raft-bench: Raft
+    raft-scenario: RaftScenario
+    RaftScenario: Raft
+    Replica: ByteCoding Raft StateMachine
+    REST: Digests FairShares HostPort LaunchRecords Refusals TextParsing
+    RESTServer: Certificates FairShares HTTPTypes HostPort HummingbirdCore Logging NIOCore NIOHTTP1 NIOHTTPTypes
+        NIOPosix Prometheus REST TLS
+    Scheduler: CloudModel LaunchModel Retry SecretRedaction Timetable
+    SecretRedaction: Digests LaunchModel Logging
+    simulate: ArgumentParser StoreSimulation
+    simulate-platform: Agent AgentClient AgentCore ArgumentParser AssemblySources CVirtualOS CloudModel CloudOperations
+        Deployments Engine EtcdAPI EtcdClient GRPC Incidents IngressCore Isolation LaunchModel LocalNode Logging
+        MachineBoot MemberRuntime NIOCore NIOPosix Operations Replica RunModel StoreSimulation SwiftProtobuf Trust
+        Waiting
+    simulated-nodes: ArgumentParser Certificates EtcdAPI EtcdClient GRPC LaunchModel Logging NIOCore NIOPosix Proxy
+        StandardLog SwiftProtobuf Trust Waiting
+    Snapshots: ByteCoding Certificates Digests MemberIdentity Replica StateMachine Storage Trust
+    StandardLog: CZlib Logging Waiting
+    StateMachine: ByteCoding
+    StatusPages: GRPC NIOCore NIOPosix Prometheus TLS
+    Storage: AtomicFiles ByteCoding CRocksDB CRocksDBHooks Raft StateMachine
+    StoreBenchmark: ByteCoding CLinux COpenSSL Histogram HostPort
+    StoreFlags: ArgumentParser EtcdClient
+    StoreSimulation: Linearizability Replica SeededRandom
+    Timetable: LaunchRecords
+    TLS: AtomicFiles COpenSSL Certificates Logging NIOConcurrencyHelpers NIOCore Waiting
+    TOSCA: TOSCAModel TextParsing YAMLInput
+    TOSCALifecycle: LaunchRecords TOSCAModel
+    TOSCAMapping: AssemblyFile Bundles Digests LaunchModel SecretRedaction TOSCALifecycle TOSCAModel
+    Transport: ByteCoding HostPort Logging NIOConcurrencyHelpers NIOCore NIOPosix Raft Retry TLS
+    Trust: AtomicFiles Certificates Digests EtcdAPI EtcdClient GRPC NIOCore NIOPosix Retry TLS Waiting
+    TrustService: Certificates EtcdClient HostPort Trust Voters
+    V2API: Certificates Digests EtcdAPI EtcdClient GRPC Logging NIOCore TLS
+    Voters: EtcdClient
+    Waiting: Logging Retry
+    WebClient: HostPort NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix TLS
+    WebSignatures: COpenSSL
+    WebUI: EmbeddedFiles REST
+    YAMLInput: CYaml
+    AgentLogicTests: Agent AgentClient AgentCore BackupBucket Bundles Certificates ChildProcess HostPort IngressCore
+        IngressModel Isolation LaunchModel LocalNode RunModel SeededRandom Timetable Trust
+    AgentTests: Agent AgentAPI AgentCore ComponentFiles Containers Digests EtcdClient Feedback GRPC Guard LaunchModel
+        LocalNode Logging NIOCore NIOPosix RunModel SeededRandom TestFiles TestSupport
+    AnalyticsTests: Analytics AnalyticsModel EtcdClient Feedback LaunchModel Logging NIOHTTP1 Prometheus SeededRandom
+        TestSupport WebClient
+    ClientsTests: ACME BackupBucket Certificates CloudModel LaunchModel SeededRandom
+    CloudsLogicTests: AWSProtocol CloudModel ClusterPlanning LaunchModel Provisioners SeededRandom TestFiles
+    CloudsTests: Certificates ChildProcess CloudModel EtcdClient HostPort LaunchModel Logging MachineBoot Provisioners
+        Release SeededRandom TestFiles TestSupport Trust Yams
+    crash-workload: Raft Replica StateMachine Storage
+    DataModelTests: Bundles IngressModel LaunchModel SecretRedaction SeededRandom StateMachine TestFiles Timetable
+    EngineLogicTests: AssemblyFile CloudModel Engine Feedback Incidents IngressModel IngressPlanning LaunchModel
+        Operations PolicyPlanning Scheduler SeededRandom
+    EngineTests: ArgumentParser Engine EngineProgram EtcdClient LaunchModel Logging TestSupport
+    EtcdServerTests: Certificates DiscoveryService EtcdAPI EtcdClient EtcdServer GRPC HostPort LaunchModel Logging
+        MemberIdentity NIOCore NIOPosix Proxy Replica SeededRandom Storage SwiftProtobuf TestSupport Trust TrustService
+        V2API
+    FileFormatsTests: AssemblyFile AssemblySources Bundles ComposeFile LaunchModel SeededRandom TOSCA TOSCALifecycle
+        TOSCAMapping TOSCAModel TestFiles
+    fuzz: FuzzTargets
+    FuzzTargets: Agent Authentication BackupBucket Bundles COpenSSL Certificates ChildProcess ClusterPlanning EtcdAPI
+        EtcdServer GRPC LaunchModel Logging MachineBoot MemberRuntime NIOCore NIOEmbedded OpenID Raft Replica
+        SeededRandom StateMachine Storage SwiftProtobuf TLS Transport Trust V2API WebSignatures
+    FuzzTests: FuzzTargets
+    GatewayTests: APIHandlers AccountModel AssemblyFile AssemblySources Deployments Digests EtcdAPI EtcdClient Feedback
+        HostPort LaunchModel REST Scheduler SeededRandom
+    GulpctlTests: EtcdAPI EtcdClient GRPC GulpctlCommands TextParsing
+    gulpd-unsynced: MemberProcess StandardLog
+    index-memory: CJemalloc StateMachine
+    MegamTests: AgentAPI ArgumentParser CloudModel ClusterPlanning EtcdClient GRPC GatewayClient IngressModel
+        LaunchModel MegamCommands NIOCore NIOPosix Operations Refusals SeededRandom TestSupport Voters
+    MemberLogicTests: Authentication ByteCoding CRocksDBChecksum EtcdAPI FuzzTargets GRPC GulpdFlags HostPort
+        MemberIdentity MemberProcess MemberRuntime NIOCore Raft Replica SeededRandom StandardLog StateMachine Storage
+        TLS TestFiles Voters WebSignatures
+    MemberTests: ByteCoding Certificates GulpdFlags HostPort LaunchModel Logging MemberIdentity MemberProcess
+        MemberRuntime NIOConcurrencyHelpers NIOCore NIOPosix Raft Replica SeededRandom Snapshots StateMachine Storage
+        TLS Transport
+    NetworkingLogicTests: Certificates FuzzTargets NIOConcurrencyHelpers NIOCore NIOEmbedded NIOPosix OpenID
+        SeededRandom TLS WebClient
+    NetworkingTests: CNghttp2 FuzzTargets GRPC NIOConcurrencyHelpers NIOCore NIOEmbedded NIOPosix TLS
+    OperationsTests: AssemblyFile AssemblySources Bundles ComposeFile Deployments Engine EtcdClient Feedback HostPort
+        Incidents IngressModel LaunchModel Operations Scheduler SecretRedaction SeededRandom
+    PlanningTests: AgentCore CloudModel Incidents IngressModel LaunchModel PoolPlanning RunModel Scheduler
+        SecretRedaction SeededRandom StateMachine Timetable
+    RaftTests: Raft RaftScenario SeededRandom TestFiles
+    SchedulerTests: AssemblyFile CloudModel Feedback LaunchModel PolicyPlanning PoolPlanning Scheduler SeededRandom
+    SimulatorsTests: Linearizability StoreSimulation TestFiles
+    StateMachineTests: ByteCoding Replica SeededRandom StateMachine
+    storage-reader: ByteCoding Raft StateMachine Storage
+    StoreClientTests: Certificates Controllers EtcdClient GRPC LaunchModel Logging MessageQueues NIOCore NIOPosix
+        SecretRedaction SeededRandom TOSCALifecycle TestFiles TestSupport Trust Voters Waiting WebClient
+    TestSupport: EtcdClient HostPort TestFiles
+    TrustTests: Certificates EtcdClient GRPC LocalCredentials Logging NIOCore NIOPosix SeededRandom TLS Trust
+    UtilitiesTests: AtomicFiles ByteCoding Digests FairShares HostPort Logging Retry SeededRandom StandardLog
+        TextParsing Waiting
+    """
 
-addWing(
-    "Core",
-    [
-        .library("Raft", imports: "SeededRandom"),
-        .library("Replica", imports: "ByteCoding Raft Store", settings: hot),
-        .library("Store", imports: "ByteCoding", settings: hot),
-        .tests(
-            "CoreTests", imports: "ByteCoding Raft RaftScenario Replica SeededRandom Store TestFiles",
-            exclude: ["Raft/Scenarios"]),
-    ])
-
-addWing(
-    "Wire",
-    [
-        .library("AWSWire", imports: "COpenSSL Digests"),
-        .library("AgentAPI", imports: "SwiftProtobuf", exclude: ["Protos"]),
-        .library("Certificates", imports: "COpenSSL Digests"),
-        .library("EtcdAPI", imports: "SwiftProtobuf", exclude: ["Protos"]),
-        .library(
-            "GRPC", imports: "CNghttp2 CZlib Digests HostPort NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix TLS"),
-        .library("OpenID", imports: "Digests HostPort NIOCore NIOHTTP1 TLS Waiting WebClient WebSignatures"),
-        .library("StatusPages", imports: "GRPC NIOCore NIOPosix Prometheus TLS"),
-        .library("TLS", imports: "AtomicFiles COpenSSL Certificates Logging NIOConcurrencyHelpers NIOCore Waiting"),
-        .library("WebClient", imports: "HostPort NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix TLS"),
-        .tests(
-            "WireLogicTests",
-            imports: """
-                Certificates FuzzTargets NIOConcurrencyHelpers NIOCore NIOEmbedded NIOPosix OpenID SeededRandom
-                TLS WebClient
-                """),
-        .tests(
-            "WireTests", imports: "CNghttp2 FuzzTargets GRPC NIOConcurrencyHelpers NIOCore NIOEmbedded NIOPosix TLS"),
-    ])
-
-addWing(
-    "Client",
-    [
-        .library(
-            "EtcdClient", imports: "Certificates EtcdAPI GRPC HostPort Logging NIOCore NIOPosix Retry TLS Waiting"),
-        .library("Feedback"),
-        .library("GatewayClient", imports: "HostPort NIOCore NIOHTTP1 Refusals Retry TLS Waiting WebClient"),
-        .library(
-            "LocalCredentials",
-            imports: "AtomicFiles CXattr Certificates EtcdClient HostPort Logging StandardLog TLS Trust Waiting"),
-        .library("MessageQueues", imports: "EtcdClient Retry Waiting"),
-        .library(
-            "Trust",
-            imports: "AtomicFiles Certificates Digests EtcdAPI EtcdClient GRPC NIOCore NIOPosix Retry TLS Waiting"),
-        .library("Voters", imports: "EtcdClient"),
-        .tests(
-            "ClientLogicTests",
-            imports: """
-                Certificates EtcdClient GRPC LocalCredentials Logging NIOCore NIOPosix SeededRandom TLS Trust
-                """),
-        .tests(
-            "ClientTests",
-            imports: """
-                Certificates EtcdClient GRPC LaunchModel Lifecycle MessageQueues NIOCore NIOPosix SecretHiding
-                SeededRandom TestFiles TestSupport Trust Voters WebClient
-                """),
-    ])
-
-addWing(
-    "Member",
-    [
-        .library(
-            "GulpdFlags", imports: "HostPort MemberIdentity Release StandardLog TLS TextForms Trust WebSignatures Yams"),
-        .library("Logins", imports: "CCrypt COpenSSL Digests WebSignatures", settings: hot),
-        .library("MemberIdentity", imports: "Certificates Digests HostPort Raft"),
-        .library(
-            "MemberRuntime",
-            imports: """
-                ByteCoding CLinux EtcdAPI GRPC GulpdFlags HostPort Logging Logins MemberIdentity
-                NIOConcurrencyHelpers NIOCore NIOPosix Prometheus Raft Replica Snapshots Storage TLS Transport Trust
-                WebSignatures
-                """, settings: hot),
-        .library("Snapshots", imports: "ByteCoding Certificates Digests MemberIdentity Replica Storage Store Trust"),
-        .library(
-            "Storage", imports: "AtomicFiles ByteCoding CRocksDB CRocksDBHooks Raft Store", links: ["CRocksDBChecksum"],
-            settings: hot),
-        .library(
-            "Transport", imports: "ByteCoding HostPort Logging NIOConcurrencyHelpers NIOCore NIOPosix Raft Retry TLS"),
-        .tests(
-            "MemberLogicTests",
-            imports: """
-                ByteCoding CRocksDBChecksum EtcdAPI FuzzTargets GRPC GulpdFlags HostPort Logins MemberIdentity MemberRuntime
-                NIOCore Raft Replica SeededRandom StandardLog Storage Store TLS TestFiles WebSignatures
-                """, links: ["storage-reader"]),
-        .tests(
-            "MemberTests",
-            imports: """
-                ByteCoding GulpdFlags HostPort LaunchModel Logging MemberIdentity MemberRuntime
-                NIOConcurrencyHelpers NIOCore NIOPosix Raft Replica SeededRandom Snapshots Storage Store TLS
-                Transport
-                """),
-    ])
-
-addWing(
-    "API",
-    [
-        .library("DiscoveryService", imports: "EtcdAPI EtcdClient GRPC GulpdFlags MemberIdentity NIOCore Waiting"),
-        .library(
-            "Proxy",
-            imports: """
-                Certificates DiscoveryService EtcdAPI EtcdClient GRPC GulpdFlags Logging MemberIdentity NIOCore
-                NIOHTTP1 NIOPosix Replica Retry Server StatusPages TLS Transport Trust V2API Waiting WebClient
-                """),
-        .library(
-            "Server",
-            imports: """
-                ByteCoding Certificates DiscoveryService EtcdAPI EtcdClient GRPC Logging Logins MemberIdentity
-                MemberRuntime NIOConcurrencyHelpers NIOCore NIOPosix Raft Replica Snapshots Storage TLS Transport
-                Trust TrustService V2API Waiting
-                """, settings: hot),
-        .library("TrustService", imports: "Certificates EtcdClient HostPort Trust Voters"),
-        .library("V2API", imports: "Certificates Digests EtcdAPI EtcdClient GRPC Logging NIOCore TLS"),
-        .tests(
-            "APITests",
-            imports: """
-                Certificates DiscoveryService EtcdAPI EtcdClient GRPC HostPort LaunchModel Logging MemberIdentity
-                NIOCore NIOPosix Proxy Replica SeededRandom Server Storage SwiftProtobuf TestSupport Trust
-                TrustService V2API
-                """),
-    ])
-
-addWing(
-    "Launch",
-    [
-        .library(
-            "AgentCalls",
-            imports: "AgentAPI Bundles Digests EtcdClient Feedback GRPC LaunchRecords NIOCore SwiftProtobuf Trust"),
-        .library("Bundles", imports: "ByteCoding CFileSync Digests LaunchRecords TextForms"),
-        .library("CloudModel", imports: "LaunchRecords Release"),
-        .library("Controllers", imports: "EtcdClient LaunchRecords Logging Waiting"),
-        .library("EventStream", imports: "EtcdClient LaunchModel MessageQueues Trust Waiting"),
-        .library("HostModel", imports: "Certificates LaunchRecords"),
-        .library("LaunchModel", imports: "HostPort LaunchRecords"),
-        .library("LaunchRecords"),
-        .library("Lifecycle", imports: "LaunchRecords TOSCAModel"),
-        .library(
-            "Offsite",
-            imports: """
-                AWSWire Certificates CloudModel Digests EtcdClient GRPC LaunchRecords NIOCore NIOHTTP1 NIOPosix
-                Retry TLS WebClient
-                """),
-        .library("SecretHiding", imports: "Digests LaunchModel Logging"),
-        .library("TOSCAModel"),
-        .library("Timetable", imports: "LaunchRecords"),
-        .tests(
-            "LaunchTests",
-            imports: """
-                Bundles Certificates CloudModel Controllers EtcdClient LaunchModel Logging Offsite SecretHiding
-                SeededRandom Store TestFiles Timetable Waiting
-                """),
-    ])
-
-addWing(
-    "Formats",
-    [
-        .library("AssemblyFile", imports: "Digests LaunchModel SecretHiding TextForms Timetable YAMLInput"),
-        .library("ComposeFile", imports: "AssemblyFile LaunchModel SecretHiding TextForms YAMLInput"),
-        .library("TOSCA", imports: "TOSCAModel TextForms YAMLInput"),
-        .library("TOSCAMapping", imports: "AssemblyFile Bundles Digests LaunchModel Lifecycle SecretHiding TOSCAModel"),
-        .library("YAMLInput", imports: "CYaml"),
-        .tests(
-            "FormatsTests",
-            imports: """
-                AssemblyFile AssemblySources Bundles ComposeFile LaunchModel Lifecycle SeededRandom TOSCA
-                TOSCAMapping TOSCAModel TestFiles
-                """, exclude: ["TOSCA/Scenarios"]),
-    ])
-
-addWing(
-    "Scheduling",
-    [
-        .library("AdmissionReader", imports: "Certificates EtcdClient Logging Planning Trust"),
-        .library(
-            "Engine",
-            imports: """
-                AdmissionReader AgentCalls Controllers EtcdClient LaunchModel Logging Planning Policy Prometheus
-                Retry SecretHiding Timetable Trust Waiting
-                """),
-        .library("Incidents", imports: "CloudModel HostModel LaunchModel Planning PoolPlanning Timetable"),
-        .library("Planning", imports: "CloudModel LaunchModel Retry SecretHiding Timetable"),
-        .library("Policy", imports: "Feedback LaunchModel"),
-        .library("PoolPlanning", imports: "CloudModel LaunchModel Planning Release SeededRandom"),
-        .tests("EngineTests", imports: "Engine EtcdClient LaunchModel Logging TestSupport"),
-        .tests(
-            "PlanningTests",
-            imports: """
-                AgentCore CloudModel HostModel Incidents LaunchModel Planning PoolPlanning RunModel SecretHiding
-                SeededRandom Store Timetable
-                """),
-        .tests(
-            "SchedulingLogicTests",
-            imports: """
-                AssemblyFile CloudModel Engine Feedback LaunchModel Planning Policy PoolPlanning SeededRandom
-                """),
-    ])
-
-addWing(
-    "Operations",
-    [
-        .library(
-            "AssemblySources",
-            imports: """
-                AgentCalls AssemblyFile Bundles CArchive CZlib ComposeFile LaunchModel Lifecycle Operations
-                SecretHiding TOSCA TOSCAMapping TOSCAModel TextForms YAMLInput
-                EtcdClient Waiting Digests
-                """),
-        .library(
-            "Caretaker",
-            imports: """
-                AssemblySources Controllers Engine EtcdClient LaunchModel Logging Operations Planning Voters Waiting
-                AdmissionReader AgentCalls Deployments Refusals Retry Shares
-                SecretHiding Trust
-                """),
-        .library(
-            "Deployments",
-            imports: """
-                AgentCalls AssemblyFile AssemblySources Digests EtcdClient LaunchModel Operations Refusals SecretHiding
-                """),
-        .library(
-            "IncidentOperations",
-            imports:
-                "CloudModel EtcdClient HostPort Incidents LaunchModel Operations PoolPlanning Refusals Voters WebClient"
-        ),
-        .library(
-            "Notifier",
-            imports: """
-                ChildProcess CloudModel Controllers Digests Engine EtcdClient HostModel HostPort Incidents
-                LaunchModel Logging NIOCore NIOHTTP1 Planning Retry Shares Timetable Voters Waiting WebClient
-                """),
-        .library(
-            "Operations",
-            imports: """
-                AdmissionReader AgentAPI AgentCalls AssemblyFile CloudModel Digests EtcdClient Feedback GRPC
-                HostModel HostPort LaunchModel Lifecycle MessageQueues NIOCore NIOPosix Planning Policy PoolPlanning
-                Refusals Retry SecretHiding TOSCAModel Timetable Trust Voters Waiting Bundles
-                """),
-        .tests(
-            "OperationsTests",
-            imports: """
-                AssemblyFile AssemblySources Bundles Caretaker EtcdClient Feedback HostModel HostPort
-                IncidentOperations Incidents LaunchModel Notifier Operations Planning SecretHiding SeededRandom
-                ComposeFile Deployments
-                """),
-    ])
-
-addWing(
-    "Ingress",
-    [
-        .library("ACME", imports: "Certificates Digests LaunchRecords NIOCore NIOHTTP1 TLS WebClient"),
-        .library(
-            "CertificateManager",
-            imports: """
-                ACME Certificates Controllers Engine EtcdClient HostModel HostPort IngressPlanning LaunchModel
-                Logging Planning Waiting
-                """),
-        .library("IngressPlanning", imports: "CloudModel HostModel LaunchModel LaunchRecords Retry Shares"),
-        .library(
-            "RouteOperations",
-            imports: """
-                ACME Certificates EtcdClient HostModel HostPort LaunchModel Operations Refusals Trust WebClient
-                """),
-        .tests(
-            "IngressTests", imports: "ACME Certificates CloudModel HostModel IngressPlanning LaunchModel SeededRandom"),
-    ])
-
-addWing(
-    "Clouds",
-    [
-        .library(
-            "CloudOperations",
-            imports: """
-                AssemblyFile Certificates CloudModel ClusterPlanning EtcdClient GRPC HostModel LaunchModel
-                MachineBoot NIOCore Offsite Operations PoolPlanning Provisioners Refusals RouteOperations Trust
-                Deployments
-                """),
-        .library(
-            "ClusterBuilding",
-            imports: """
-                AtomicFiles ChildProcess CloudModel ClusterPlanning Controllers Digests EtcdClient GatewayClient
-                HostPort LaunchModel Logging MachineBoot NIOCore NIOPosix Offsite Provisioners Waiting
-                """,
-            embedding: "claim close collect describe find forget listen ports probe remove root session store undo"
-                .split(separator: " ").map { "Scripts/\($0).sh" }),
-        .library("ClusterPlanning", imports: "CloudModel HostModel HostPort LaunchRecords"),
-        .library(
-            "MachineBoot",
-            imports: """
-                Certificates CloudModel Digests EtcdClient GRPC HostPort LaunchModel Logging NIOCore NIOPosix
-                Release Trust Waiting WebClient
-                """,
-            embedding: ["boot", "found", "hostkey", "join", "links", "setup"].map { "Files/\($0).sh" }),
-        .library(
-            "PoolManager",
-            imports: """
-                CloudModel Controllers Engine EtcdClient HostModel IngressPlanning LaunchModel Logging MachineBoot
-                Operations Planning PoolPlanning Prometheus Provisioners Voters Waiting
-                """),
-        .library(
-            "Provisioners",
-            imports: """
-                AWSWire CArchive ChildProcess CloudModel Digests HostPort LaunchRecords NIOCore NIOHTTP1 Retry TLS
-                TextForms WebClient Yams
-                """),
-        .tests("CloudsLogicTests", imports: "AWSWire CloudModel ClusterPlanning LaunchModel Provisioners SeededRandom"),
-        .tests(
-            "CloudsTests",
-            imports: """
-                Certificates ChildProcess CloudModel EtcdClient HostPort LaunchModel Logging MachineBoot Provisioners
-                Release SeededRandom TestSupport Trust Yams
-                """),
-    ])
-
-addWing(
-    "Node",
-    [
-        .target(name: "CGuard"),
-        .library(
-            "Agent",
-            imports: """
-                AgentAPI AgentCalls AgentCore AgentParts Certificates ComponentFiles Containers Controllers
-                EtcdClient GRPC Guard HostPort Isolation LaunchModel Lifecycle LifecycleRunner Logging NIOCore
-                NIOHTTP1 NIOPosix NodeKit NodeNetwork Prometheus Retry RunModel SecretHiding Shares StatusPages TLS
-                Trust Voters Waiting
-                """),
-        .library("AgentCore", imports: "LaunchModel Retry RunModel"),
-        .library(
-            "AgentParts",
-            imports: """
-                AgentAPI AgentCalls AgentCore Bundles ByteCoding CGuard CLinux Certificates ChildProcess CloudModel
-                ComponentFiles Containers Controllers Digests DoorCore EtcdClient EventStream Feedback GRPC Guard
-                HostModel HostPort Isolation LaunchModel Lifecycle Logging MessageQueues NIOCore NIOPosix NodeKit
-                Offsite Release Retry RunModel SecretHiding Shares SwiftProtobuf TLS TextForms Timetable Trust
-                Waiting WebClient NIOHTTP1
-                """,
-            embedding: ["Dockerfile", "daemon.sh", "runtime.sh", "session.sh"].map { "BuildKit/Files/\($0)" }),
-        .library("ComponentFiles", imports: "CGuard"),
-        .library(
-            "Containers",
-            imports: """
-                AgentCore Bundles CGuard ChildProcess ComponentFiles Controllers Digests EtcdClient GRPC Guard HostPort
-                Isolation LaunchModel NIOConcurrencyHelpers NIOCore NIOHTTP1 NIOPosix NodeKit Retry RunModel Shares
-                TLS Waiting WebClient
-                """),
-        .library("DoorCore", imports: "Digests HostModel HostPort LaunchRecords"),
-        .library("Guard", imports: "AtomicFiles CGuard Retry RunModel"),
-        .library(
-            "Isolation",
-            imports: """
-                AgentCore Certificates ComponentFiles Controllers EtcdClient Guard HostPort LaunchModel Logging
-                NodeKit Trust Waiting
-                """),
-        .library(
-            "LifecycleRunner",
-            imports: """
-                AgentCore CGuard EtcdClient Guard LaunchModel Lifecycle NIOCore NIOHTTP1 NodeKit Retry RunModel TLS
-                TOSCAModel Waiting WebClient
-                """),
-        .library(
-            "NodeKit",
-            imports: """
-                AgentCore AtomicFiles CGuard Certificates ChildProcess ComponentFiles Controllers EtcdClient GRPC Guard
-                HostPort LaunchModel Logging NIOCore NIOPosix RunModel TLS Trust Waiting
-                """),
-        .library(
-            "NodeNetwork",
-            imports: """
-                AgentCore Certificates Containers EtcdClient GRPC Guard HostPort Isolation LaunchModel
-                NIOCore NodeKit Trust Waiting
-                """),
-        .library("RunModel"),
-        .tests(
-            "NodeLogicTests",
-            imports: """
-                AgentCalls AgentCore AgentParts Certificates DoorCore HostModel HostPort Isolation LaunchModel
-                NodeKit NodeNetwork Offsite RunModel SeededRandom Timetable Trust Bundles ChildProcess
-                """),
-        .tests(
-            "NodeTests",
-            imports: """
-                Agent AgentAPI AgentCore AgentParts ComponentFiles Containers Digests EtcdClient Feedback GRPC Guard
-                LaunchModel Logging NIOCore NIOPosix NodeKit RunModel SeededRandom TestFiles TestSupport
-                """),
-    ])
-
-addWing(
-    "Platform",
-    [
-        .plugin(name: "EmbedFiles", capability: .buildTool()),
-        .target(name: "EmbeddedFiles", plugins: ["EmbedFiles"]),
-        .library("AccountModel", imports: "AssemblySources COpenSSL Digests LaunchModel REST TextForms"),
-        .library(
-            "Accounts",
-            imports: """
-                AccountModel AssemblySources Bundles ByteCoding CArgon2 CPostgres CQRCode CloudModel Controllers
-                EmbeddedFiles EtcdClient GRDB LaunchModel Logging OpenID REST Refusals Retry Shares Trust Waiting
-                """, linking: qrCodes),
-        .library(
-            "Analytics",
-            imports: """
-                AdmissionReader AgentAPI AgentCalls AnalyticsModel AssemblySources AtomicFiles ByteCoding
-                Certificates Digests EtcdClient Feedback GRDB GRPC LaunchModel Logging NIOCore NIOHTTP1 NIOPosix
-                Planning Prometheus REST Release Retry SecretHiding TLS TextForms Trust Waiting WebClient
-                """),
-        .library(
-            "AnalyticsClient",
-            imports: """
-                AnalyticsModel Certificates EtcdClient Feedback GRPC LaunchRecords NIOCore NIOHTTP1 TLS Trust
-                WebClient
-                """),
-        .library("AnalyticsModel", imports: "Feedback LaunchRecords"),
-        .library(
-            "CAMP",
-            imports: """
-                AssemblyFile AssemblySources Bundles Digests EtcdClient LaunchModel LaunchRoutes Operations REST
-                TOSCAModel TextForms YAMLInput
-                """),
-        .library(
-            "LaunchRequests",
-            imports: """
-                AgentCalls AssemblySources CloudOperations Deployments HostModel LaunchModel Operations REST
-                RouteOperations Voters
-                """),
-        .library(
-            "LaunchRoutes",
-            imports: """
-                AdmissionReader AgentCalls AnalyticsClient AnalyticsModel AssemblyFile AssemblySources Bundles CloudModel
-                CloudOperations ClusterPlanning EtcdClient EventStream Feedback HostModel IncidentOperations
-                Incidents LaunchModel LaunchRequests Logging MessageQueues Operations Planning Prometheus REST
-                RouteOperations SecretHiding Shares TextForms Voters Waiting
-                MachineBoot
-                Deployments Digests
-                """),
-        .library("Page", imports: "EmbeddedFiles REST", exclude: ["Files", "Lint"]),
-        .library("REST", imports: "Digests HostPort LaunchRecords Refusals Shares TextForms"),
-        .library(
-            "RESTServer",
-            imports: """
-                Certificates HTTPTypes HostPort HummingbirdCore Logging NIOCore NIOHTTP1 NIOHTTPTypes NIOPosix
-                Prometheus REST Shares TLS
-                """),
-        .library("SearchRoutes", imports: "AnalyticsClient AnalyticsModel LaunchRecords REST Shares TextForms"),
-        .tests(
-            "PlatformTests",
-            imports: """
-                AccountModel Analytics AnalyticsModel AssemblyFile AssemblySources EtcdAPI EtcdClient Feedback
-                HostPort LaunchModel LaunchRoutes Logging NIOHTTP1 Planning Prometheus REST SeededRandom TestSupport
-                WebClient Deployments Digests
-                """),
-    ])
-
-addWing(
-    "Proof",
-    [
-        .library("BenchKit", imports: "ByteCoding CLinux COpenSSL Histogram HostPort", settings: hot),
-        .library("Linearizability", imports: "SeededRandom"),
-        .library("RaftScenario", imports: "Raft"),
-        .library("Simulation", imports: "Linearizability Replica SeededRandom"),
-        .tests("ProofTests", imports: "Linearizability Simulation TestFiles"),
-    ])
-
-addWing(
-    "Programs",
-    [
-        .library(
-            "AnalyticsProgram",
-            imports: """
-                Analytics AnalyticsModel ArgumentParser AssemblyFile Certificates EtcdClient HostPort LaunchModel
-                LocalCredentials Logging Prometheus REST RESTServer Release StandardLog StoreFlags TextForms Trust
-                """),
-        .library(
-            "EngineProgram",
-            imports: """
-                ArgumentParser Caretaker CertificateManager ClusterBuilding Engine EtcdClient LocalCredentials
-                Logging MachineBoot MegamdFlags Notifier PoolManager StandardLog StatusPages Trust
-                """),
-        .library(
-            "GatewayProgram",
-            imports: """
-                AccountModel Accounts AnalyticsClient ArgumentParser AtomicFiles CAMP Certificates Controllers
-                EtcdClient HostModel HostPort LaunchModel LaunchRoutes LocalCredentials Logging Page Prometheus REST
-                RESTServer Release SearchRoutes StandardLog StoreFlags TextForms Trust Waiting
-                """),
-        .library(
-            "GulpctlCommands",
-            imports: """
-                AtomicFiles Certificates EtcdAPI EtcdClient GRPC GulpdFlags HostPort LaunchModel LocalCredentials
-                MemberIdentity NIOCore NIOHTTP1 Raft Release Replica Snapshots Storage TextForms Trust Voters
-                Waiting WebClient
-                """),
-        .library(
-            "MegamCommands",
-            imports: """
-                AccountModel AgentCalls AnalyticsClient AnalyticsModel ArgumentParser AssemblyFile AssemblySources
-                AtomicFiles Bundles Certificates ChildProcess CloudModel CloudOperations ClusterBuilding
-                ClusterPlanning Deployments Digests EtcdClient EventStream Feedback GatewayClient HostModel HostPort
-                IncidentOperations Incidents LaunchModel LaunchRequests Lifecycle LocalCredentials MachineBoot MessageQueues NIOCore
-                NIOPosix Offsite Operations Policy Provisioners REST Refusals Release RouteOperations SecretHiding
-                StoreFlags TLS TextForms Trust Voters Waiting Yams
-                """),
-        .library(
-            "MegamdFlags",
-            imports: """
-                ArgumentParser Engine EtcdClient LaunchRecords LocalCredentials MachineBoot Release StoreFlags TextForms
-                """),
-        .library(
-            "MemberProcess",
-            imports: """
-                AtomicFiles CSystemd Certificates EtcdAPI EtcdClient GRPC GulpdFlags HostPort LocalCredentials
-                Logging MemberIdentity MemberRuntime NIOConcurrencyHelpers NIOCore NIOPosix Prometheus Proxy Raft
-                Replica Retry Server Snapshots StandardLog Storage TLS Transport Trust TrustService Voters Waiting
-                WebClient
-                """),
-        .target(name: "ShippedPrograms", dependencies: ["gulpd", "gulp-guard"]),
-        .library("StoreFlags", imports: "ArgumentParser EtcdClient"),
-        .program("bench", imports: "ArgumentParser BenchKit", linking: staticSwift),
-        .program("cloud-call", imports: "CloudModel Provisioners"),
-        .program("gulp-guard", imports: "Guard", linking: staticSwift),
-        .program(
-            "gulpd",
-            imports: """
-                Agent AnalyticsProgram CGuard CLazyLibraries Containers EngineProgram EtcdClient GatewayProgram
-                GulpctlCommands GulpdFlags HostPort LaunchModel LifecycleRunner Logging MegamCommands MemberIdentity
-                MemberProcess NodeKit Proxy StandardLog TLS Waiting
-                """, links: ["COpenSSLStart", "CStartPriority"] + jemalloc, linking: staticSwift),
-        .program("judge-history", imports: "Linearizability"),
-        .program("raft-bench", imports: "Raft"),
-        .program("raft-scenario", imports: "RaftScenario"),
-        .program("simulate", imports: "ArgumentParser Simulation"),
-        .program(
-            "simulated-nodes",
-            imports: """
-                ArgumentParser Certificates EtcdAPI EtcdClient GRPC LaunchModel Logging NIOCore NIOPosix Proxy
-                StandardLog SwiftProtobuf Trust Waiting
-                """),
-        .tests(
-            "ProgramsLogicTests",
-            imports: "EtcdAPI EtcdClient GRPC GulpctlCommands MemberProcess Replica SeededRandom TextForms Voters"),
-        .tests(
-            "ProgramsTests",
-            imports: """
-                AgentAPI ArgumentParser Certificates CloudModel ClusterPlanning EtcdClient GRPC GatewayClient HostModel
-                LaunchModel MegamCommands MegamdFlags MemberIdentity MemberProcess NIOCore NIOPosix Operations Raft
-                Refusals RouteOperations SeededRandom TestSupport Transport Voters
-                """),
-    ])
-
-// Programs and libraries that only the tests use.
-package.targets += [
-    // For the tests of lost writes alone: it breaks a promise on purpose.
-    .program("gulpd-unsynced", at: "Tests/Unsynced", imports: "MemberProcess StandardLog"),
-    .target(
-        name: "TestedPrograms",
-        dependencies: [
-            "ShippedPrograms", "simulate", "judge-history", "bench", "gulpd-unsynced", "crash-workload",
-            "simulated-nodes", "cloud-call", "simulate-platform",
-        ]
-            + (hasJemalloc ? ["index-memory"] : []),
-        path: "Tests/TestedPrograms"),
-    // Fuzzing targets look inside the modules, so they need `-enable-testing` when they are built in release.
-    .library(
-        "FuzzTargets", at: "Tests/Fuzz/Targets",
-        imports: """
-            AgentParts Bundles COpenSSL Certificates ChildProcess ClusterPlanning EtcdAPI GRPC LaunchModel Logging Logins
-            MachineBoot MemberRuntime NIOCore NIOEmbedded Offsite OpenID Raft Replica SeededRandom Server Storage Store
-            SwiftProtobuf TLS Transport Trust V2API WebSignatures
-            """),
-    .target(name: "CVirtualOS", path: "Tests/Simulator/CVirtualOS"),
-    .program(
-        "simulate-platform", at: "Tests/Simulator/Program",
-        imports: """
-            Agent AgentCalls AgentCore AgentParts ArgumentParser AssemblySources CVirtualOS Caretaker
-            CloudModel CloudOperations Deployments DoorCore Engine EtcdAPI EtcdClient GRPC Incidents Isolation
-            LaunchModel Logging MachineBoot MemberRuntime NIOCore NIOPosix NodeKit Notifier Operations PoolManager
-            Replica RunModel Simulation SwiftProtobuf Trust Waiting
-            """),
-    .program("fuzz", at: "Tests/Fuzz/Program", imports: "FuzzTargets"),
-    .tests("FuzzTests", at: "Tests/Fuzz/Tests", imports: "FuzzTargets"),
-    .library("TestFiles", at: "Tests/Files"),
-    .library("TestSupport", at: "Tests/Support", imports: "EtcdClient HostPort TestFiles", links: ["CSerialDefault"]),
-    .target(name: "CSerialDefault", path: "Tests/SerialDefault"),
-    .program("storage-reader", at: "Tests/StorageReader", imports: "ByteCoding Raft Storage Store"),
-    .program("crash-workload", at: "Tests/CrashPoints/Workload", imports: "Raft Replica Storage Store"),
+/// The modules of other packages, with the product and the package that bring each.
+let foreign: [String: (product: String, package: String)] = [
+    "ArgumentParser": ("ArgumentParser", "swift-argument-parser"), "CYaml": ("Yams", "Yams"),
+    "GRDB": ("GRDB", "GRDB.swift"),
+    "Histogram": ("Histogram", "hdrhistogram-swift"), "HTTPTypes": ("HummingbirdCore", "hummingbird"),
+    "HummingbirdCore": ("HummingbirdCore", "hummingbird"), "Logging": ("Logging", "swift-log"),
+    "NIOConcurrencyHelpers": ("NIOConcurrencyHelpers", "swift-nio"), "NIOCore": ("NIOCore", "swift-nio"),
+    "NIOEmbedded": ("NIOEmbedded", "swift-nio"), "NIOHTTP1": ("NIOHTTP1", "swift-nio"),
+    "NIOHTTPTypes": ("HummingbirdCore", "hummingbird"), "NIOPosix": ("NIOPosix", "swift-nio"),
+    "SwiftProtobuf": ("SwiftProtobuf", "swift-protobuf"), "Yams": ("Yams", "Yams"),
 ]
 
-if hasJemalloc {
-    let object: LinkerSetting? = Context.environment["JEMALLOC_OBJECT"].map { .unsafeFlags(["-Xlinker", $0]) }
-    let linking: [LinkerSetting] = [
-        object ?? .linkedLibrary("jemalloc"), .linkedLibrary("m"), .linkedLibrary("stdc++"),
-    ]
-    addWing("Shared", [.target(name: "CJemalloc", linkerSettings: linking)])
-    package.targets.append(.program("index-memory", at: "Tests/Counts/IndexMemory", imports: "CJemalloc Store"))
+// MARK: From the tables to SwiftPM's targets
+
+/// A target, without the dependencies that `importTable` gives it.
+struct Module {
+    let target: Target
+    /// The modules that it needs without importing them.
+    let links: [String]
+
+    init(_ target: Target, links: [String] = []) {
+        self.target = target
+        self.links = links
+    }
+
+    /// Every request to the store passes the modules with `isHot`. Their generic code is specialised across modules, and they
+    /// drop the exclusivity checks that debug builds make. SwiftPM would refuse such a module to other packages.
+    static func library(
+        _ folder: String, at path: String? = nil, isHot: Bool = false, links: [String] = [], excluding: [String] = [],
+        embedding files: [String] = [], linking: [LinkerSetting]? = nil
+    ) -> Module {
+        let hot = ["-cross-module-optimization", "-enforce-exclusivity=unchecked"]
+        let target = Target.target(
+            name: name(of: folder), path: path ?? "Sources/\(folder)", exclude: excluding,
+            resources: files.isEmpty ? nil : files.map(Resource.embedInCode),
+            swiftSettings: isHot ? [.unsafeFlags(hot, .when(configuration: .release))] : [], linkerSettings: linking)
+        return Module(target, links: links)
+    }
+
+    static func program(
+        _ folder: String, at path: String? = nil, links: [String] = [], linking: [LinkerSetting] = []
+    ) -> Module {
+        let target = Target.executableTarget(
+            name: name(of: folder), path: path ?? "Sources/\(folder)", swiftSettings: [], linkerSettings: linking)
+        return Module(target, links: links)
+    }
+
+    static func tests(
+        _ folder: String, at path: String? = nil, links: [String] = [], excluding: [String] = []
+    ) -> Module {
+        let target = Target.testTarget(
+            name: name(of: folder), path: path ?? "Tests/Unit/\(folder)", exclude: excluding, swiftSettings: [])
+        return Module(target, links: links)
+    }
+
+    /// A module in C or C++.
+    static func clang(_ folder: String, links: [String] = [], linking: [LinkerSetting]? = nil) -> Module {
+        Module(.target(name: name(of: folder), path: "Sources/\(folder)", linkerSettings: linking), links: links)
+    }
+
+    static func system(_ name: String, pkgConfig: String? = nil, debian: String? = nil) -> Module {
+        Module(
+            .systemLibrary(
+                name: name, path: "Sources/SystemLibraries/\(name)", pkgConfig: pkgConfig,
+                providers: debian.map { [.apt([$0])] }))
+    }
+
+    private static func name(of folder: String) -> String { URL(fileURLWithPath: folder).lastPathComponent }
 }
 
-// SwiftPM links all test targets into one program. The debug shard needs only those of some wings: see Tests/Runner/plan.py.
-if let wings = Context.environment["GULP_TESTED_WINGS"]?.split(separator: ",") {
+/// The programs allocate with jemalloc if Debian's libjemalloc-dev is installed, which `make` ensures. Otherwise they use the C
+/// library's slower allocator (docs/decisions/threads.md).
+enum Jemalloc {
+    static let isInstalled = FileManager.default.fileExists(atPath: "/usr/include/jemalloc/jemalloc.h")
+    static let modules = isInstalled ? ["CJemalloc"] : []
+
+    /// cluster/build/swiftpm provides an object file, because `megam` must start on a machine that lacks the library.
+    static var linking: [LinkerSetting] {
+        let object: LinkerSetting? = Context.environment["JEMALLOC_OBJECT"].map { .unsafeFlags(["-Xlinker", $0]) }
+        return [object ?? .linkedLibrary("jemalloc"), .linkedLibrary("m"), .linkedLibrary("stdc++")]
+    }
+}
+
+extension [LinkerSetting] {
+    /// Links the Swift libraries into a release build, so that the program runs on a machine without a Swift toolchain.
+    ///
+    /// `swift build --static-swift-stdlib` would do the same, but a build without that flag would then rebuild everything. The
+    /// compiler does not know of these flags and names only some parts of Foundation, so all are listed.
+    /// By default a program exports all its Swift symbols, whose table takes megabytes of memory. Symbols that replace a
+    /// library's stay exported. Packed relocations take a fiftieth of the 3 MB that each start would read.
+    ///
+    /// No test target may depend on such a program: it would inherit these flags, and the test libraries are not static.
+    static var staticSwift: Self {
+        let libraries = [
+            "Foundation", "FoundationInternationalization", "FoundationEssentials", "CoreFoundation",
+            "_FoundationICU", "_FoundationCShims", "_FoundationCollections", "swiftSynchronization", "swiftCore",
+        ]
+        let options = ["--end-group", "--no-export-dynamic", "-z", "pack-relative-relocs"]
+        let flags =
+            ["-static-stdlib", "-Xlinker", "--start-group"] + libraries.map { "-l\($0)" }
+            + options.flatMap { ["-Xlinker", $0] }
+        return [.unsafeFlags(flags, .when(configuration: .release))]
+    }
+
+    /// Each release of Debian has another RocksDB, so one set of packages must bring its own (docs/decisions/packages.md).
+    static var rocksDB: Self { [":librocksdb.a", "snappy", "lz4", "zstd", "bz2", "z"].map { .linkedLibrary($0) } }
+
+    /// It is linked into the gateway, so that an upgrade needs no further package.
+    static var qrCodes: Self { [.linkedLibrary(":libqrcodegen.a")] }
+
+    static var asNeeded: Self {
+        [.unsafeFlags(["-Xclang-linker", "--config=\(Context.packageDirectory)/cluster/build/link.cfg"])]
+    }
+
+    /// Sends the calls of a function to its replacement `__wrap_NAME`.
+    static func wrap(_ symbol: String) -> Self { [.unsafeFlags(["-Xlinker", "--wrap=\(symbol)"])] }
+}
+
+var imports: [String: [String]] = [:]
+for row in importTable.replacingOccurrences(of: "\n ", with: " ").split(separator: "\n") {
+    let names = row.split { $0 == " " || $0 == ":" }.map(String.init)
+    imports[names[0]] = Array(names.dropFirst())
+}
+
+let modules = sources + unitTests + testTools + (Jemalloc.isInstalled ? withJemalloc : [])
+let paths = modules.compactMap(\.target.path)
+for module in modules {
+    let target = module.target
+    let imported = imports[target.name] ?? []
+    var products: Set<String> = []
+    target.dependencies = (imported + module.links).compactMap { name in
+        guard let (product, package) = foreign[name] else { return .byName(name: name) }
+        return products.insert(product).inserted ? .product(name: product, package: package) : nil
+    }
+    // Swift lets a module import whatever has been built before it. So the list also goes to the compiler, as conditions,
+    // and cluster/build/frontend refuses an import that is not among them.
+    target.swiftSettings? += (["LISTS_IMPORTS"] + imported.map { "IMPORTS_\($0)" }).map { .define($0) }
+    let folder = "\(target.path ?? "")/"
+    target.exclude += paths.filter { $0.hasPrefix(folder) }.map { String($0.dropFirst(folder.count)) }
+    package.targets.append(target)
+}
+
+// SwiftPM links all test targets into one program. The debug shard needs only those of some folders: see Tests/Runner/plan.py.
+if let folders = Context.environment["GULP_TESTED_FOLDERS"]?.split(separator: ",") {
     package.targets.removeAll { target in
-        target.isTest && !wings.contains { target.path?.hasPrefix("Tests/\($0)/") == true }
+        target.isTest && !folders.contains { target.path?.contains("/\($0)/") == true }
     }
 }
 

@@ -28,7 +28,7 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
       - name: The tag names the programs' version
-        run: grep -F "version = \"${GITHUB_REF_NAME#v}\"" Sources/Shared/Release/Release.swift
+        run: grep -F "version = \"${GITHUB_REF_NAME#v}\"" Sources/Utilities/Release/Release.swift
       - name: make ship
         env:
           KEY_TEXT: ${{ secrets.RELEASE_KEY }}

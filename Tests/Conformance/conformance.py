@@ -18,7 +18,7 @@ cases of users, roles and rights, which need servers of their own.
 | `session.py` | a case's client: makes the calls and keeps the answers |
 | `servers.py` | both servers, and how their states are brought level between cases |
 | `fuzz.py` | random operations from a seed, and a short sequence of requests for what it finds |
-| `messages.py` | the messages and methods, from `Sources/Wire/EtcdAPI/Protos` |
+| `messages.py` | the messages and methods, from `Sources/Networking/EtcdAPI/Protos` |
 
 Not compared are only: cluster and member ids, Raft terms, tokens, the ids that a server gives to leases by itself, and how
 many seconds a lease has left, as far as each looks like what it stands for.

@@ -1,4 +1,4 @@
-"""The API's messages and methods, made from Sources/Wire/EtcdAPI/Protos by protoc.
+"""The API's messages and methods, made from Sources/Networking/EtcdAPI/Protos by protoc.
 
 etcd3 brings generated messages too, but older ones that lack fields; these live in a pool of their own beside them.
 """
@@ -14,7 +14,7 @@ from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 # Messages are encoded by recursion, and some cases nest them deeply.
 sys.setrecursionlimit(20_000)
 
-PROTOS = Path(__file__).resolve().parents[2] / "Sources/Wire/EtcdAPI/Protos"
+PROTOS = Path(__file__).resolve().parents[2] / "Sources/Networking/EtcdAPI/Protos"
 
 
 @dataclass(frozen=True)

@@ -52,7 +52,7 @@ class Method:
 @functools.cache
 def methods() -> dict[str, Method]:
     """All methods by their names. etcd3's generated messages lack locks, elections and RangeStream."""
-    protos = ROOT / "Sources/Wire/EtcdAPI/Protos"
+    protos = ROOT / "Sources/Networking/EtcdAPI/Protos"
     argv = ["protoc", f"-I{protos}", "--include_imports", "--descriptor_set_out=/dev/stdout", *(path.name for path in protos.glob("*.proto"))]
     files = descriptor_pb2.FileDescriptorSet.FromString(subprocess.check_output(argv)).file
     pool = descriptor_pool.DescriptorPool()

@@ -24,7 +24,7 @@ from waiting import LIMIT_SECONDS, wait_until
 ROOT = Path(__file__).resolve().parents[2]
 # Each build removes this link for a moment, and the unit tests are built while other tests run.
 RELEASE = (ROOT / ".build/release").resolve()
-VERSION = (ROOT / "Sources/Shared/Release/Release.swift").read_text().split('"')[1]
+VERSION = (ROOT / "Sources/Utilities/Release/Release.swift").read_text().split('"')[1]
 READY = "ready to serve client requests"
 AGREED = "the cluster speaks a newer protocol"
 

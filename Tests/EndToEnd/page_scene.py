@@ -13,7 +13,7 @@ from harness import ROOT
 from platform_harness import Platform
 from waiting import wait_until
 
-FILES = ROOT / "Sources/Platform/Page/Files"
+FILES = ROOT / "Sources/WebUI/Files"
 FLAGS = ["--page-dir", os.environ["MEGAM_PAGE_DIR"]] if "MEGAM_PAGE_DIR" in os.environ else []
 SSH_KEY = "ssh-ed25519 " + base64.b64encode(b"\0\0\0\x0bssh-ed25519\0\0\0\x20" + bytes(range(32))).decode()
 SHOP = """\

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
-CAUSES = ROOT / "Sources/Launch/LaunchRecords/Causes"
+CAUSES = ROOT / "Sources/DataModel/LaunchRecords/Causes"
 
 
 @dataclass(frozen=True)

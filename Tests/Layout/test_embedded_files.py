@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
-FOLDERS = ["Sources/Platform/Page/Files", "docs", "cluster/catalogue"]
+FOLDERS = ["Sources/WebUI/Files", "docs", "cluster/catalogue"]
 
 
 @pytest.fixture

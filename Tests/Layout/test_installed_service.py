@@ -19,5 +19,5 @@ ROOT = Path(__file__).resolve().parents[2]
 )
 def test_a_login_link_is_made_with_the_values_of_the_unit(in_unit: str, in_source: str) -> None:
     unit = (ROOT / "cluster/megam-gateway.service").read_text()
-    source = (ROOT / "Sources/Programs/GatewayProgram/InstalledService.swift").read_text()
+    source = (ROOT / "Sources/Gateway/GatewayProgram/InstalledService.swift").read_text()
     assert re.findall(in_source, source) == re.findall(in_unit, unit) != []

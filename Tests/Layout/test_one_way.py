@@ -34,8 +34,13 @@ def code(path: Path) -> str:
     return re.sub(r"(?m)(^|\s)//.*", "", path.read_text())
 
 
-def files_with(pattern: re.Pattern, wings: str = "*") -> set[str]:
-    return {path.name for wing in wings.split() for path in SOURCES.glob(f"{wing}/**/*.swift") if pattern.search(code(path))}
+def product_files(folder: str = "*") -> list[Path]:
+    """The platform's simulator is left out: it plays people and machines, and its time is virtual."""
+    return [path for path in SOURCES.glob(f"{folder}/**/*.swift") if "simulate-platform" not in path.parts]
+
+
+def files_with(pattern: re.Pattern, folders: str = "*") -> set[str]:
+    return {path.name for folder in folders.split() for path in product_files(folder) if pattern.search(code(path))}
 
 
 def test_only_the_follower_follows_the_store() -> None:
@@ -48,7 +53,7 @@ def test_retries_and_timeouts_are_those_of_waiting() -> None:
 
 
 def test_few_sleeps_have_a_literal_time() -> None:
-    found = [path.name for path in SOURCES.rglob("*.swift") for _ in LITERAL_SLEEP.findall(code(path))]
+    found = [path.name for path in product_files() for _ in LITERAL_SLEEP.findall(code(path))]
     assert len(found) <= MOST_LITERAL_SLEEPS, "use ControlLoop, poll or BackOff.retry"
 
 
@@ -64,17 +69,17 @@ def test_no_failure_is_only_logged_at_debug_level() -> None:
 def test_the_controllers_run_in_the_control_loop() -> None:
     # The campaign, the survey of the store, which cannot fail, and one login.
     allowed = {"Engine.swift", "Notifier.swift", "GatewayVisitor.swift"}
-    assert files_with(OWN_LOOP, "Scheduling Operations Ingress Clouds") <= allowed, "use ControllerBoard.loop"
+    assert files_with(OWN_LOOP, "Engine Scheduler Incidents Operations Clouds") <= allowed, "use ControllerBoard.loop"
 
 
 def test_causes_come_from_their_constructors() -> None:
-    allowed = {path.name for path in (SOURCES / "Launch/LaunchRecords/Causes/Constructors").iterdir()} | {"ReleasedSentences.swift"}
+    allowed = {path.name for path in (SOURCES / "DataModel/LaunchRecords/Causes/Constructors").iterdir()} | {"ReleasedSentences.swift"}
     assert files_with(CAUSE) <= allowed, "add a constructor that demands the fields of the kind"
 
 
 def test_the_platform_spells_its_keys_in_one_table() -> None:
-    """The wings below `Launch` cannot import the table. KeyTableTests compares the store's rights with it."""
-    found = files_with(KEY, "Launch Formats Scheduling Operations Ingress Clouds Node Platform Programs")
+    """The store and its clients cannot import the table. KeyTableTests compares the store's rights with it."""
+    found = files_with(KEY, "DataModel FileFormats Clients Scheduler Incidents Engine Operations Clouds Agent Gateway Analytics CommandLines Programs")
     # ContainerPlan.swift names folders inside a container.
     assert found == {"KeyKind.swift", "ContainerPlan.swift"}, "declare the key in KeyKind"
 

@@ -10,21 +10,21 @@ READS_A_SENTENCE = re.compile(
     rf'''\.(?:{SEARCH})"[^"]*[a-z]{{2}} [a-z]{{2}}|\.(?:reason|sentence|fact|rollout|next)\??\.(?:{SEARCH})"''')
 # These read the texts of other programs or of released versions, which cannot be reworded here.
 READERS = {
-    "Client/EtcdClient/EtcdError+Reason.swift",
-    "Launch/LaunchRecords/Causes/ReleasedSentences.swift",
-    "Launch/Offsite/BucketRefusal.swift",
-    "Operations/Notifier/Sending/MailOutcome.swift",
-    "Formats/AssemblyFile/Reading/YAMLDocument.swift",
+    "StoreClient/EtcdClient/EtcdError+Reason.swift",
+    "DataModel/LaunchRecords/Causes/ReleasedSentences.swift",
+    "Clients/BackupBucket/BucketRefusal.swift",
+    "Engine/Notifications/Channels/MailOutcome.swift",
+    "FileFormats/AssemblyFile/Reading/YAMLDocument.swift",
     "Clouds/ClusterPlanning/Servers/ShellFailure.swift",
     "Clouds/Provisioners/OpenStack/OpenStackError.swift",
-    "Formats/TOSCA/Syntax/Composer.swift",
-    "Node/AgentParts/Door/HAProxy.swift",
-    "Node/AgentParts/Git/GitFailure.swift",
-    "Node/AgentParts/NodeVolumes/Restic.swift",
+    "FileFormats/TOSCA/Syntax/Composer.swift",
+    "Agent/Ingress/HAProxy.swift",
+    "Agent/Git/GitFailure.swift",
+    "Agent/Volumes/Restic.swift",
     "Operations/Deployments/Git/ForgeAPI+Answers.swift",
-    "Node/Containers/Docker/ContainerEngine+Storage.swift",
-    "Node/Containers/Docker/UnreachableRegistry.swift",
-    "Proof/BenchKit/StalledSyncs.swift",
+    "Agent/Containers/Docker/ContainerEngine+Storage.swift",
+    "Agent/Containers/Docker/UnreachableRegistry.swift",
+    "Benchmarks/StoreBenchmark/StalledSyncs.swift",
 }
 
 

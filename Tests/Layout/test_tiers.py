@@ -106,11 +106,11 @@ def test_every_path_of_the_table_decides_for_some_file_and_every_shard_has_a_sub
 @pytest.mark.parametrize(
     ("file", "shards"),
     [
-        ("Sources/Node/AgentParts/Telemetry/Ring.swift", ("launches",)),
-        ("Sources/Node/AgentCore/NodePlan.swift", ("failover", "unit")),
-        ("Sources/Node/AgentCore/InstanceMachine+Primary.swift", ("failover", "handover")),
-        ("Sources/Scheduling/Planning/Assembly/AssemblyPlanning+Primary.swift", ("failover", "handover")),
-        ("Sources/Operations/Caretaker/RolloutKeeper.swift", ("handover", "rollouts")),
+        ("Sources/Agent/Telemetry/Ring.swift", ("launches",)),
+        ("Sources/Agent/AgentCore/NodePlan.swift", ("failover", "unit")),
+        ("Sources/Agent/AgentCore/InstanceMachine+Primary.swift", ("failover", "handover")),
+        ("Sources/Scheduler/Assemblies/AssemblyPlanning+Primary.swift", ("failover", "handover")),
+        ("Sources/Engine/Upgrades/RolloutKeeper.swift", ("handover", "rollouts")),
         ("Tests/Packages/test_failover.py", ("failover",)),
         ("Tests/Packages/database_scene.py", ("failover",)),
         ("Tests/EndToEnd/waiting.py", ("addresses",)),
@@ -126,4 +126,4 @@ def test_the_median_commit_of_0_5_calls_for_at_most_45_minutes() -> None:
     if subprocess.run(["git", "-c", f"safe.directory={ROOT}", "cat-file", "-e", "aaaa965"], cwd=ROOT, capture_output=True).returncode:
         pytest.skip("needs the git history of release 0.5")
     minutes = minutes_of_commits("aaaa965..df5d36f")
-    assert len(minutes) == 272 and statistics.median(minutes) <= 45
+    assert len(minutes) == 272 and 0 < statistics.median(minutes) <= 45

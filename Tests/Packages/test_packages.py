@@ -61,7 +61,7 @@ def test_debian_has_no_package_of_our_names(packages: Packages) -> None:
 
 
 def test_programs_and_packages_have_one_version(installed: Host) -> None:
-    version = re.search(r'version = "(.*)"', (ROOT / "Sources/Shared/Release/Release.swift").read_text())[1]
+    version = re.search(r'version = "(.*)"', (ROOT / "Sources/Utilities/Release/Release.swift").read_text())[1]
     for command in ("gulpd --version", "gulpctl version", "megam --version"):
         assert installed.run(*command.split()).stdout.splitlines()[0].split()[-1] == version
     for package in PACKAGES:

@@ -66,7 +66,8 @@ def manifest(targets, package):
                 products.add(source)
                 names.append(f'.product(name: "{product}", package: "{source}")')
         kind = "executableTarget" if target["type"] == "executable" else "target"
-        lines.append(f'        .{kind}(name: "{target["name"]}", dependencies: [{", ".join(names)}], path: "{target["path"]}"),')
+        place = f'path: "{target["path"]}", exclude: {json.dumps(target["exclude"])}'
+        lines.append(f'        .{kind}(name: "{target["name"]}", dependencies: [{", ".join(names)}], {place}),')
     sources = [given["sourceControl"][0] for given in package["dependencies"] if "sourceControl" in given]
     packages = [
         f'        .package(url: "{source["location"]["remote"][0]["urlString"]}", '

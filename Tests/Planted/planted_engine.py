@@ -15,19 +15,23 @@ from variant import Variant, VariantError, chooser, edited, edits_by_file, read_
 
 # Each target may import the ones before it.
 FOLDERS = {
-    **{name: f"Sources/Shared/{name}" for name in ["CChecksum", "COpenSSL", "ByteCoding", "Digests", "HostPort", "Release", "Retry", "SeededRandom"]},
-    **{name: f"Sources/Launch/{name}" for name in ["LaunchRecords", "LaunchModel", "CloudModel", "HostModel", "SecretHiding", "Timetable"]},
-    **{name: f"Sources/Scheduling/{name}" for name in ["Planning", "PoolPlanning", "Incidents"]},
-    **{name: f"Sources/Node/{name}" for name in ["RunModel", "AgentCore"]},
-    "Store": "Sources/Core/Store",
-    "PoolSimulation": "Tests/Scheduling/SchedulingLogicTests/PoolPlanning/Simulation",
-    "simulate": "Tests/Scheduling/PlanningTests/Simulation",
+    **{name: f"Sources/SystemLibraries/{name}" for name in ["CChecksum", "COpenSSL"]},
+    **{name: f"Sources/Utilities/{name}" for name in ["ByteCoding", "Digests", "HostPort", "Release", "Retry", "SeededRandom"]},
+    **{name: f"Sources/DataModel/{name}" for name in ["LaunchRecords", "LaunchModel", "CloudModel", "IngressModel", "SecretRedaction", "Timetable"]},
+    "Scheduler": "Sources/Scheduler",
+    "PoolPlanning": "Sources/Scheduler/PoolPlanning",
+    "Incidents": "Sources/Incidents",
+    **{name: f"Sources/Agent/{name}" for name in ["RunModel", "AgentCore"]},
+    "StateMachine": "Sources/Store/StateMachine",
+    "PoolSimulation": "Tests/Unit/Scheduler/SchedulerTests/PoolPlanning/Simulation",
+    "simulate": "Tests/Unit/Scheduler/PlanningTests/Simulation",
 }
 # The planner does not use these files, which need the logging package or a module in C.
 LEFT_OUT = {
-    "Sources/Launch/SecretHiding/LogSecrets.swift", "Sources/Shared/HostPort/ServiceRecords/ServiceRecords.swift",
-    "Sources/Launch/HostModel/CertificateFacts+Reading.swift",
+    "Sources/DataModel/SecretRedaction/LogSecrets.swift", "Sources/Utilities/HostPort/ServiceRecords/ServiceRecords.swift",
+    "Sources/DataModel/IngressModel/CertificateFacts+Reading.swift",
 }
+INNER_MODULES = {"Sources/Scheduler": ["AdmissionReader", "PolicyPlanning", "PoolPlanning"]}
 MAIN = r"""import Foundation
 @testable import PoolSimulation
 
@@ -47,7 +51,8 @@ print(#"{"seed": \#(seed), "failure": \#(failure)}"#)
 def sources(folder: str) -> dict[str, str]:
     """The texts of a module's files in the copy, by path."""
     paths = {str(path.relative_to(ROOT)): path for path in (ROOT / folder).rglob("*") if path.suffix in (".swift", ".c", ".h", ".modulemap")}
-    return {file: path.read_text() for file, path in paths.items() if file not in LEFT_OUT}
+    inner = [ROOT / folder / name for name in INNER_MODULES.get(folder, [])]
+    return {file: path.read_text() for file, path in paths.items() if file not in LEFT_OUT and not any(map(path.is_relative_to, inner))}
 
 
 def build(variants: list[Variant], directory: Path) -> Simulator:
@@ -57,7 +62,8 @@ def build(variants: list[Variant], directory: Path) -> Simulator:
         contents[file] = "import CPlanted\n" + edited(contents[file], changes)
     targets = [
         {"name": name, "path": folder, "type": {"simulate": "executable", "COpenSSL": "system"}.get(name, "regular"),
-         "dependencies": [{"byName": [other]} for other in list(FOLDERS)[:index]]}
+         "dependencies": [{"byName": [other]} for other in list(FOLDERS)[:index]],
+         "exclude": [inner for inner in INNER_MODULES.get(folder, []) if inner in FOLDERS]}
         for index, (name, folder) in enumerate(FOLDERS.items())]
     contents["Package.swift"] = manifest(targets, {"dependencies": []})
     contents[f"{FOLDERS['simulate']}/main.swift"] = MAIN

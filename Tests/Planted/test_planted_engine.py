@@ -6,7 +6,7 @@ from planted_engine import FOLDERS, ROOT, sources
 
 
 def test_each_module_imports_only_those_before_it() -> None:
-    ours = {folder.name for folder in (ROOT / "Sources").glob("*/*")}
+    ours = {path.name for path in (ROOT / "Sources").rglob("*") if path.is_dir()}
     for index, (name, folder) in enumerate(FOLDERS.items()):
         texts = sources(folder).values()
         imported = {module for text in texts for module in re.findall(r"(?m)^(?:[@\w]+ )*import (\w+)$", text)}

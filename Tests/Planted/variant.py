@@ -5,7 +5,7 @@ A variant is prose for people, then lines for the runner:
     caught within 20 seeds of: simulate --members 3
     reported as: two leaders|has voted
 
-    in Sources/Core/Raft/RaftNode+Election.swift, the expression
+    in Sources/Raft/RaftNode+Election.swift, the expression
         vote == .none && leader == .none
     becomes
         leader == .none

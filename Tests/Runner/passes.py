@@ -9,7 +9,7 @@ from pathlib import Path
 FILE = "Tests/Runner/passed.txt"
 HEADING = "# The release candidate, and the commit at which each shard last passed. `make candidate` and `make test-long` write this file.\n"
 CANDIDATE = "candidate"
-VERSION_FILE = "Sources/Shared/Release/Release.swift"
+VERSION_FILE = "Sources/Utilities/Release/Release.swift"
 
 
 def version_of(root: Path) -> str:

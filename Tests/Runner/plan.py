@@ -29,7 +29,7 @@ class Shard(Tier):
 
 def computing_targets() -> str:
     """A filter for the Swift test targets that have a file `.computes`: they have no deadlines, and may keep all cores busy."""
-    folders = sorted(mark.parent for mark in ROOT.glob("Tests/*/*/.computes"))
+    folders = sorted(mark.parent for mark in ROOT.glob("Tests/**/.computes"))
     names = [f"{folder.parent.name}Tests" if folder.name == "Tests" else folder.name for folder in folders]
     return rf"'^({'|'.join(names)})\.'"
 
@@ -93,9 +93,9 @@ BUILD_OPTIMISED = Part("build-optimised", "make deb; cluster/build/swiftpm optim
 BUILD_RELEASED = Part("build-released", "Tests/build-released.sh .build-released")
 BUILD_OLDER = Part("build-released", "Tests/build-released.sh .build-released/0.4 0.4")
 BUILD_PREVIOUS = Part("build-released", "Tests/build-released.sh .build-released/0.5 0.5")
-# The other wings have their assertions in the quick build, which does not optimise them.
+# The other modules have their assertions in the quick build, which does not optimise them.
 BUILD_DEBUG = Part("build-debug", f"""
-    GULP_TESTED_WINGS=Shared,Core,Wire,Member,API,Proof,Fuzz \\
+    GULP_TESTED_FOLDERS=Utilities,Networking,Raft,Store,Simulators,Fuzz \\
         {SWIFT} build --scratch-path .build-debug -debug-info-format none --product gulpPackageTests""")
 # That build has only the tests.
 QUICK_PROGRAMS = 'GULPD="$PWD/.build/release/gulpd" SIMULATE="$PWD/.build/release/simulate"'

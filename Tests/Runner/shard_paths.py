@@ -84,11 +84,19 @@ def shards_for(file: str) -> tuple[str, ...]:
     return rule.shards if rule else shards_of_tests().get(file, ())
 
 
+def moved_since(commit: str) -> dict[str, str]:
+    """Today's paths of the files that have moved since a commit. The table knows only these."""
+    command = ["git", "-c", f"safe.directory={ROOT}", "diff", "--find-renames=40%", "-l0", "--diff-filter=R", "--name-status", commit, "HEAD", "--", "Sources"]
+    rows = [line.split("\t") for line in subprocess.check_output(command, cwd=ROOT, text=True).splitlines()]
+    return {old: new for _, old, new in rows}
+
+
 def minutes_of_commits(commits: str) -> list[int]:
     """The minutes of the shards that each commit of a range calls for, if it changes Sources and is no merge."""
     command = ["git", "-c", f"safe.directory={ROOT}", "log", "--no-merges", "--full-history", "--full-diff", "--no-renames", "--name-only"]
     log = subprocess.check_output([*command, "--format=%x00", commits, "--", "Sources"], cwd=ROOT, text=True)
-    called = [{shard for file in commit.splitlines() for shard in shards_for(file)} for commit in log.split("\0")[1:]]
+    moved = moved_since(commits.rpartition("..")[2])
+    called = [{shard for file in commit.splitlines() for shard in shards_for(moved.get(file, file))} for commit in log.split("\0")[1:]]
     return [sum(SHARDS[shard].minutes for shard in shards) for shards in called]
 
 

@@ -10,8 +10,8 @@
 import ByteCoding
 import Glibc
 import Raft
+import StateMachine
 import Storage
-import Store
 
 /// A digest of everything that the member would serve: its log, its votes, and the state as it is when the log is applied.
 struct Digest {

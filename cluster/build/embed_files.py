@@ -33,7 +33,7 @@ def manual(docs: Path) -> dict[str, Path]:
 
 def lists(root: Path) -> dict[str, dict[str, Path]]:
     return {
-        "page": files_in(root / "Sources/Platform/Page/Files"),
+        "page": files_in(root / "Sources/WebUI/Files"),
         "manual": manual(root / "docs"),
         "catalogue": files_in(root / "cluster/catalogue"),
     }

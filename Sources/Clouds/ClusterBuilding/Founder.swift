@@ -1,9 +1,9 @@
+import BackupBucket
 import CloudModel
 import ClusterPlanning
 import Foundation
 import LaunchModel
 import MachineBoot
-import Offsite
 
 /// The first machine of a cluster, as its creator reaches it. Each command may be repeated, also beside an orphan of itself.
 package struct Founder: Sendable {

@@ -1,4 +1,4 @@
-import HostModel
+import IngressModel
 import LaunchRecords
 
 /// The secrets with which an admin gets into a cluster.

@@ -1,4 +1,4 @@
-import HostModel
+import IngressModel
 import LaunchRecords
 
 /// A person's request for a cluster.

@@ -1,5 +1,5 @@
 import CloudModel
-import TextForms
+import TextParsing
 
 /// # Provisioners: the driver of each kind of cloud
 ///

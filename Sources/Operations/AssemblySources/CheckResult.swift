@@ -1,6 +1,6 @@
 import AssemblyFile
 import LaunchModel
-import SecretHiding
+import SecretRedaction
 import TOSCAModel
 
 /// The document of `megam check`. It has one shape for all forms of file.

@@ -1,5 +1,5 @@
 import LaunchModel
-import TextForms
+import TextParsing
 
 /// Splits a Dockerfile into its instructions.
 enum Dockerfile {

@@ -1,6 +1,6 @@
 import LaunchModel
 import Operations
-import SecretHiding
+import SecretRedaction
 
 /// Release 0.4 hashed a route's password while the generated inputs still had their placeholders.
 extension EarlierRevision {

@@ -3,7 +3,7 @@ import Bundles
 import Foundation
 import LaunchModel
 import Operations
-import SecretHiding
+import SecretRedaction
 import TOSCA
 
 /// The revision that an update starts from.

@@ -1,6 +1,6 @@
 import LaunchModel
 import Operations
-import SecretHiding
+import SecretRedaction
 
 /// A reading of a file with generated inputs, which is repeated when their values are known.
 ///

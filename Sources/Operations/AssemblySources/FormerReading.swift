@@ -1,6 +1,6 @@
 import ComposeFile
 import LaunchModel
-import SecretHiding
+import SecretRedaction
 
 /// A way to read a compose project without `COMPOSE_FILE`, or with `${PWD}` as a plain variable, as release 0.5 does.
 ///

@@ -1,7 +1,7 @@
 import AssemblyFile
 import ComposeFile
 import LaunchModel
-import TextForms
+import TextParsing
 import YAMLInput
 
 /// Values for inputs, from a file in YAML, JSON or the form of `.env`. Everything here throws ``SourceError``.

@@ -2,7 +2,7 @@ import AssemblyFile
 import Bundles
 import Foundation
 import LaunchModel
-import TextForms
+import TextParsing
 
 /// A file as its author wrote it, with all that a later reading needs. It holds no given inputs.
 ///

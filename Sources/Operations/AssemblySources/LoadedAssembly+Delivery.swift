@@ -1,4 +1,4 @@
-import AgentCalls
+import AgentClient
 import EtcdClient
 import Operations
 

@@ -1,6 +1,6 @@
 import Foundation
 import LaunchModel
-import SecretHiding
+import SecretRedaction
 
 /// Takes the values of secret inputs, and the names of other organisations' instances, out of answers.
 ///

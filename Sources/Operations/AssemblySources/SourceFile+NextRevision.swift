@@ -2,7 +2,7 @@ import AssemblyFile
 import ComposeFile
 import LaunchModel
 import Operations
-import SecretHiding
+import SecretRedaction
 
 extension SourceFile {
     /// Reads the file as the next revision of its assembly, with its settings and the inputs that were given earlier.

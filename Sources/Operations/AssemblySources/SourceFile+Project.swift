@@ -2,7 +2,7 @@ import AssemblyFile
 import ComposeFile
 import Foundation
 import TOSCA
-import TextForms
+import TextParsing
 
 /// Finds the file that describes the project in a folder, by one rule for the disk and for uploads.
 extension SourceFile {

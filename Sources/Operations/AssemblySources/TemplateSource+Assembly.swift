@@ -2,9 +2,9 @@ import AssemblyFile
 import Bundles
 import Foundation
 import LaunchModel
-import Lifecycle
-import SecretHiding
+import SecretRedaction
 import TOSCA
+import TOSCALifecycle
 import TOSCAMapping
 import TOSCAModel
 

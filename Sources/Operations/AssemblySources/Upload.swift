@@ -2,7 +2,7 @@ import AssemblyFile
 import Foundation
 import LaunchModel
 import Operations
-import SecretHiding
+import SecretRedaction
 
 /// A file as it comes to the gateway. Reading it touches neither the disk's files nor the network.
 public struct Upload: Codable, Sendable {

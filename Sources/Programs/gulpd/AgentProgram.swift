@@ -3,9 +3,9 @@ import EtcdClient
 import Foundation
 import GulpdFlags
 import LaunchModel
+import LocalNode
 import Logging
 import MemberProcess
-import NodeKit
 
 /// The agent as it runs in gulpd: by gulpd's settings, against the member in the same process or a store elsewhere.
 enum AgentProgram {

@@ -1,5 +1,5 @@
 import CJemalloc
-import Store
+import StateMachine
 
 // index-memory : what the store keeps in memory of each key and of each of its older revisions, as JSON, in bytes. Values are cached
 // apart from that, up to a limit, which is next to nothing here.

@@ -1,7 +1,7 @@
 import Raft
 import Replica
+import StateMachine
 import Storage
-import Store
 
 /// An open member: the steps of its log thread, its apply thread and its flush thread.
 final class Member {

@@ -1,8 +1,8 @@
 import Glibc
 import Raft
 import Replica
+import StateMachine
 import Storage
-import Store
 
 /// A member's disk at work, for the tests of crashes: what the threads of a member do with log and state, in their order
 /// and through the same calls, but one after the other and by a script.

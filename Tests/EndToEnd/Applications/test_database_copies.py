@@ -18,7 +18,7 @@ from waiting import LIMIT_SECONDS, wait_until
 
 pytestmark = pytest.mark.long("buckets")
 
-SOURCE = (ROOT / "Sources/Launch/LaunchModel/Specification/DatabaseCopy.swift").read_text()
+SOURCE = (ROOT / "Sources/DataModel/LaunchModel/Specification/DatabaseCopy.swift").read_text()
 SCRIPTS = {name: textwrap.dedent(text) for name, text in re.findall(r'let of(\w+) = #"""\n(.*?)\n *"""#', SOURCE, re.DOTALL)}
 PREFIXES = {"POSTGRES": Path("/usr/lib/postgresql/15"), "MYSQL": ROOT / ".build-mysql", "MARIADB": ROOT / ".build-mariadb/usr"}
 PASSWORD = r""" it's "a" \n #1 $HOME %s \ """

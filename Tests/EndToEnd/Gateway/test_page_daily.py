@@ -203,7 +203,7 @@ def test_the_manual_is_in_the_program_and_links_only_to_itself(page: Browser, pl
     files = {file.stem: file.read_text() for file in (ROOT / "docs").rglob("*.md") if file.parent.name != "decisions"}
     for name in files:
         assert Client(platform.url).get(f"/docs/{name}.md").ok, f"{name}.md is missing; build megam-gateway"
-    sources = "".join(file.read_text() for file in (ROOT / "Sources/Platform/Page/Files").rglob("*.js"))
+    sources = "".join(file.read_text() for file in (ROOT / "Sources/WebUI/Files").rglob("*.js"))
     for name, anchor in page.run("return [...arguments[0].matchAll(/help\\(\"(.*?)\", \"(.*?)\"/g)].map(m => m.slice(1))", sources):
         assert name in files and (not anchor or f"# {anchor.replace('-', ' ')}\n" in files[name].lower()), (name, anchor)
 

@@ -11,7 +11,7 @@ from launch_harness import Programs
 
 pytestmark = pytest.mark.gulpd_only("megam is gulp's")
 
-FILES = ROOT / "Sources/Platform/Page/Files"
+FILES = ROOT / "Sources/WebUI/Files"
 
 #: For each file of the page, the commands whose work it does, with the label or the call that shows it.
 PLACES = {
@@ -158,7 +158,7 @@ def test_each_place_is_on_the_page() -> None:
 
 
 def test_each_kind_of_advice_has_a_button_unless_the_page_cannot_act() -> None:
-    swift = (ROOT / "Sources/Launch/LaunchRecords/Causes/NextStep.swift").read_text().partition("public init(from")[0]
+    swift = (ROOT / "Sources/DataModel/LaunchRecords/Causes/NextStep.swift").read_text().partition("public init(from")[0]
     cases = [case for line in re.findall(r"(?m)^ +case (.+)", swift) for case in line.split(", ")]
     actions = [case.rpartition("= ")[2].strip('"') for case in cases]
     tables = "".join(re.findall(r"(?ms)^const (?:sufficient|leading) = \{(.*?)^\};", (FILES / "parts/advice.js").read_text()))

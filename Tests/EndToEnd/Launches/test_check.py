@@ -1,4 +1,4 @@
-"""`megam check` on files, folders and archives. The grammar itself is tested in Tests/Formats/FormatsTests/TOSCA."""
+"""`megam check` on files, folders and archives. The grammar itself is tested in Tests/Unit/FileFormats/FileFormatsTests/TOSCA."""
 
 import csv
 import json

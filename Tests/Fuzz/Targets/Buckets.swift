@@ -1,5 +1,5 @@
+import BackupBucket
 import LaunchModel
-import Offsite
 
 /// The parsers of a component's requests to its archive, and of a bucket's refusals.
 extension FuzzTarget {

@@ -1,7 +1,7 @@
 import Bundles
 import LaunchModel
 
-@testable import AgentParts
+@testable import Agent
 
 /// The parsers of a project's `Dockerfile` and `.dockerignore`.
 extension FuzzTarget {

@@ -1,11 +1,11 @@
 import EtcdAPI
 import NIOCore
 import NIOEmbedded
-import Store
+import StateMachine
 import SwiftProtobuf
 
+@testable import EtcdServer
 @testable import GRPC
-@testable import Server
 
 /// Fuzzes the input from clients, and the input from a server to our client.
 extension FuzzTarget {

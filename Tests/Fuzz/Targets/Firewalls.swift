@@ -1,6 +1,6 @@
 import LaunchModel
 
-@testable import AgentParts
+@testable import Agent
 
 /// The parsers of the rules that other programs have put into a machine's packet filter.
 extension FuzzTarget {

@@ -2,7 +2,7 @@ import Bundles
 import ChildProcess
 import LaunchModel
 
-@testable import AgentParts
+@testable import Agent
 
 /// The parsers of repositories' addresses and of git's output. A commit's author and its host choose these bytes.
 extension FuzzTarget {

@@ -1,7 +1,7 @@
 import Bundles
 import LaunchModel
 
-@testable import AgentParts
+@testable import Agent
 
 /// The small parsers of a node: of addresses, of the kernel's tables, of the dumps in a volume and of a tar header.
 extension FuzzTarget {

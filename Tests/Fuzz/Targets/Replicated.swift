@@ -1,7 +1,7 @@
 import EtcdAPI
 
 @testable import Replica
-@testable import Store
+@testable import StateMachine
 
 /// Fuzzes the contents of the log and the state.
 extension FuzzTarget {

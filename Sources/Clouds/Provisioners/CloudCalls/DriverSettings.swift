@@ -1,6 +1,6 @@
 import CloudModel
 import Foundation
-import TextForms
+import TextParsing
 
 /// A cloud's settings, with errors that name the setting. An empty value counts as none.
 package struct DriverSettings: Sendable {

@@ -1,6 +1,6 @@
 import CloudModel
 import Foundation
-import TextForms
+import TextParsing
 
 /// A key that signs calls: an IAM user's, or that of a session.
 struct AccessKey: Equatable, Sendable {

@@ -1,4 +1,4 @@
-import AWSWire
+import AWSProtocol
 import CloudModel
 
 extension EC2Provisioner {

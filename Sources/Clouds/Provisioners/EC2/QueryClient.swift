@@ -1,4 +1,4 @@
-import AWSWire
+import AWSProtocol
 import CloudModel
 
 /// Calls the Query API of EC2 or of IAM.

@@ -1,4 +1,4 @@
-import AWSWire
+import AWSProtocol
 import Digests
 import Glibc
 

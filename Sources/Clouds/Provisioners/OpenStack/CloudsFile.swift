@@ -1,5 +1,5 @@
 import CloudModel
-import TextForms
+import TextParsing
 import Yams
 
 /// The entries of clouds.yaml or secure.yaml. The fields of `auth` stand beside the others, and every value stays as it

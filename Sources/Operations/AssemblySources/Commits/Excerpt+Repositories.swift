@@ -1,4 +1,4 @@
-import AgentCalls
+import AgentClient
 import AssemblyFile
 import Bundles
 import EtcdClient

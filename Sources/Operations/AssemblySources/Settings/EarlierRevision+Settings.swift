@@ -1,7 +1,7 @@
 import ComposeFile
 import LaunchModel
 import Operations
-import SecretHiding
+import SecretRedaction
 
 extension EarlierRevision {
     /// Returns the values that this revision has from outside its compose file, for a source that may lack them.

@@ -1,5 +1,5 @@
 import LaunchModel
-import SecretHiding
+import SecretRedaction
 
 /// Passes settings and the platform's values to the builds that ask for them.
 extension LoadedAssembly {

@@ -3,7 +3,7 @@ import ComposeFile
 import Foundation
 import LaunchModel
 import Operations
-import SecretHiding
+import SecretRedaction
 
 extension SettingChanges {
     private static let nameRule =

@@ -1,7 +1,7 @@
 import AssemblyFile
 import ComposeFile
 import LaunchModel
-import SecretHiding
+import SecretRedaction
 
 extension SettingList {
     /// Lists the variables that wait for a launch.

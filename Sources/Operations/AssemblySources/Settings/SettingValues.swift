@@ -1,6 +1,6 @@
 import LaunchModel
 import Operations
-import SecretHiding
+import SecretRedaction
 
 /// An assembly's settings together with their values.
 struct SettingValues: Sendable {

@@ -1,4 +1,4 @@
-import AgentCalls
+import AgentClient
 import AssemblySources
 import EtcdClient
 import LaunchModel

@@ -1,0 +1,96 @@
+import AgentClient
+import Bundles
+import Certificates
+import GRPC
+import LaunchModel
+import LocalNode
+import Trust
+
+/// # NodeFiles: the agent's part in bringing files to components
+///
+/// ```
+///   megam, peers ──▶ FileService ──▶ BundleShelf ◀── BundleFetcher ──▶ peers
+///                                      │    ▲
+///              a run's directory ◀─────┘    └── ShelfUpkeep: restores copies, and drops unused bundles
+/// ```
+///
+/// A bundle is checked against its digest when it arrives, and again before it is unpacked. This part writes nothing to the
+/// store and watches nothing; on a node without bundles it reads nothing either.
+package struct NodeFiles: AgentPart, Preflighting {
+    private let context: NodeContext
+    private let shelf: BundleShelf
+    private let fetcher: BundleFetcher
+
+    package init(_ context: NodeContext) {
+        self.context = context
+        shelf = BundleShelf(context.data, logger: context.logger)
+        fetcher = BundleFetcher(context, shelf: shelf)
+    }
+
+    package func prepare(_ run: inout PreparedRun, progress: @escaping PreparedRun.Progress) async throws {
+        guard let bundle = run.component.files else { return }
+        run.files = run.work
+        let installation = BundleInstallation(
+            directory: run.work, notes: "\(context.data.folder(of: run.key.instance))/unpacked",
+            owner: run.owner.map { ($0.uid, $0.gid) })
+        if installation.has(bundle) { return }
+        let packed = try await fetcher.obtain(bundle.digest) { progress("fetching its files") }
+        try await blocking { try installation.install(packed) }
+    }
+
+    /// Fetches the bundle to the shelf. It is unpacked later, because the old run still uses the directory.
+    package func preflight(_ component: ComponentSpecification, progress: @escaping PreparedRun.Progress)
+        async throws(Preflight.Failure)
+    {
+        guard let bundle = component.files else { return }
+        do { _ = try await fetcher.obtain(bundle.digest) { progress("fetching its files") } } catch {
+            throw Preflight.Failure(.files, bundle.digest, detail: "\(error)")
+        }
+    }
+
+    /// Returns an intact copy of a bundle, from the shelf or from a peer.
+    package func obtain(_ bundle: FileBundle) async throws -> PackedBundle { try await fetcher.obtain(bundle.digest) }
+
+    /// Returns the context of a build. Of a large one, it fetches only the parts that the shelf lacks.
+    func obtain(context bundle: FileBundle) async throws -> PackedContext {
+        let shelf = shelf
+        let packed = try await obtain(bundle)
+        guard let parts = try await blocking({ try PartList(in: packed) })?.parts else {
+            return try await blocking { try PackedContext(packed) }
+        }
+        let held = try await blocking { try shelf.promiseIntact(among: Set(parts.map(\.digest))) }
+        for part in parts where !held.contains(part.digest) {
+            guard try await obtain(part).bundle == part else {
+                throw BundleError("a part of the context has another size")
+            }
+        }
+        return try await blocking {
+            // The check empties a damaged copy, so the next build fetches it again.
+            try PackedContext(
+                parts: parts, open: { try shelf.open($0.digest) }, onDamage: { _ = try? shelf.verified($0.digest) })
+        }
+    }
+
+    package func run() async {
+        async let fetching: Void = fetcher.run()
+        var upkeep = ShelfUpkeep(context, shelf: shelf, fetcher: fetcher)
+        await upkeep.run()
+        await fetching
+    }
+
+    package var methods: [RPCMethod] { BundleTransfer.Method.allCases.map { RPCMethod(path: $0.rawValue) } }
+
+    package func makeService(firstMethod: Int) -> (any RPCLoopService)? {
+        FileService(context, shelf: shelf, fetcher: fetcher, firstMethod: firstMethod)
+    }
+
+    /// The names that the node's record must list among its features.
+    package static func features(_ configuration: AgentConfiguration) -> [String] {
+        [BundleTransfer.knowsParts] + (configuration.holdsCopies ? [] : [BundleTransfer.holdsNoCopies])
+    }
+}
+
+extension AgentConfiguration {
+    /// Whether the node keeps bundles for others. A worker of a secure cluster must not see other assemblies' files.
+    var holdsCopies: Bool { trust.map { $0.machine.role == .voter || $0.stage < .encrypted } ?? true }
+}

@@ -1,0 +1,133 @@
+import Foundation
+import LaunchModel
+import LocalNode
+
+/// Gets an image to the node as the component's `pull` says.
+package struct ImagePull: Sendable {
+    private let engine: ContainerEngine
+    private let images: PrivateImages
+    private let login: RegistryCredentials?
+    private let walled: WalledEngine?
+
+    /// - Parameters:
+    ///   - login: the organisation's, which comes before those in the node's files.
+    ///   - walled: for a pull that must obey the walls, and not reach the metadata addresses.
+    package init(
+        on engine: ContainerEngine, _ images: PrivateImages, login: RegistryCredentials?, walled: WalledEngine? = nil
+    ) {
+        self.engine = engine
+        self.images = images
+        self.login = login
+        self.walled = walled
+    }
+
+    /// After this time a pull is slow enough to ask the registry for the reason.
+    private static let quietTime = Duration.seconds(2)
+
+    func perform(
+        _ container: ContainerSpecification, asking resolver: ImageResolver, progress: @escaping PreparedRun.Progress
+    ) async throws {
+        let build = container.build
+        // The organisation has built this image itself.
+        if container.imageBuild != nil, try await engine.inspect(build) != nil { return }
+        if container.pull != .always, try await has(build) { return }
+        if let id = container.imageId {
+            // An id cannot be pulled, but the tag may lead to it. A pull must not replace the node's own build.
+            let tag = ImageName(container.image)
+            if container.pull != .never, !tag.isLocal, try await !has(tag) {
+                async let _ = tellRefusal(of: tag, asking: resolver, progress: progress)
+                try await pull(tag, progress: progress)
+                if try await has(build) { return }
+            }
+            throw AgentError(
+                "the revision pins image \(tag) to the local build \(id), which is not on this node; load that build, "
+                    + "or pin the present one with megam update")
+        }
+        guard container.pull != .never else {
+            throw AgentError("image \(build) is not on this node, and `pull` is never; load it, or change `pull`")
+        }
+        async let _ = tellRefusal(of: build, asking: resolver, progress: progress)
+        try await pull(build, progress: progress)
+    }
+
+    /// podman tries a refused pull again for minutes, and says nothing. The pull goes on, because the
+    /// engine may have a mirror.
+    private func tellRefusal(of image: ImageName, asking resolver: ImageResolver, progress: PreparedRun.Progress) async
+    {
+        guard (try? await Task.sleep(for: Self.quietTime)) != nil,
+            let refusal = await resolver.refusal(
+                of: image, login: login?.covers(image) == true ? login : nil, for: images.puller),
+            !Task.isCancelled
+        else { return }
+        progress("pulling \(image), but \(refusal)")
+    }
+
+    private func has(_ image: ImageName) async throws -> Bool {
+        try await engine.inspect(image).map(images.mayUse) ?? false
+    }
+
+    /// Pulls an image, and notes who may use it.
+    package func pull(_ image: ImageName, progress: PreparedRun.Progress) async throws {
+        progress("pulling \(image)")
+        // The assignment may have changed since this pull was ordered, and its login with it.
+        let login = login?.covers(image) == true ? login : nil
+        if login != nil { try await images.expect(image, on: engine) }
+        let before = try? await engine.imageKeys()
+        try await fetch(image, as: login)
+        try await images.settle(image, on: engine)
+        guard let stored = try await engine.inspect(image) else { return }
+        images.own.add(stored, before: before, as: image)
+        guard !images.mayUse(stored) else { return }
+        // An engine may take a short name or an id for an image of another repository.
+        guard !stored.digests(in: image).isEmpty else {
+            throw AgentError("image \(image) is ambiguous on this node; write its name with its registry")
+        }
+        try images.admit(to: stored)
+    }
+
+    private func askEngine(for image: ImageName, as login: RegistryLogin?) async throws {
+        guard let walled, try await walled.isNeeded(for: images.puller) else {
+            return try await engine.pull(image, as: login)
+        }
+        do {
+            try await walled.use(for: images.puller, runsSteps: false) { try await $0.pull(image, as: login) }
+        } catch is WalledEngine.Obstacle {
+            // A refusal would leave a node with Docker without any image.
+            try await walled.requireReach(ofRegistryOf: image, for: images.puller)
+            try await engine.pull(image, as: login)
+        }
+    }
+
+    private func fetch(_ image: ImageName, as login: RegistryCredentials?) async throws {
+        let files = LoginFiles()
+        let found = login == nil ? try files.login(for: image) : nil
+        do {
+            try await askEngine(for: image, as: login.map { RegistryLogin($0) } ?? found?.login)
+        } catch DockerError.refused(_, let message) {
+            try? await images.settle(image, on: engine)
+            if var outage = UnreachableRegistry(engineMessage: message) {
+                outage.image = image
+                throw outage
+            }
+            let isDenied = ["unauthorized", "denied", "auth"].contains { message.lowercased().contains($0) }
+            let command = "\"megam registries add \(login?.registry ?? image.registry) --user NAME\""
+            let advice =
+                if !isDenied {
+                    "and that the node reaches \(image.registry)"
+                } else if let login {
+                    "or replace the login of \(login.user) by \(command)"
+                } else if let found {
+                    "and the login for \(image.registry) in \(found.path), or give one by \(command)"
+                } else {
+                    "or give a login by \(command), or for this node alone in \(files.dockerPath)"
+                }
+            let shown = login.map { message.replacingOccurrences(of: $0.password, with: "***") } ?? message
+            throw AgentError("cannot pull image \(image): \(shown); check its name, \(advice)")
+        }
+    }
+}
+
+extension ContainerSpecification {
+    /// The name by which an engine finds the pinned build; without a pin, the tag.
+    var build: ImageName { digest.map(ImageName(image).at) ?? ImageName(imageId ?? image) }
+}

@@ -1,0 +1,173 @@
+import AgentCore
+import Containers
+import Dispatch
+import EtcdClient
+import HostPort
+import Isolation
+import LaunchModel
+import LocalNode
+import Synchronization
+import Waiting
+
+/// Gathers a ``NodeSight`` from the agent's other parts.
+final class NodeSurvey: Sendable {
+    /// Each node tests the agents of the next nodes in the order of their names, so each is tested by as many.
+    private static let neighbourCount = 2
+    private static let ringInterval = Duration.seconds(300)
+    /// For a cluster that is still growing to its first nodes, and for a neighbour that may have another address by now.
+    private static let shortRingInterval = Duration.seconds(30)
+    private static let patience = Duration.seconds(3)
+
+    private let context: NodeContext
+    private let door: Door?
+    private let names: NodeNames?
+    private let engine: ContainerEngine?
+    private let tunnel: @Sendable () -> NetworkReport?
+    /// The facts from a run's files, which stay for as long as it lives.
+    private let knownRuns = Mutex<[RunKey: NodeSight.Run]>([:])
+    private let ring = Mutex<(neighbours: [NodeSight.Neighbour], at: ContinuousClock.Instant?)>(([], nil))
+    private let isRootless = Mutex<Bool?>(nil)
+
+    init(
+        _ context: NodeContext, parts: [any AgentPart], engine: ContainerEngine?,
+        tunnel: @escaping @Sendable () -> NetworkReport?
+    ) {
+        self.context = context
+        self.engine = engine
+        self.tunnel = tunnel
+        door = parts.lazy.compactMap { $0 as? Door }.first
+        names = parts.lazy.compactMap { $0 as? NodeNames }.first
+    }
+
+    var doorRevision: Int64 { door?.sight?.revision ?? 0 }
+
+    /// Returns the holder of the share that a check of an assembly uses.
+    func holder(ofCheckFor assembly: String?) -> String {
+        Self.holder(ofCheckFor: assembly, door: door?.sight, names: names?.state)
+    }
+
+    /// The admins have a share, and so have all assemblies together of which the node has yet to learn.
+    static func holder(ofCheckFor assembly: String?, door: DoorSight?, names: NameState?) -> String {
+        guard let assembly else { return "the admins" }
+        return door?.organisations[assembly] ?? names?.records[assembly]?.organisation ?? "the unknown"
+    }
+
+    /// - Parameter doubtingRing: a neighbour does not answer.
+    func sight(doubtingRing: Bool, renewingRing: Bool = false) async -> NodeSight {
+        let configuration = context.configuration
+        var node = NameRules.Node(name: configuration.nodeName)
+        node.closedAddresses = Set(configuration.closedAddresses.compactMap { IPAddress($0) })
+        node.isOnLoopback = HostAndPort.isLoopback(configuration.advertiseHost)
+        var sight = NodeSight(node: node)
+        sight.names = names?.state ?? NameState()
+        sight.door = door?.sight
+        sight.failingAtDoor = Set(context.routeTraffic.filter { $0.value.errors > 0 }.keys)
+        sight.tunnel = tunnel().flatMap { $0.settings.privateNetwork == .on ? $0 : nil }
+        sight.silentMirrors = names?.report?.silent ?? []
+        sight.agentPort = configuration.listenPort
+        // A trial copy's ways are closed on purpose. A door tests its way to a preview by its own layout.
+        let live = context.liveRuns.filter { $0.key.instance.trial == nil }
+        sight.hasEngine = engine != nil
+        sight.hasContainers = engine != nil && live.contains { $0.kind == .container }
+        if !node.isOnLoopback {
+            sight.address = sight.names.address(ofHost: configuration.advertiseHost)
+            sight.neighbours = await neighbours(of: node, isDoubted: doubtingRing, renews: renewingRing)
+        }
+        if !node.isOnLoopback || !sight.names.members.isEmpty {
+            sight.runs = (try? await DispatchQueue.global().result { self.describe(live.filter(\.isReady)) }) ?? []
+        }
+        if sight.address != nil, sight.runs.contains(where: { $0.origin != nil }) {
+            sight.reservesPorts = (try? await within(Self.patience) { try await self.isRootsPodman() }) == true
+        }
+        return sight
+    }
+
+    private func isRootsPodman() async throws -> Bool {
+        guard let engine, engine.address.hasPrefix("unix://"), try await engine.isPodman() else { return false }
+        if let known = isRootless.withLock({ $0 }) { return !known }
+        let found = try await engine.isRootless()
+        isRootless.withLock { $0 = found }
+        return !found
+    }
+
+    // MARK: Runs
+
+    /// It blocks.
+    private func describe(_ live: [LiveRun]) -> [NodeSight.Run] {
+        let before = knownRuns.withLock { $0 }
+        var known: [RunKey: NodeSight.Run] = [:]
+        for run in live { known[run.key] = before[run.key] ?? read(run.key) }
+        knownRuns.withLock { [known] in $0 = known }
+        let members = names?.state.members ?? [:]
+        return known.sorted { $0.key < $1.key }.map { key, facts in
+            var run = facts
+            // This confirms each time that the pid is still the container's.
+            if members[key.instance]?.isContainer == true,
+                case .running(let place) = ContainerRuntime.locate(key, in: context.data), let pid = place.pid,
+                let address = place.address.flatMap({ IPAddress($0) })
+            {
+                run.origin = Probe.Origin(pid: pid, address: address)
+            }
+            return run
+        }
+    }
+
+    private func read(_ key: RunKey) -> NodeSight.Run? {
+        guard let record = context.data.record(at: context.data.state(of: key.instance)), record.token == key.token,
+            let component = record.assignment?.component
+        else { return nil }
+        var run = NodeSight.Run(instance: key.instance, token: key.token)
+        for (name, number) in record.ports ?? [:] {
+            if let declared = component.ports?.first(where: { $0.name == name }) {
+                if declared.isUDP != true { run.ports[number] = declared.inside ?? number }
+            } else if let exposed = NetworkPort(name), !exposed.isUDP {
+                run.ports[number] = exposed.number
+            }
+        }
+        guard let container = component.container else { return run }
+        let options = container.options
+        run.ownsNetwork =
+            options?.isPrivileged == true
+            || (options?.capAdd ?? []).contains { ["NET_ADMIN", "CAP_NET_ADMIN", "ALL"].contains($0.uppercased()) }
+        if options?.dns == nil { run.resolvers = ContainerRuntime.resolvers(of: key, in: context.data) }
+        return run
+    }
+
+    // MARK: Neighbours
+
+    /// The last ones stay while the store does not answer.
+    private func neighbours(of node: NameRules.Node, isDoubted: Bool, renews: Bool) async -> [NodeSight.Neighbour] {
+        let (known, readAt) = ring.withLock { $0 }
+        let interval = isDoubted || known.count < Self.neighbourCount ? Self.shortRingInterval : Self.ringInterval
+        if !renews, let readAt, .now - readAt < interval { return known }
+        let found = (try? await readNeighbours(of: node)) ?? known
+        ring.withLock { $0 = (found, .now) }
+        return found
+    }
+
+    private func readNeighbours(of node: NameRules.Node) async throws -> [NodeSight.Neighbour] {
+        let (all, own) = (KeyRange.prefix(Keys.nodes), Array(Keys.node(node.name).utf8))
+        var options = GetOptions()
+        options.limit = Int64(Self.neighbourCount)
+        let ranges = [KeyRange(key: own + [0], end: all.end), KeyRange(key: all.key, end: own)]
+        let answer = try await context.client.commit(
+            Transaction().then(ranges.map { .get($0, options: options) }), timeout: Self.patience)
+        let stored = ranges.indices.flatMap { answer.get($0)?.kvs ?? [] }.prefix(Self.neighbourCount)
+        let addresses = stored.compactMap { kv -> (name: String, address: String)? in
+            guard case .node(let name) = StoreKey(key: kv.key), let record = try? NodeRecord(json: kv.value) else {
+                return nil
+            }
+            return (name, record.agentAddress)
+        }
+        return try await DispatchQueue.global().result {
+            addresses.compactMap { name, address in
+                // A worker names its own address, which must not lead to this machine's loopback or to a cloud's metadata.
+                guard let place = HostAndPort(address), !place.host.contains(":"),
+                    let host = IPAddress(place.host) ?? IPAddress(resolving: place.host), node.mayCall(host)
+                else { return nil }
+                return NodeSight.Neighbour(
+                    name: name, agentAddress: address, target: HostAndPort(host: "\(host)", port: place.port))
+            }
+        }
+    }
+}

@@ -1,0 +1,70 @@
+import AdmissionReader
+import EtcdClient
+import LaunchModel
+import Scheduler
+
+/// Checks that a node of a secure cluster has had the runs whose lines and samples it sends. A worker could otherwise
+/// put its own lines into the log of any organisation.
+struct AssignmentCheck {
+    private struct Run: Hashable {
+        var instance: InstanceID
+        var token: Int64
+    }
+
+    private static let mostRuns = 4_096
+    private let node: String
+    private let store: EtcdClient
+    private var verdicts: [Run: Bool] = [:]
+    private var isSecure = false
+    private var foundOpenAt: ContinuousClock.Instant?
+
+    init(node: String, store: EtcdClient) {
+        self.node = node
+        self.store = store
+    }
+
+    /// Returns whether the node's word on a run counts. It always does in an open cluster.
+    mutating func accepts(_ instance: InstanceID, token: Int64) async throws -> Bool {
+        let run = Run(instance: instance, token: token)
+        if let verdict = verdicts[run] { return verdict }
+        guard try await checkSecure() else { return true }
+        let verdict = try await hasOrHad(run) ? true : wasAssignedThen(run)
+        if verdicts.count >= Self.mostRuns { verdicts = [:] }
+        verdicts[run] = verdict
+        return verdict
+    }
+
+    /// A secure cluster stays so, and an open one is asked once a minute.
+    private mutating func checkSecure() async throws -> Bool {
+        if isSecure || foundOpenAt.map({ $0.duration(to: .now) < .seconds(60) }) == true { return isSecure }
+        do { isSecure = try await store.admissions().isEnforced } catch _ where foundOpenAt != nil {
+            // An open cluster's lines are collected also while the store is unreachable.
+        }
+        foundOpenAt = .now
+        return isSecure
+    }
+
+    private func hasOrHad(_ run: Run) async throws -> Bool {
+        var keysOnly = GetOptions()
+        keysOnly.keysOnly = true
+        let read = try await store.commit(
+            Transaction().then(
+                .get(.key(Keys.assignment(node, run.instance)), options: keysOnly),
+                .get(.key(FormerAssignment.ID(run.instance, on: node).key))), mayRepeat: true)
+        let former = read.get(1)?.first.flatMap { try? FormerAssignment(json: $0.value).token }
+        // An earlier token may be another launch's, which this node never had.
+        return read.get(0)?.first?.createRevision == run.token || former == run.token
+    }
+
+    /// The note on a former assignment has only the last token, and goes with its assembly.
+    private func wasAssignedThen(_ run: Run) async throws -> Bool {
+        var then = GetOptions()
+        then.keysOnly = true
+        then.revision = max(1, run.token)
+        do {
+            return try await store.get(.key(Keys.assignment(node, run.instance)), options: then).first != nil
+        } catch let error as EtcdError where error.reason == .compacted || error.reason == .futureRevision {
+            return false
+        }
+    }
+}

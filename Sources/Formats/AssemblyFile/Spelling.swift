@@ -1,4 +1,0 @@
-import TextForms
-
-/// The readers of files and commands suggest names as the REST API does.
-public typealias Spelling = TextForms.Spelling

@@ -1,0 +1,128 @@
+import EtcdClient
+import LaunchModel
+import Scheduler
+
+/// The ways of one assembly's visitors, as its nodes and the doors have just found them. `--wait` goes by it.
+public struct VisitorCheck: Codable, Sendable {
+    public var state: AssemblyState?
+    /// The faults by which visitors fail.
+    public var broken: [Explanation.Finding] = []
+    /// The ports that a door's firewall closes, and the faults of single doors while another one serves.
+    public var warnings: [Explanation.Finding] = []
+    /// The nodes that could not be asked. Their last stored results count.
+    public var untested: [String] = []
+    /// The doors that have left out a hop of the visitors' way, or could not test it.
+    public var partlyTested: [String] = []
+    /// The doors, if all of them admit only some callers at a route's port and have seen none.
+    public var guarded: [String] = []
+    /// true if the assembly has routes, and no door is up to serve them.
+    public var lacksDoor: Bool?
+}
+
+extension LaunchStore {
+    /// This many doors, and as many of the assembly's nodes, are asked.
+    private static let mostAskedNodes = 16
+
+    /// Tests the ways through the doors to an assembly's instances, and between its containers.
+    public func checkVisitors(of name: String) async throws -> VisitorCheck {
+        let first = try await assembly(name)
+        let containers = first.specification.components.filter { $0.container?.network == .bridge }
+        let hasCalls = !containers.isEmpty && first.specification.components.count > 1
+        guard first.record?.state == .running, hasCalls || !first.specification.routes.isEmpty else {
+            return VisitorCheck(state: first.record?.state)
+        }
+        let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges)
+        var query = NodeCheck.Query(assembly: name)
+        var doors: [String] = []
+        var routes: PublishedRoutes?
+        if !assembly.specification.routes.isEmpty, !inventory.liveDoors.isEmpty {
+            let stored = try await client.get(.key(Keys.routes(name))).first
+            doors = inventory.liveDoors
+            query.routesRevision = stored?.modRevision
+            routes = stored.flatMap { try? PublishedRoutes(json: $0.value) }
+        }
+        let hosts = containers.isEmpty ? [] : Set(inventory.slots(of: name).map(\.node)).sorted()
+        let nodes = Set(doors.prefix(Self.mostAskedNodes)).union(hosts.prefix(Self.mostAskedNodes))
+        return VisitorCheck(assembly, inventory, routes, await ask(Array(nodes), in: inventory, query))
+    }
+}
+
+extension VisitorCheck {
+    private static let mostFindings = 10
+
+    init(_ assembly: Assembly, _ inventory: Inventory, _ routes: PublishedRoutes?, _ answers: [String: NodeAnswer]) {
+        let view = inventory.clusterView
+        let faults = view.wayFaults(with: answers.compactMapValues { $0.check?.report }).filter {
+            $0.concerns(assembly.name, in: view)
+        }
+        let ofDoors = faults.filter { [.entrance, .door].contains($0.hop) }
+        let ofInstances = faults.filter { [.port, .route, .name].contains($0.hop) }
+        // A closed port is only read from the rules. A tunnel may serve the visitors, and the first has yet to come.
+        let isShutOut = Set(ofDoors.filter { $0.hop == .door }.map(\.tester)).isSuperset(of: inventory.liveDoors)
+        func findings(_ faults: [WayFault]) -> [Explanation.Finding] {
+            faults.prefix(Self.mostFindings).map { Explanation.Finding(.notReachable, $0.cause) }
+        }
+        self.init(
+            state: assembly.record?.state,
+            broken: findings(ofInstances + (isShutOut ? ofDoors : [])).map { $0.namingInsidePort(in: assembly) },
+            warnings: findings(isShutOut ? [] : ofDoors),
+            untested: answers.filter { $0.value.check == nil }.keys.sorted())
+        broken += (routes?.targets ?? []).compactMap { Self.finding(ofEmpty: $0, in: assembly) }.prefix(
+            Self.mostFindings)
+        noteGaps(in: answers, of: inventory.liveDoors, for: assembly.specification.routes)
+    }
+
+    /// Notes the doors at which the visitors' own way was not observed. An `unknown` of another hop is ordinary.
+    mutating func noteGaps(in answers: [String: NodeAnswer], of doors: [String], for routes: [RouteSpecification]) {
+        guard !routes.isEmpty else { return }
+        if doors.isEmpty { lacksDoor = true }
+        // A door that cannot probe is not asked.
+        if doors.allSatisfy({ answers[$0] == nil }) { partlyTested = Array(doors.prefix(Self.mostFindings)) }
+        var answered = 0
+        for door in doors {
+            guard let check = answers[door]?.check else { continue }
+            answered += 1
+            let unknown = check.ways.filter { $0.state == .unknown }
+            if check.omitted > 0 || unknown.contains(where: { $0.way.hop == .door || $0.way.hop == .route }) {
+                partlyTested.append(door)
+            }
+            let entrances: [Way] = unknown.filter { $0.way.hop == .entrance && $0.obstacle != nil }.map(\.way)
+            let isGuarded = routes.contains { route in
+                let scheme = Way.Scheme(route).rawValue
+                return entrances.contains { $0.name == scheme && (route.tcp == nil || route.tcp == $0.port) }
+            }
+            if isGuarded { guarded.append(door) }
+        }
+        if guarded.count < answered { guarded = [] }
+    }
+
+    /// A secure cluster routes to no process that does not listen, so the doors have nothing to test.
+    private static func finding(ofEmpty target: PublishedRoutes.Target, in assembly: Assembly) -> Explanation.Finding? {
+        // The instances may choose their primary at any later time.
+        guard target.servers.isEmpty, target.isExclusive != true,
+            assembly.steered.component(target.component)?.count ?? 0 > 0,
+            let route = target.routes.first(where: { $0.redirectTo == nil })
+        else { return nil }
+        let cause = Cause.routeWithoutInstances(
+            address: route.address, component: target.component, assembly: assembly.name)
+        return Explanation.Finding(.notReachable, cause, steps: [NextStep(.listenForRoute)] + cause.nextSteps)
+    }
+}
+
+extension Inventory {
+    fileprivate var liveDoors: [String] {
+        nodes.filter { presences[$0.key] != nil && admissions.checked($0.value.value, of: $0.key).isDoor }.keys.sorted()
+    }
+}
+
+extension Explanation.Finding {
+    /// A probe knows only the number that the agent has chosen on the node. A person has written the one in the container.
+    fileprivate func namingInsidePort(in assembly: Assembly) -> Self {
+        guard let component = instance.flatMap({ assembly.specification.component($0.component) }) else { return self }
+        let numbers = Set((component.routes ?? []).compactMap { component.port(of: $0)?.inside }).sorted()
+        guard !numbers.isEmpty else { return self }
+        var named = self
+        named.text += " (its routes lead to port \(numbers.map(String.init).joined(separator: ", ")) in the container)"
+        return named
+    }
+}

@@ -1,0 +1,108 @@
+import AgentClient
+import Bundles
+import EtcdClient
+import LaunchModel
+import SecretRedaction
+
+/// Has the images of `build` built before the revision is written, so that the revision can pin them.
+extension LaunchStore {
+    /// Pins the images of an update that the current revision has, unless their copies are all lost.
+    ///
+    /// - Parameter keepingBuilds: ask for no newer base images.
+    func reuseBuilds(of assembly: Assembly, in specification: inout AssemblySpecification, keepingBuilds: Bool)
+        async throws
+    {
+        guard !specification.componentsToBuild.isEmpty else { return }
+        var current = assembly.specification
+        let wanted = Set(specification.components.compactMap(\.container?.imageBuild?.recipe))
+        for (index, component) in current.components.enumerated() {
+            // The search for an image's copies calls a node for each layer.
+            guard let build = component.container?.imageBuild, wanted.contains(build.recipe) else { continue }
+            let isOutdated = !keepingBuilds && build.pullsImages(withBases: current.bases(of: build))
+            let isLost = try await !BundleRelay.hasArrived(build.archive ?? [], in: client)
+            if isOutdated || isLost { current.components[index].container?.imageId = nil }
+        }
+        specification.reuseBuilds(of: current)
+    }
+
+    /// Orders the images that are not pinned yet, or repeats that order. Each node answers within some seconds.
+    func askForImages(
+        of specification: AssemblySpecification, for organisation: String?, preview: PreviewShape?,
+        seenLines: [String: Int]?
+    )
+        async throws -> BuildRound
+    {
+        var seen: Set<ImageBuild> = []
+        let components = specification.components.filter { $0.pendingBuild.map { seen.insert($0).inserted } ?? false }
+        guard !components.isEmpty else { return BuildRound() }
+        guard components.count <= 32 else { throw OperationError(.invalid, "an assembly builds at most 32 images") }
+        let name = specification.name
+        let nodes = try await builders(for: name, preferringParts: specification.mayHaveSplitContext)
+        let isPreview = TrialID(ofAssembly: name) != nil
+        let ofOrganisation: Permissions? = try await enforcedPermissions(of: organisation)
+        let granted: Permissions? = isPreview ? ofOrganisation?.ofTrialCopy : ofOrganisation
+        let ofBuilds = specification.components.compactMap(\.container?.imageBuild?.secretTexts).flatMap(\.values)
+        let secrets = SecretFilter(SecretInputs.values(of: [specification]).union(ofBuilds))
+        let replies = try await withThrowingTaskGroup(of: BuildReply.self) { [client] group in
+            for component in components {
+                guard let recipe = component.pendingBuild else { continue }
+                var order = BuildOrder(assembly: name, recipe: recipe)
+                order.organisation = organisation ?? Ownership.standard
+                order.seenLines = seenLines
+                if isPreview {
+                    order.isPreview = true
+                    order.previewOf = preview?.original
+                    order.loginScope = preview?.loginScope
+                    if ofOrganisation?.allows(.previewBuilds) == true { order.mayLackUserNamespace = true }
+                }
+                if !recipe.usedComponents.isEmpty { order.bases = specification.bases(of: recipe) }
+                if let granted, !Confinement(of: .image, granted: granted).reachesMetadata {
+                    order.closesMetadata = true
+                }
+                group.addTask { [order] in try await BuildReply.ask(order, for: component, among: nodes, as: client) }
+            }
+            var replies: [BuildReply] = []
+            for try await reply in group { replies.append(reply.hiding(secrets)) }
+            return replies.sorted { $0.component < $1.component }
+        }
+        if replies.contains(where: { $0.answer.failure != nil }) || replies.allSatisfy({ $0.answer.imageId != nil }) {
+            // A node would answer the next update with its result, although a base image may be newer by then.
+            for reply in replies where reply.order.pullsBases {
+                var receipt = reply.order
+                receipt.isCollected = true
+                _ = try? await BuildReply.send(receipt, to: reply.node, as: client)
+            }
+        }
+        return BuildRound(replies: replies)
+    }
+
+    /// Returns the nodes that may build, in an order that depends only on the assembly. So a repeated call finds its build,
+    /// and the next build finds the engine's cache. A worker of a secure cluster is not trusted with other nodes' images.
+    ///
+    /// - Parameter preferringParts: whether nodes of release 0.5, which cannot read a `PartList`, come last.
+    func builders(for assembly: String, preferringParts: Bool = false) async throws -> [NodeRecord] {
+        let records = try await inventory([.prefix(Keys.nodes)]).nodes
+        let able = try await Peer.holders(in: client).ranked(for: assembly).compactMap { records[$0.name]?.value }
+            .filter {
+                $0.has(.containers) && $0.has(Capability.builds) && ($0.reservation?.assembly ?? assembly) == assembly
+            }
+        // An older agent would build a preview with production's cache, and without its walls.
+        let fit: [NodeRecord] = TrialID(ofAssembly: assembly) == nil ? able : able.filter { $0.has(Capability.git) }
+        let ordered = fit.filter { $0.fullDisk == nil } + fit.filter { $0.fullDisk != nil }
+        func suits(_ node: NodeRecord) -> Bool {
+            !preferringParts || node.features?.contains(BundleTransfer.knowsParts) == true
+        }
+        return ordered.filter(suits) + ordered.filter { !suits($0) }
+    }
+}
+
+extension AssemblySpecification {
+    fileprivate var mayHaveSplitContext: Bool {
+        components.compactMap(\.container?.imageBuild).contains { build in
+            ([build.context] + (build.contexts ?? []).compactMap(\.folder)).contains(where: PartList.mayBe)
+        }
+    }
+
+    /// The components whose images a launch or an update would build.
+    var componentsToBuild: [String] { components.filter { $0.pendingBuild != nil }.map(\.name) }
+}

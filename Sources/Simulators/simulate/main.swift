@@ -1,0 +1,4 @@
+import ArgumentParser
+import StoreSimulation
+
+Simulate.main()
