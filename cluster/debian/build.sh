@@ -51,7 +51,9 @@ program() {
     mkdir -p "$work/$package/usr/bin" "$manual"
     # All other programs are names of one file, which a package holds once.
     [ "$name" != gulp-guard ] || file=gulp-guard
-    ln "$work/stripped/$file" "$work/$package/usr/bin/$name"
+    # A new link changes the file's status, at which another package's tar would stop. So each package links to its own copy.
+    [ -e "$work/stripped/$package-$file" ] || cp "$work/stripped/$file" "$work/stripped/$package-$file"
+    ln "$work/stripped/$package-$file" "$work/$package/usr/bin/$name"
     python3 $source/manual.py "$programs/$name" "$section" "$version" "$summary" "$@" | gzip -9n >"$manual/$name.$section.gz"
 }
 
