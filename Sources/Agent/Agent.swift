@@ -21,8 +21,8 @@ import Trust
 ///                           NodePlan (AgentCore)
 /// ```
 ///
-/// **Decisions** are made without I/O, clock or tasks: `NodePlan` decides about runs, and `ReportBook` and `KeptBook` about
-/// writes to the store. `NodeLoop` connects them to the store, the disk and time. `NodeEquipment` is all
+/// **Decisions** are made without I/O, clock or tasks: `NodePlan` decides about runs, and `ReportTracker` and `KeptDataTracker` about
+/// writes to the store. `NodeLoop` connects them to the store, the disk and time. `NodeServices` is all
 /// that acts on the machine, and `Parts` lists the extensions among it.
 ///
 /// `Preparer` does the slow work before a run, and `HealthMonitor` probes it afterwards. `PreflightLoop` tries that work
@@ -77,9 +77,9 @@ public final class Agent: Sendable {
     ///
     /// The store may be unreachable at any time. While its port is in use, the agent supervises its runs but does not
     /// register the node. Any other error is fatal, such as a data directory that cannot be read.
-    public func run() async throws { try await run(equip: HostEquipment.init) }
+    public func run() async throws { try await run(equip: HostServices.init) }
 
-    func run(equip: Equipping<some NodeEquipment>) async throws {
+    func run(equip: NodeServicesFactory<some NodeServices>) async throws {
         var options = EtcdClientOptions.ofPlatform(followsMembers: configuration.followsMembers)
         options.isInBackground = true
         // After a cut, the pause before the next connection must not use up the rest of a short lease.
@@ -98,7 +98,7 @@ public final class Agent: Sendable {
         try result.get()
     }
 
-    private func work(_ context: NodeContext, _ equip: Equipping<some NodeEquipment>) async throws {
+    private func work(_ context: NodeContext, _ equip: NodeServicesFactory<some NodeServices>) async throws {
         let inbox = AsyncInbox<NodeLoop.Message>()
         let equipment = try await equip(context) { inbox.post(.plan($0)) }
         let (runtimes, parts, isolation) = (equipment.runtimes, equipment.parts, equipment.isolation)
@@ -116,7 +116,7 @@ public final class Agent: Sendable {
         let loop = NodeLoop(context, runs: runs, inbox: inbox, standing: standing)
         let preflights = PreflightLoop(
             PreflightChecks(context: context, runtimes: runtimes, parts: parts, needsPermissions: runs.isolates))
-        let metrics = MetricsPart(loop: loop, dataDirectory: data.path)
+        let metrics = MetricsService(loop: loop, dataDirectory: data.path)
         do {
             // Adoption comes first, because it must not depend on an answer from the store.
             let found = try await runs.findInstances()
@@ -161,7 +161,7 @@ public final class Agent: Sendable {
 
     /// Starts the agent's service, and keeps the node registered with that service's address.
     private func serveAndRegister(
-        _ context: NodeContext, _ equipment: some NodeEquipment, _ metrics: MetricsPart,
+        _ context: NodeContext, _ equipment: some NodeServices, _ metrics: MetricsService,
         tell: @escaping @Sendable (Registrar.News) -> Void
     ) async throws {
         try await equipment.serve(metrics) { port in

@@ -14,9 +14,9 @@ actor NodeLoop {
         case plan(Event)
         case news(Registrar.News)
         /// A transaction of reports has ended.
-        case wrote(number: Int, [ReportBook.Write], Result<TransactionResult, any Error>)
+        case wrote(number: Int, [ReportTracker.Write], Result<TransactionResult, any Error>)
         /// A transaction about kept directories has ended.
-        case tidied(number: Int, [KeptBook.Write], Result<TransactionResult, any Error>)
+        case tidied(number: Int, [KeptDataTracker.Write], Result<TransactionResult, any Error>)
         /// The alarm has fired.
         case wake
     }
@@ -29,8 +29,8 @@ actor NodeLoop {
     private let logger: Logger
 
     private var plan: NodePlan
-    private var book = ReportBook()
-    private var keptBook: KeptBook
+    private var book = ReportTracker()
+    private var keptBook: KeptDataTracker
     private var tidying: Task<Void, Never>?
     private var tidyNotBefore = BootTime(nanoseconds: 0)
     private var registration: Registration?
@@ -71,7 +71,7 @@ actor NodeLoop {
         self.inbox = inbox
         logger = context.logger
         plan = NodePlan(.current, keep: context.configuration.keep, standing: standing, isolates: runs.isolates)
-        keptBook = KeptBook(node: node)
+        keptBook = KeptDataTracker(node: node)
     }
 
     var figures: AgentFigures {
@@ -129,7 +129,7 @@ actor NodeLoop {
             self.registration = registration
             mismatches = 0
             // A restored store may have assignments again that the book has seen go.
-            book = ReportBook()
+            book = ReportTracker()
             book.begin(reports)
             keptBook.begin(kept)
             events += [

@@ -11,14 +11,14 @@ struct LineIntake {
 
     private let node: String
     private let analytics: Analytics
-    private var launches: LaunchBook
+    private var launches: LaunchIndex
     private var assignments: AssignmentCheck
     private(set) var bookmarks: [InstanceID: Bookmark] = [:]
 
     init(node: String, analytics: Analytics) async throws {
         self.node = node
         self.analytics = analytics
-        launches = LaunchBook(analytics.store)
+        launches = LaunchIndex(analytics.store)
         assignments = AssignmentCheck(node: node, store: analytics.store)
         for bookmark in try await analytics.archive.bookmarks(of: node) {
             if let instance = bookmark.source.instance { bookmarks[instance] = bookmark }

@@ -14,7 +14,7 @@ struct SampleIntake {
 
     private let node: String
     private let analytics: Analytics
-    private var launches: LaunchBook
+    private var launches: LaunchIndex
     private var assignments: AssignmentCheck
     private var sums: MinuteSums
     private var unstoredSince: Int64?
@@ -26,7 +26,7 @@ struct SampleIntake {
     init(node: String, analytics: Analytics) async throws {
         self.node = node
         self.analytics = analytics
-        launches = LaunchBook(analytics.store)
+        launches = LaunchIndex(analytics.store)
         assignments = AssignmentCheck(node: node, store: analytics.store)
         let end = try await analytics.archive.samplesEnd(of: node)
         sums = MinuteSums(node: node, after: min(end, Timestamp.now.milliseconds))

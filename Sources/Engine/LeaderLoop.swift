@@ -23,7 +23,7 @@ actor LeaderLoop {
 
     private var view = ClusterView()
     private var planner: Planner
-    private var book = StepBook()
+    private var book = StepTracker()
     private var commits: [Step.Subject: Task<Void, Never>] = [:]
     private var reads: [RevisionRead: Task<Void, Never>] = [:]
     private let follower: StoreFollower

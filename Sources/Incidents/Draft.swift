@@ -8,13 +8,13 @@ import Scheduler
 struct Draft {
     let now: Timestamp
     private(set) var nextNumber: Int
-    private let book: IncidentBook
+    private let book: IncidentView
     private let channels: [(key: Channel.ID, value: Channel)]
     private var draft = Step(.incidents)
     private var bytes = 0
     private var touched: Set<Int> = []
 
-    init(_ book: IncidentBook, now: Timestamp) {
+    init(_ book: IncidentView, now: Timestamp) {
         self.book = book
         self.now = now
         channels = book.channels.inOrder
@@ -34,7 +34,7 @@ struct Draft {
     /// - Parameters:
     ///   - old: nil for a new incident.
     ///   - predecessor: the subject's former incident, which nobody may have opened again meanwhile.
-    mutating func write(_ wanted: Incident, over old: IncidentBook.Entry?, after predecessor: IncidentBook.Entry? = nil)
+    mutating func write(_ wanted: Incident, over old: IncidentView.Entry?, after predecessor: IncidentView.Entry? = nil)
     {
         guard hasRoom, !touched.contains(wanted.number) else { return }
         var incident = wanted

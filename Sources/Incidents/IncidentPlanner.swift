@@ -42,7 +42,7 @@ package struct IncidentPlanner: Sendable {
     }
 
     /// Returns the next transaction; nil if there is nothing to write. Work that does not fit is left for the next call.
-    package mutating func plan(_ symptoms: [String: Symptom], _ book: IncidentBook, at now: Planner.Time) -> Step? {
+    package mutating func plan(_ symptoms: [String: Symptom], _ book: IncidentView, at now: Planner.Time) -> Step? {
         let latest = book.latest
         observe(symptoms, latest, at: now.uptime)
         var draft = Draft(book, now: now.wall)
@@ -58,7 +58,7 @@ package struct IncidentPlanner: Sendable {
     }
 
     private mutating func observe(
-        _ symptoms: [String: Symptom], _ latest: [String: IncidentBook.Entry], at uptime: Int64
+        _ symptoms: [String: Symptom], _ latest: [String: IncidentView.Entry], at uptime: Int64
     ) {
         // Nothing is known about a time in which the engine did not look.
         let elapsed = min(uptime - (lastLook ?? uptime), unit)
@@ -82,7 +82,7 @@ package struct IncidentPlanner: Sendable {
         }
     }
 
-    private func open(_ subject: String, _ symptom: Symptom, after last: IncidentBook.Entry?, in draft: inout Draft) {
+    private func open(_ subject: String, _ symptom: Symptom, after last: IncidentView.Entry?, in draft: inout Draft) {
         let now = draft.now
         if let last, let end = last.incident.closedAt, now.milliseconds - end.milliseconds < Units.relapse * unit {
             var incident = last.incident

@@ -3,7 +3,7 @@
 // ```
 //   the engine's view ─┬─▶ Symptoms ──▶ IncidentPlanner ──▶ one Step: incidents, and their messages in the outbox
 //   Surroundings ──────┘                      ▲
-//                                        IncidentBook
+//                                        IncidentView
 //
 //   a copy of the view ──▶ LossForecaster ──▶ LossForecast of some nodes, or the Outlook for each
 // ```

@@ -64,7 +64,7 @@ struct Liveness: Sendable {
         return NodesNow(
             alive: alive, lost: lost, seeminglyDead: dead, isBraked: isBraked, heldByBrake: heldByBrake,
             draining: view.drains, records: view.nodes, awaitsMachines: !view.comingMachines.isEmpty,
-            doors: view.doorRevisions, busyTokens: view.busyTokens, drainingWithData: view.drainsWithData,
+            doors: view.ingressRevisions, busyTokens: view.busyTokens, drainingWithData: view.drainsWithData,
             rebooting: view.rollout?.value?.step.flatMap { $0.hasDrained ? $0.node : nil })
     }
 

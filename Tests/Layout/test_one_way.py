@@ -23,7 +23,7 @@ POLLING = re.compile(r"\b(?:while [^\n]*|repeat )\{\s*try\?? await Task\.sleep\(
 #: A failure that is logged at debug level, and perhaps slept over.
 SILENT_FAILURE = re.compile(r"\bcatch\b[^{]*\{[^}]*\blogger\.debug\(")
 #: These pass the failure on in another way, or another loop reports the same fault.
-REPORTED_ELSEWHERE = {"LoginKeeper.swift", "PoolCaller.swift", "RunCredentials.swift", "SampleIntake.swift"}
+REPORTED_ELSEWHERE = {"LoginController.swift", "PoolCaller.swift", "RunCredentials.swift", "SampleIntake.swift"}
 OWN_LOOP = re.compile(r"\bfor await _ in\b|\bwhile !Task\.isCancelled\b|\bwhile \(try\? await Task\.sleep")
 CAUSE = re.compile(r"(?<![\w.])(?:Failure)?Cause\((?!text:|rawValue:|json:)")
 KEY = re.compile(r'"/megam/[a-z]')

@@ -110,7 +110,7 @@ def test_every_path_of_the_table_decides_for_some_file_and_every_shard_has_a_sub
         ("Sources/Agent/AgentCore/NodePlan.swift", ("failover", "unit")),
         ("Sources/Agent/AgentCore/InstanceMachine+Primary.swift", ("failover", "handover")),
         ("Sources/Scheduler/Assemblies/AssemblyPlanning+Primary.swift", ("failover", "handover")),
-        ("Sources/Engine/Upgrades/RolloutKeeper.swift", ("handover", "rollouts")),
+        ("Sources/Engine/Upgrades/MaintenanceController.swift", ("handover", "rollouts")),
         ("Tests/Packages/test_failover.py", ("failover",)),
         ("Tests/Packages/database_scene.py", ("failover",)),
         ("Tests/EndToEnd/waiting.py", ("addresses",)),

@@ -17,14 +17,14 @@ READ_OR_WRITE = re.compile(r"\b(readSmallFile|replaceFile|syncFile|contentsOfDir
 AGENTS_OWN = {
     "ClusterBackups/ClusterBackup.swift": "link",  # the bundles
     "ClusterBackups/EtcdClient+SnapshotFile.swift": "rename unlink",
-    "Containers/Attendant.swift": "lchown",  # mounts/
+    "Containers/ContainerSupervisor.swift": "lchown",  # mounts/
     "Containers/FileMounts.swift": "chmod lchown",  # mounts/
     "Containers/OwnImages.swift": "unlink",
     "Containers/PrivateImages.swift": "unlink",
-    "Containers/WalledEngine.swift": "open unlink",
-    "Firewall/FirewallKeeper.swift": "open",
+    "Containers/IsolatedEngine.swift": "open unlink",
+    "Firewall/FirewallController.swift": "open",
     "ImageBuilds/BuildKit/Builders.swift": "unlink",
-    "Ingress/DoorFiles.swift": "rename symlink unlink unlink unlink",
+    "Ingress/HAProxyFiles.swift": "rename symlink unlink unlink unlink",
     "Ingress/HAProxy.swift": "open",
     "Isolation/Isolation.swift": "chmod chown",  # the instance's directory
     "Isolation/MetadataFilter.swift": "unlink",
@@ -48,7 +48,7 @@ AGENTS_OWN = {
     "Volumes/NodeVolumes+Offsite.swift": "unlink",  # offsite-pieces/
     "Volumes/Repository.swift": "open",  # /dev/null
     "Volumes/RepositoryCache.swift": "open",  # backup-caches/
-    "Volumes/RepositoryShelf.swift": "open open rename rename unlink unlink",
+    "Volumes/RepositoryStore.swift": "open open rename rename unlink unlink",
 }
 #: The guard stays in its run's directory, and the runner of scripts is itself the component.
 EXEMPT_MODULES = {"ComponentFiles", "Guard", "LifecycleRunner"}

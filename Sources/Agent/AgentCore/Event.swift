@@ -17,9 +17,9 @@ package enum Event: Sendable {
     /// The orders that have changed since; nil means that the order was deleted.
     case changedDeletions([Deletion.Subject: Int64?])
     /// All assignments of the node, read after it registered.
-    case assignments([InstanceID: Wish])
+    case assignments([InstanceID: DesiredInstance])
     /// The assignments that have changed since. A deleted one is `absent`.
-    case changed([InstanceID: Wish])
+    case changed([InstanceID: DesiredInstance])
     /// The lease is certain beyond this moment, under the present registration.
     case leaseCertain(until: BootTime)
     /// All records of this node's volumes that the store has.

@@ -217,7 +217,7 @@ extension InstanceMachine {
         self.record = record
     }
 
-    private mutating func follow(_ sequel: Sequel, _ record: inout InstanceRecord, _ now: Now) {
+    private mutating func follow(_ sequel: NextAction, _ record: inout InstanceRecord, _ now: Now) {
         switch sequel {
         case .completed: record.enter(.completed, now)
         case .failed(let reason, let isFinal):

@@ -25,7 +25,7 @@ extension InstanceRecord {
     }
 
     /// Overrules the restart policy if another run would have to repeat a step.
-    func runnerSequel(of outcome: RunOutcome, _ failure: RunnerFailure?) -> Sequel? {
+    func runnerSequel(of outcome: RunOutcome, _ failure: RunnerFailure?) -> NextAction? {
         guard hasRunner, outcome.ending == .exited(code: LifecycleContract.finalExitCode) else { return nil }
         let lines = output(ofScript: failure?.script).suffix(3)
         let said = lines.isEmpty ? "" : ", after \"\(lines.joined(separator: " | "))\""

@@ -158,7 +158,7 @@ package struct NodePlan: Sendable {
         return []
     }
 
-    private mutating func want(_ wish: Wish, _ instance: InstanceID) {
+    private mutating func want(_ wish: DesiredInstance, _ instance: InstanceID) {
         machine(of: instance) { $0.store.confirm(wish) }
     }
 

@@ -4,7 +4,7 @@ import Retry
 import RunModel
 
 /// The next step after a run has ended and its instance is still wanted.
-enum Sequel: Hashable {
+enum NextAction: Hashable {
     case completed
     /// `isFinal`: its policy is to run it once, so nothing but a person starts it again, here or elsewhere.
     case failed(reason: String, isFinal: Bool)
@@ -37,7 +37,7 @@ enum RestartRules {
     ///   - failures: restarts in a row before this end.
     static func sequel(
         of outcome: RunOutcome, upMilliseconds: Int64?, failures: Int, policy: RestartPolicy
-    ) -> Sequel {
+    ) -> NextAction {
         let row = (upMilliseconds ?? 0) >= steadyAfterMilliseconds ? 0 : failures
         switch outcome.cause {
         case .deadlinePassed:

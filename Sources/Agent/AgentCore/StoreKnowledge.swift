@@ -1,7 +1,7 @@
 import LaunchModel
 
 /// The store's demand for an instance on this node, as far as the agent knows it.
-package enum Wish: Hashable, Sendable {
+package enum DesiredInstance: Hashable, Sendable {
     /// The store was not read yet, and no file says what it wanted before.
     case unknown
     /// No assignment: nothing of the instance may run here. Its directory is kept until a person has it deleted.
@@ -20,7 +20,7 @@ package enum Wish: Hashable, Sendable {
 
 /// The agent's knowledge of an instance's keys in the store.
 struct StoreKnowledge: Sendable {
-    var wish = Wish.unknown
+    var wish = DesiredInstance.unknown
     /// Whether the wish was read under the current registration.
     private(set) var isConfirmed = false
     /// The token of the report that the store has under the current registration.
@@ -31,7 +31,7 @@ struct StoreKnowledge: Sendable {
     var cluster: String?
 
     /// Records a wish that was read under the current registration.
-    mutating func confirm(_ wish: Wish) {
+    mutating func confirm(_ wish: DesiredInstance) {
         self.wish = wish
         isConfirmed = true
     }

@@ -10,21 +10,21 @@ actor BundleFetcher {
     private static let mostWishes = 1_000
 
     private let context: NodeContext
-    private let shelf: BundleShelf
+    private let storage: BundleStore
     private let turns = KeyedLock<String>()
     private var wished: Set<String> = []
     private var failed: Set<String> = []
     private let wishes = AsyncStream<String>.makeStream()
 
-    init(_ context: NodeContext, shelf: BundleShelf) {
+    init(_ context: NodeContext, storage: BundleStore) {
         self.context = context
-        self.shelf = shelf
+        self.storage = storage
     }
 
     /// Returns an intact copy. Instances that need the same bundle take turns, so it travels once.
     func obtain(_ digest: String, onFetch: @Sendable () -> Void = {}) async throws -> PackedBundle {
         try await turns.withLock([digest]) { () async throws -> PackedBundle in
-            if let packed = try await blocking({ [shelf] in try shelf.verified(digest) }) { return packed }
+            if let packed = try await blocking({ [storage] in try storage.verified(digest) }) { return packed }
             onFetch()
             return try await fetch(digest)
         }
@@ -89,7 +89,7 @@ actor BundleFetcher {
             (chunk.digest, chunk.offset, chunk.upload) = (digest, Int64(offset), upload)
             offset += chunk.data.count
             do {
-                if let packed = try await blocking({ [shelf, chunk] in try shelf.write(chunk) }) { return packed }
+                if let packed = try await blocking({ [storage, chunk] in try storage.write(chunk) }) { return packed }
             } catch let error as RPCError {
                 // The holder learns of the damage this way, and repairs its copy.
                 _ = try? await connection.verify(digest)

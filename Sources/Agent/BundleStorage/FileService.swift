@@ -13,14 +13,14 @@ final class FileService: RPCLoopService {
     private static let mostCalls = 64
 
     private let context: NodeContext
-    private let shelf: BundleShelf
+    private let storage: BundleStore
     private let fetcher: BundleFetcher
     private let firstMethod: Int
     private var openCalls = 0
 
-    init(_ context: NodeContext, shelf: BundleShelf, fetcher: BundleFetcher, firstMethod: Int) {
+    init(_ context: NodeContext, storage: BundleStore, fetcher: BundleFetcher, firstMethod: Int) {
         self.context = context
-        self.shelf = shelf
+        self.storage = storage
         self.fetcher = fetcher
         self.firstMethod = firstMethod
     }
@@ -34,11 +34,11 @@ final class FileService: RPCLoopService {
             openCalls += 1
             let method = BundleTransfer.Method.allCases[call.method - firstMethod]
             let isOffer = method == .keep && call.clientIdentity?.holder?.machine?.role == .worker
-            let answer = call.eventLoop.makeFutureWithTask { [context, shelf, fetcher] () -> [UInt8] in
+            let answer = call.eventLoop.makeFutureWithTask { [context, storage, fetcher] () -> [UInt8] in
                 if isOffer {
-                    return try await Self.answer(offer: Array(buffer: bytes), context, shelf, fetcher).serializedBytes()
+                    return try await Self.answer(offer: Array(buffer: bytes), context, storage, fetcher).serializedBytes()
                 }
-                return try await Self.answer(method, Array(buffer: bytes), shelf, fetcher).serializedBytes()
+                return try await Self.answer(method, Array(buffer: bytes), storage, fetcher).serializedBytes()
             }
             answer.assumeIsolated().whenComplete { result in
                 self.openCalls -= 1
@@ -55,11 +55,11 @@ final class FileService: RPCLoopService {
 
     /// Fetches only those of a worker's bundles that a revision names, so that a worker cannot fill this disk. The answer
     /// names them as coming, and the worker keeps them meanwhile.
-    private static func answer(offer: [UInt8], _ context: NodeContext, _ shelf: BundleShelf, _ fetcher: BundleFetcher)
+    private static func answer(offer: [UInt8], _ context: NodeContext, _ storage: BundleStore, _ fetcher: BundleFetcher)
         async throws -> Megam_Digests
     {
-        let sizes = try await blocking { try shelf.takeStock() }
-        let offered = try Megam_Digests(serializedBytes: offer).digests.filter(BundleShelf.isDigest)
+        let sizes = try await blocking { try storage.takeStock() }
+        let offered = try Megam_Digests(serializedBytes: offer).digests.filter(BundleStore.isDigest)
         let lacking = Set(offered.filter { sizes[$0, default: 0] == 0 })
         guard !lacking.isEmpty else { return Megam_Digests() }
         guard context.configuration.holdsCopies, let cluster = try context.data.readCluster()?.id,
@@ -71,24 +71,24 @@ final class FileService: RPCLoopService {
     }
 
     private static func answer(
-        _ method: BundleTransfer.Method, _ request: [UInt8], _ shelf: BundleShelf, _ fetcher: BundleFetcher
+        _ method: BundleTransfer.Method, _ request: [UInt8], _ storage: BundleStore, _ fetcher: BundleFetcher
     ) async throws -> any Message {
         var answer = Megam_Digests()
         switch method {
         case .read:
             let chunk = try Megam_FileChunk(serializedBytes: request)
-            return try await blocking { try shelf.read(chunk.digest, at: Int(chunk.offset)) }
+            return try await blocking { try storage.read(chunk.digest, at: Int(chunk.offset)) }
         case .write:
             let chunk = try Megam_FileChunk(serializedBytes: request)
             answer.digests = try await blocking {
-                try shelf.write(chunk) != nil && shelf.promise(chunk.digest) ? [chunk.digest] : []
+                try storage.write(chunk) != nil && storage.promise(chunk.digest) ? [chunk.digest] : []
             }
         case .verify:
             let digests = Set(try Megam_Digests(serializedBytes: request).digests)
-            answer.digests = try await blocking { try Array(shelf.promiseIntact(among: digests)) }
+            answer.digests = try await blocking { try Array(storage.promiseIntact(among: digests)) }
         case .keep:
-            let digests = try Megam_Digests(serializedBytes: request).digests.filter(BundleShelf.isDigest)
-            let sizes = try await blocking { try shelf.takeStock() }
+            let digests = try Megam_Digests(serializedBytes: request).digests.filter(BundleStore.isDigest)
+            let sizes = try await blocking { try storage.takeStock() }
             answer.digests = digests.filter { sizes[$0, default: 0] > 0 }
             answer.coming = await fetcher.wish(for: digests.filter { sizes[$0, default: 0] == 0 })
         }

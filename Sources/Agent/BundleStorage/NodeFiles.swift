@@ -9,22 +9,22 @@ import Trust
 /// # NodeFiles: the agent's part in bringing files to components
 ///
 /// ```
-///   megam, peers ──▶ FileService ──▶ BundleShelf ◀── BundleFetcher ──▶ peers
+///   megam, peers ──▶ FileService ──▶ BundleStore ◀── BundleFetcher ──▶ peers
 ///                                      │    ▲
-///              a run's directory ◀─────┘    └── ShelfUpkeep: restores copies, and drops unused bundles
+///              a run's directory ◀─────┘    └── BundleReplication: restores copies, and drops unused bundles
 /// ```
 ///
 /// A bundle is checked against its digest when it arrives, and again before it is unpacked. This part writes nothing to the
 /// store and watches nothing; on a node without bundles it reads nothing either.
-package struct NodeFiles: AgentPart, Preflighting {
+package struct NodeFiles: AgentService, Preflighting {
     private let context: NodeContext
-    private let shelf: BundleShelf
+    private let storage: BundleStore
     private let fetcher: BundleFetcher
 
     package init(_ context: NodeContext) {
         self.context = context
-        shelf = BundleShelf(context.data, logger: context.logger)
-        fetcher = BundleFetcher(context, shelf: shelf)
+        storage = BundleStore(context.data, logger: context.logger)
+        fetcher = BundleFetcher(context, storage: storage)
     }
 
     package func prepare(_ run: inout PreparedRun, progress: @escaping PreparedRun.Progress) async throws {
@@ -53,12 +53,12 @@ package struct NodeFiles: AgentPart, Preflighting {
 
     /// Returns the context of a build. Of a large one, it fetches only the parts that the shelf lacks.
     func obtain(context bundle: FileBundle) async throws -> PackedContext {
-        let shelf = shelf
+        let storage = storage
         let packed = try await obtain(bundle)
         guard let parts = try await blocking({ try PartList(in: packed) })?.parts else {
             return try await blocking { try PackedContext(packed) }
         }
-        let held = try await blocking { try shelf.promiseIntact(among: Set(parts.map(\.digest))) }
+        let held = try await blocking { try storage.promiseIntact(among: Set(parts.map(\.digest))) }
         for part in parts where !held.contains(part.digest) {
             guard try await obtain(part).bundle == part else {
                 throw BundleError("a part of the context has another size")
@@ -67,13 +67,13 @@ package struct NodeFiles: AgentPart, Preflighting {
         return try await blocking {
             // The check empties a damaged copy, so the next build fetches it again.
             try PackedContext(
-                parts: parts, open: { try shelf.open($0.digest) }, onDamage: { _ = try? shelf.verified($0.digest) })
+                parts: parts, open: { try storage.open($0.digest) }, onDamage: { _ = try? storage.verified($0.digest) })
         }
     }
 
     package func run() async {
         async let fetching: Void = fetcher.run()
-        var upkeep = ShelfUpkeep(context, shelf: shelf, fetcher: fetcher)
+        var upkeep = BundleReplication(context, storage: storage, fetcher: fetcher)
         await upkeep.run()
         await fetching
     }
@@ -81,7 +81,7 @@ package struct NodeFiles: AgentPart, Preflighting {
     package var methods: [RPCMethod] { BundleTransfer.Method.allCases.map { RPCMethod(path: $0.rawValue) } }
 
     package func makeService(firstMethod: Int) -> (any RPCLoopService)? {
-        FileService(context, shelf: shelf, fetcher: fetcher, firstMethod: firstMethod)
+        FileService(context, storage: storage, fetcher: fetcher, firstMethod: firstMethod)
     }
 
     /// The names that the node's record must list among its features.

@@ -27,7 +27,7 @@ struct UseSurvey {
         let areOpen = try await readSpecifications(at: revision) { value in
             lists.formUnion(Self.bundles(in: value).filter(PartList.mayBe))
             // A search of the text also finds digests in records that this release cannot decode.
-            for word in value.split(whereSeparator: { !BundleShelf.isDigit($0) }) where word.count == 64 {
+            for word in value.split(whereSeparator: { !BundleStore.isDigit($0) }) where word.count == 64 {
                 unseen.remove(String(decoding: word, as: UTF8.self))
             }
             return !unseen.isEmpty
@@ -81,7 +81,7 @@ struct UseSurvey {
             // The size stands between a colon and a comma.
             let bytes = Int64(String(decoding: words[index + 1].dropFirst().dropLast(), as: UTF8.self))
             let digest = String(decoding: words[index + 4], as: UTF8.self)
-            return BundleShelf.isDigest(digest) ? FileBundle(digest: digest, bytes: bytes ?? 0) : nil
+            return BundleStore.isDigest(digest) ? FileBundle(digest: digest, bytes: bytes ?? 0) : nil
         }
     }
 

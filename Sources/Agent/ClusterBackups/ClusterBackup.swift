@@ -95,10 +95,10 @@ struct ClusterBackup: Sendable {
             let cluster = try context.data.readCluster()?.id.addingPercentEncoding(
                 withAllowedCharacters: .alphanumerics)
         else { throw AgentError("the node has no cluster yet") }
-        let (data, shelf) = ("\(stage)/data", "files/\(cluster)")
+        let (data, storage) = ("\(stage)/data", "files/\(cluster)")
         try await blocking { [stage] in
             try removeIfPresent(stage)
-            for folder in [stage, data, "\(data)/files", "\(data)/\(shelf)"] { try makeDirectory(folder, mode: 0o700) }
+            for folder in [stage, data, "\(data)/files", "\(data)/\(storage)"] { try makeDirectory(folder, mode: 0o700) }
         }
         try await client.saveSnapshot(as: "\(data)/store.db")
         let keys = try await client.ask(ExportKeysCall())
@@ -110,11 +110,11 @@ struct ClusterBackup: Sendable {
         var seen = try await UseSurvey(client: client, cluster: context.data.readCluster()?.id ?? "").named()
         var waiting = Array(seen)
         while let digest = waiting.popLast() {
-            let own = "\(context.data.path)/\(shelf)/\(digest)"
+            let own = "\(context.data.path)/\(storage)/\(digest)"
             // A lost bundle of an old revision must not cost the cluster its backups.
             let packed = try? await files.obtain(FileBundle(digest: digest, bytes: 0))
             try Task.checkCancellation()
-            if packed == nil || link(own, "\(data)/\(shelf)/\(digest)") != 0 { missing += 1 }
+            if packed == nil || link(own, "\(data)/\(storage)/\(digest)") != 0 { missing += 1 }
             guard let packed else { continue }
             waiting += try await blocking { try PartList.digests(in: packed) }.filter { seen.insert($0).inserted }
         }
@@ -130,9 +130,9 @@ struct ClusterBackup: Sendable {
         label.owner = try await stored(CloudKeys.owner)
         label.voters = try await stored(CloudKeys.pool(Pool.ofVoters))
         if let name = label.voters?.cloud { label.cloud = try await stored(CloudKeys.cloud(name)) }
-        let entrance: Entrance? = try await stored(HostKeys.entrance)
+        let publicAddress: PublicAddress? = try await stored(HostKeys.entrance)
         label.hasAccounts = try await client.get(.key(OffsiteStatus.accountsKey)).first != nil
-        label.addresses = entrance?.addresses ?? []
+        label.addresses = publicAddress?.addresses ?? []
         return label
     }
 }

@@ -75,9 +75,9 @@ struct ClusterDrill: Sendable {
         guard (try? hasOwnDigest("\(data)/store.db")) == true else { throw damage("the store") }
         guard (try? SealingKeyFile(path: "\(data)/sealing-key.json")) != nil else { throw damage("the sealing key") }
         for cluster in try FileManager.default.contentsOfDirectory(atPath: "\(data)/files") {
-            let shelf = try OpenFile("\(data)/files/\(cluster)")
-            try shelf.forEachName { name in
-                let packed = try PackedBundle(file: OpenFile(name, in: shelf))
+            let storage = try OpenFile("\(data)/files/\(cluster)")
+            try storage.forEachName { name in
+                let packed = try PackedBundle(file: OpenFile(name, in: storage))
                 guard packed.bundle.digest == name else { throw damage("the bundle \(name.prefix(12))") }
             }
         }

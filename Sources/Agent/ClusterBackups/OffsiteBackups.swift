@@ -12,7 +12,7 @@ import Waiting
 /// Every voter follows the `OffsiteStatus`. When a backup is due they take turns by an election, and the first makes it
 /// (``ClusterBackup``). So no engine is needed, and a voter that dies is followed by another within its lease. A ``ClusterDrill``
 /// takes the same turn, so no backup is pruned while it is being restored.
-package struct OffsiteBackups: AgentPart {
+package struct OffsiteBackups: AgentService {
     /// The wall clock may be set meanwhile.
     private static let longestSleepMilliseconds: Int64 = 600_000
 

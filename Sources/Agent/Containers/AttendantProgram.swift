@@ -9,7 +9,7 @@ extension Containers {
     package static func attendantMain(_ arguments: [String]) async -> Int32? {
         if arguments.count > 2, arguments[1] == CommandPlan.attendantCommand {
             NIOSingletons.groupLoopCountSuggestion = 1
-            return await CommandAttendant.main(Array(arguments[2...]))
+            return await CommandSupervisor.main(Array(arguments[2...]))
         }
         guard arguments.count == 3, arguments[1] == attendantCommand else { return nil }
         let directory = arguments[2]
@@ -21,7 +21,7 @@ extension Containers {
             RunLog.say("\(directory) holds no run for this process; only the agent starts `gulpd \(attendantCommand)`")
             return 125
         }
-        let attendant = Attendant(run, plan, engine)
+        let attendant = ContainerSupervisor(run, plan, engine)
         let sources = [SIGTERM, RunDirectory.attendantKillSignal].map { number in
             // On Linux a source installs its own handler. Until then the signal ends this process, so none is lost.
             let source = DispatchSource.makeSignalSource(signal: number, queue: .global())

@@ -19,7 +19,7 @@ package final class ContainerRuntime: Runtime {
     private let attendantExecutable: String
     private let process: ProcessRuntime
     private let engine: ContainerEngine
-    private let walled: WalledEngine?
+    private let walled: IsolatedEngine?
     private let bridge: Bridge
     private let checks: CommandChecks
     private let imageChecks: ImageChecks
@@ -30,7 +30,7 @@ package final class ContainerRuntime: Runtime {
     private let tidying: Task<Void, Never>
 
     /// Returns nil if the configuration names no engine. The engine need not be up.
-    package init?(_ context: NodeContext, process: ProcessRuntime, walled: WalledEngine?) throws(AgentError) {
+    package init?(_ context: NodeContext, process: ProcessRuntime, walled: IsolatedEngine?) throws(AgentError) {
         guard let address = context.configuration.containerEngine else { return nil }
         guard let engine = ContainerEngine(address) else {
             throw AgentError("the container engine \"\(address)\" must be unix:///PATH or tcp://HOST:PORT")

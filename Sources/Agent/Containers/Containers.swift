@@ -11,7 +11,7 @@
 ///     └── ImagePull, CommandChecks, LeftoverContainers ─────────────────┘
 /// ```
 ///
-/// In a secure cluster, pulls and builds without the permission `metadata` go through a ``WalledEngine``.
+/// In a secure cluster, pulls and builds without the permission `metadata` go through a ``IsolatedEngine``.
 ///
 /// **Promises.**
 /// - Each run has a new container, which is started at most once.

@@ -7,13 +7,13 @@ package struct ImagePull: Sendable {
     private let engine: ContainerEngine
     private let images: PrivateImages
     private let login: RegistryCredentials?
-    private let walled: WalledEngine?
+    private let walled: IsolatedEngine?
 
     /// - Parameters:
     ///   - login: the organisation's, which comes before those in the node's files.
     ///   - walled: for a pull that must obey the walls, and not reach the metadata addresses.
     package init(
-        on engine: ContainerEngine, _ images: PrivateImages, login: RegistryCredentials?, walled: WalledEngine? = nil
+        on engine: ContainerEngine, _ images: PrivateImages, login: RegistryCredentials?, walled: IsolatedEngine? = nil
     ) {
         self.engine = engine
         self.images = images
@@ -91,7 +91,7 @@ package struct ImagePull: Sendable {
         }
         do {
             try await walled.use(for: images.puller, runsSteps: false) { try await $0.pull(image, as: login) }
-        } catch is WalledEngine.Obstacle {
+        } catch is IsolatedEngine.Obstacle {
             // A refusal would leave a node with Docker without any image.
             try await walled.requireReach(ofRegistryOf: image, for: images.puller)
             try await engine.pull(image, as: login)

@@ -64,7 +64,7 @@ struct ImageResolver: Sendable {
         let login = try login.map { RegistryLogin($0) } ?? LoginFiles().login(for: image)?.login
         var registry = Registry(of: image, login: login, isInsecure: try await isInsecure(image))
         registry.isClosed = { [context] in context.configuration.isClosed($0) }
-        registry.packetMark = try await context.walledCaller(for: organisation)?.packetMark
+        registry.packetMark = try await context.isolatedCaller(for: organisation)?.packetMark
         return registry
     }
 

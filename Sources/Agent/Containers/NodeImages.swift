@@ -6,12 +6,12 @@ import NIOCore
 
 /// The agent's part that deals with images apart from any run. It tells `megam` and gateways which build a tag names, and
 /// pulls an image while the run that is to be replaced still serves.
-package struct NodeImages: AgentPart {
+package struct NodeImages: AgentService {
     private let resolver: ImageResolver
-    private let walled: WalledEngine?
+    private let walled: IsolatedEngine?
 
     /// Returns nil if the node has no container engine.
-    package init?(_ context: NodeContext, walled: WalledEngine?) {
+    package init?(_ context: NodeContext, walled: IsolatedEngine?) {
         guard let engine = context.configuration.containerEngine.flatMap({ ContainerEngine($0) }) else { return nil }
         resolver = ImageResolver(context: context, engine: engine)
         self.walled = walled

@@ -5,7 +5,7 @@ import NIOPosix
 import Synchronization
 
 /// A connection to a port of a run, which a person's input and output pass through.
-final class ForwardedConnection: Conversation {
+final class ForwardedConnection: InteractiveSession {
     private let connection: NIOAsyncChannel<ByteBuffer, ByteBuffer>
     private let input = InputGate()
     /// Closing the output would drop a write that is still under way.

@@ -47,7 +47,7 @@ package struct InstanceCommands: Sendable {
         guard let key = data.runs(of: instance).last(where: { $0.token == record.token }) else {
             throw AgentError("\(instance) has not been started yet; see megam why \(instance.assembly)")
         }
-        try TrialWalls.requireWalls(around: instance, context)
+        try TrialIsolation.requireIsolation(around: instance, context)
         let run = try RunDirectory(adopting: data.run(key))
         if !isOneOff {
             guard case .running = try run.status() else {

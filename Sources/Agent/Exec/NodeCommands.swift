@@ -24,11 +24,11 @@ import Waiting
 ///
 /// In a secure cluster the agent's gate has checked the caller. Until then the port is open to all, so an order needs a
 /// ticket in the store: its caller could have launched the same command.
-package final class NodeCommands: AgentPart {
+package final class NodeCommands: AgentService {
     private struct Entry {
         let order: CommandOrder
         /// nil until it has started.
-        var command: (any Conversation)?
+        var command: (any InteractiveSession)?
     }
 
     private static let mostUnsentBytes = 512 << 10
@@ -65,7 +65,7 @@ package final class NodeCommands: AgentPart {
             entries[order.id] = Entry(order: order)
         }
         defer { entries.withLock { $0[order.id] = nil } }
-        let command: any Conversation
+        let command: any InteractiveSession
         if let port = order.request.port {
             let socket = try await ports.connect(to: port, of: order.instance, token: order.token)
             command = try await ForwardedConnection(socket, hasInput: order.request.input == true)

@@ -7,7 +7,7 @@ import NIOPosix
 import Waiting
 
 /// The agent's end of the socket to a command's guard.
-final class RunningCommand: Conversation {
+final class RunningCommand: InteractiveSession {
     private let channel: NIOAsyncChannel<ByteBuffer, ByteBuffer>
     private let input = InputGate()
 

@@ -1,7 +1,7 @@
 /// # Firewall: containers and nodes work beside the owner's firewall
 ///
 /// ```
-///   FilterPulse ──a change──▶ FirewallKeeper ──▶ Ruleset ──┬──▶ OwnTables       gulp's tables come back
+///   FilterFingerprint ──a change──▶ FirewallController ──▶ Ruleset ──┬──▶ OwnTables       gulp's tables come back
 ///                                   ▲                      ├──▶ HostPlan        the table gulp_host_…
 ///               runs, nodes ── HostFacts                   └──▶ FirewallEdit    marked rules in the owner's chains
 /// ```

@@ -10,7 +10,7 @@ import Synchronization
 import Waiting
 
 /// The agent's part for the packet filter: see ``Firewall``.
-package final class NodeFirewall: AgentPart {
+package final class NodeFirewall: AgentService {
     private struct Shared {
         var admitted: [InstanceID: RunSurvey.Run] = [:]
         /// The addresses of the other nodes, by name; nil until the store has answered.
@@ -23,7 +23,7 @@ package final class NodeFirewall: AgentPart {
 
     /// The packet filter at one pulse, and those of its rules whose text somebody has needed.
     private struct Listing {
-        var pulse: FilterPulse
+        var pulse: FilterFingerprint
         var ruleset: Ruleset
         var named: [FirewallRule: FirewallRule] = [:]
     }
@@ -32,7 +32,7 @@ package final class NodeFirewall: AgentPart {
 
     private let context: NodeContext
     private let servesOthers: Bool
-    private let door: Door?
+    private let door: IngressNode?
     private let messaging: NodeMessaging?
     private let findProcesses: ListenerSurvey.ProcessFinder
     private let shared = Mutex(Shared())
@@ -41,13 +41,13 @@ package final class NodeFirewall: AgentPart {
 
     /// Returns nil unless gulpd is root, and may change the network.
     package init?(
-        _ context: NodeContext, beside parts: [any AgentPart],
+        _ context: NodeContext, beside parts: [any AgentService],
         findProcesses: @escaping @Sendable (RunKey) async -> RunProcesses?
     ) {
         guard geteuid() == 0, PacketFilter.isUsable else { return nil }
         self.context = context
         self.findProcesses = findProcesses
-        door = parts.compactMap { $0 as? Door }.first
+        door = parts.compactMap { $0 as? IngressNode }.first
         messaging = parts.compactMap { $0 as? NodeMessaging }.first
         servesOthers = !HostAndPort.isLoopback(context.configuration.advertiseHost)
     }
@@ -108,7 +108,7 @@ package final class NodeFirewall: AgentPart {
     /// Returns the packet filter, which is listed again only after a change.
     func ruleset() async throws -> Ruleset {
         // The pulse comes first, so a change during the listing causes another one.
-        let pulse = FilterPulse()
+        let pulse = FilterFingerprint()
         if let known = listing.withLock({ $0 }), pulse.isReadable, known.pulse == pulse { return known.ruleset }
         let ruleset = try await Ruleset.read()
         listing.withLock { $0 = Listing(pulse: pulse, ruleset: ruleset) }
@@ -151,10 +151,10 @@ package final class NodeFirewall: AgentPart {
         try await roundEnds.wait(atMost: .seconds(15)) { self.shared.withLock { $0.served >= request } }
     }
 
-    private var ownPorts: [Int] { (door?.sight?.ports ?? []) + (messaging?.ports ?? []) }
+    private var ownPorts: [Int] { (door?.observation?.ports ?? []) + (messaging?.ports ?? []) }
 
     package func run() async {
-        var keeper = FirewallKeeper(context, servesOthers: servesOthers, findProcesses: findProcesses)
+        var keeper = FirewallController(context, servesOthers: servesOthers, findProcesses: findProcesses)
         var following: Task<Void, Never>?
         let loop = context.controllers.loop(
             .firewall, wakeup: context.tables.changes, retries: .seconds(1) ... .seconds(4))

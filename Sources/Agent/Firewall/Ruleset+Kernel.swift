@@ -13,7 +13,7 @@ extension Ruleset {
         var ruleset = listing.ruleset
         for isSix in [false, true] {
             let hasTables = ruleset.tables.contains { $0.family == (isSix ? "ip6" : "ip") }
-            let hasLegacy = !FilterPulse.legacyTables(isSix: isSix).isEmpty
+            let hasLegacy = !FilterFingerprint.legacyTables(isSix: isSix).isEmpty
             for tool in (hasTables ? [Tool.iptables] : []) + (hasLegacy ? [.legacyIPTables] : []) {
                 let saver = NetworkTool.iptablesPrograms(isLegacy: tool == .legacyIPTables, isSix: isSix).save
                 // A machine without iptables has only tables of nftables.

@@ -80,21 +80,21 @@ struct GitFolder: Sendable {
     }
 
     /// Finds the commit that is wanted, and learns the key of an SSH host that has none yet.
-    func look(at given: GitRemote, for choice: GitChoice) async throws -> GitSighting {
+    func look(at given: GitRemote, for choice: GitChoice) async throws -> GitObservation {
         var remote = given
         remote.learnsHostKey = given.url.scheme == .ssh && (given.login?.knownHosts ?? "").isEmpty
-        var sighting = GitSighting()
+        var observation = GitObservation()
         do {
             let words = RefListing.command(for: choice, at: remote.url)
             let output = try await run(words, on: remote, seconds: GitLimits.lookSeconds)
-            sighting.head = try await blocking { RefListing(output).head(for: choice) }
-            if sighting.head == nil { sighting.fault = GitFault(lacking: choice) }
+            observation.head = try await blocking { RefListing(output).head(for: choice) }
+            if observation.head == nil { observation.fault = GitFault(lacking: choice) }
         } catch let failure as GitFailure {
-            sighting.fault = failure.faultOfLook
-            if sighting.fault?.kind == .busy { throw failure.faultOfLook }
+            observation.fault = failure.faultOfLook
+            if observation.fault?.kind == .busy { throw failure.faultOfLook }
         }
-        if remote.learnsHostKey { sighting.knownHosts = try await text(of: "known_hosts") }
-        return sighting
+        if remote.learnsHostKey { observation.knownHosts = try await text(of: "known_hosts") }
+        return observation
     }
 
     /// Returns a login with a new deploy key.

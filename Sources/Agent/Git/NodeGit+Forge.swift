@@ -17,7 +17,7 @@ extension NodeGit {
         }
         var client = WebClient(connectTimeout: .seconds(10))
         client.isClosed = { [context] in context.configuration.isClosed($0) }
-        client.packetMark = try await context.walledCaller(for: organisation)?.packetMark
+        client.packetMark = try await context.isolatedCaller(for: organisation)?.packetMark
         let noConnection = GitFault.Cause(.noConnection, of: url.host)
         let answer: ForgeAnswer?
         do {

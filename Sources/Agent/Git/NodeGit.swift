@@ -19,7 +19,7 @@ import Waiting
 ///
 /// No file of a commit is written under its own name. Its blobs go from a bare repository into one bundle, and the
 /// repository is deleted at the end of the call. docs/decisions/pushes.md gives the reasons.
-package struct NodeGit: AgentPart {
+package struct NodeGit: AgentService {
     private static let slotPause: Duration = .milliseconds(50)
 
     let context: NodeContext

@@ -94,7 +94,7 @@ struct ChildStart {
         environment[RunSpecification.marker] = specification.runID
         let directory = specification.workingDirectory ?? "/"
         let enclosure = passableEnclosure
-        let cgroup = try specification.controlGroup?.openEntrance() ?? -1
+        let cgroup = try specification.controlGroup?.openPublicAddress() ?? -1
         defer { if cgroup >= 0 { close(cgroup) } }
         let pid = withCStrings([specification.command] + specification.arguments) { arguments in
             withCStrings(environment.map { "\($0)=\($1)" }) { variables in
@@ -170,7 +170,7 @@ struct ChildStart {
     }
 
     /// The child could see nothing in a directory that is closed to it, so hiding that takes nothing away.
-    private var passableEnclosure: Enclosure? {
+    private var passableEnclosure: MountNamespace? {
         guard var enclosure = specification.enclosure else { return nil }
         let shown = enclosure.shown
         enclosure.hidden += shown.compactMap(closedDirectory).filter { !shown.contains($0) }

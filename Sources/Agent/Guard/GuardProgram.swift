@@ -48,7 +48,7 @@ public enum GuardProgram {
         defer { free(name) }
         let directory = String(cString: name)
         // From the directory as it was opened, `..` would still lead to the hidden ones.
-        guard Enclosure(hidden: hidden, shown: [directory], passwd: passwd).withCForm({ cguard_enclose($0) }) == 0,
+        guard MountNamespace(hidden: hidden, shown: [directory], passwd: passwd).withCForm({ cguard_enclose($0) }) == 0,
             directory == "/" || cguard_stop_links(directory) == 0, chdir(directory) == 0
         else {
             complain("gulp-guard: the node's files cannot be hidden: \(systemMessage(errno))")

@@ -29,7 +29,7 @@ public struct RunSpecification: Hashable, Sendable {
     public var userNumber: UInt32?
 
     /// The child's view of the machine; nil for the guard's.
-    public var enclosure: Enclosure?
+    public var enclosure: MountNamespace?
 
     /// The group that bounds the child's CPU time and memory; nil for no limits.
     public var controlGroup: ControlGroup?
@@ -122,7 +122,7 @@ extension RunSpecification {
             stopSignal: record.first("stop-signal") == nil ? SIGTERM : try record.number("stop-signal"))
         isAttendant = record.first("attendant") != nil
         if record.first("user-number") != nil { userNumber = try record.number("user-number") as UInt32 }
-        enclosure = Enclosure(record)
+        enclosure = MountNamespace(record)
         controlGroup = try ControlGroup(record)
     }
 }

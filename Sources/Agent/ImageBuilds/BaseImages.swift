@@ -30,7 +30,7 @@ struct BaseImages {
     /// Returns the id of an image in the node's engine, which pulls it as it would for a component.
     ///
     /// - Parameter pulling: whether the registry is asked although the node has the image.
-    func obtain(_ name: ImageName, on engine: ContainerEngine, walled: WalledEngine?, pulling: Bool, log: BuildLog)
+    func obtain(_ name: ImageName, on engine: ContainerEngine, walled: IsolatedEngine?, pulling: Bool, log: BuildLog)
         async throws -> String
     {
         // podman also finds an image that a login has fetched by the end of its name.
@@ -48,7 +48,7 @@ struct BaseImages {
     }
 
     private func obtain(
-        _ name: ImageName, on engine: ContainerEngine, walled: WalledEngine?, pulling: Bool, log: BuildLog,
+        _ name: ImageName, on engine: ContainerEngine, walled: IsolatedEngine?, pulling: Bool, log: BuildLog,
         as login: RegistryCredentials?, _ images: PrivateImages
     ) async throws -> String {
         func usable() async throws -> String? {

@@ -99,7 +99,7 @@ final class BuildLog: Sendable {
         // podman ends a step with "--> ID", and Docker with " ---> ID". A step's last output may come before the arrow.
         let words = line.split(separator: " ").suffix(2)
         if words.first?.hasSuffix("-->") == true, let id = words.last, id.utf8.count >= 11,
-            id.utf8.allSatisfy(BundleShelf.isDigit), state.steps.count < mostSteps
+            id.utf8.allSatisfy(BundleStore.isDigit), state.steps.count < mostSteps
         {
             state.steps.insert(String(id))
         }

@@ -131,7 +131,7 @@ actor BuildQueue {
             result.warning = log.warning
         } catch {
             result.failure = error is CancellationError ? "it took more than an hour" : "\(error)"
-            if error is WalledEngine.Obstacle { result.needsMetadata = true }
+            if error is IsolatedEngine.Obstacle { result.needsMetadata = true }
             if let outage = error as? UnreachableRegistry {
                 result.failure = outage.reason
                 result.isRegistryUnreachable = true

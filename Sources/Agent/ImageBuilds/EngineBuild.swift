@@ -12,9 +12,9 @@ struct EngineBuild: Sendable {
     let context: NodeContext
     let engine: ContainerEngine
     /// nil if the build may use the node's network.
-    let walled: WalledEngine?
+    let walled: IsolatedEngine?
     /// The result of confirming the packet filter for this build.
-    let caller: WalledCaller?
+    let caller: IsolatedCaller?
     let order: BuildOrder
     let log: BuildLog
 

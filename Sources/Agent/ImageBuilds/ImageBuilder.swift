@@ -11,20 +11,20 @@ struct ImageBuilder: Sendable {
     private let context: NodeContext
     private let engine: ContainerEngine
     /// nil if the node has no address to close.
-    private let walled: WalledEngine?
+    private let walled: IsolatedEngine?
     private let files: NodeFiles
     private let collector: ImageCollector
     private let loader: ImageLoader
     private let sender: ImageSender
     private let builderImages: BuilderImages
     private let builders: Builders
-    private let previewWalls: PreviewBuildWalls
+    private let previewIsolation: PreviewBuildIsolation
     private let frontends = Frontends()
     private let times = FileTimes()
     private let keptFolders = KeptFolders()
 
     init(
-        _ context: NodeContext, engine: ContainerEngine, walled: WalledEngine?, files: NodeFiles,
+        _ context: NodeContext, engine: ContainerEngine, walled: IsolatedEngine?, files: NodeFiles,
         collector: ImageCollector, loader: ImageLoader, builders: Builders
     ) {
         self.context = context
@@ -34,7 +34,7 @@ struct ImageBuilder: Sendable {
         self.collector = collector
         self.loader = loader
         self.builders = builders
-        previewWalls = PreviewBuildWalls(context)
+        previewIsolation = PreviewBuildIsolation(context)
         sender = ImageSender(client: context.client)
         builderImages = BuilderImages(context, engine: engine, loader: loader, sender: sender)
     }
@@ -56,8 +56,8 @@ struct ImageBuilder: Sendable {
         var isolation: String?
         if order.isPreview == true {
             let hasUserNamespace = try await builders.hasUserNamespace()
-            try PreviewBuildWalls.checkPermission(of: order, hasUserNamespace: hasUserNamespace)
-            isolation = PreviewBuildWalls.scriptOfBuilder(within: try await previewWalls.install())
+            try PreviewBuildIsolation.checkPermission(of: order, hasUserNamespace: hasUserNamespace)
+            isolation = PreviewBuildIsolation.scriptOfBuilder(within: try await previewIsolation.install())
             network = .bridge(MACPrefix.previewBuilds)
         }
         let source = try await BuildSource(order.recipe, of: order, files: files, times: times)

@@ -19,14 +19,14 @@ import Waiting
 /// The context and the saved image travel as bundles. So a built image has three copies, stays as long as a revision names
 /// it, and reaches a worker only for the worker's own instances. Each large layer is a bundle of its own, which
 /// releases share. ``ImageCollector`` deletes the images that nothing needs any more.
-package struct ImageBuilds: AgentPart, Preflighting {
+package struct ImageBuilds: AgentService, Preflighting {
     private let queue: BuildQueue
     private let loader: ImageLoader
     private let collector: ImageCollector
     private let builders: Builders
 
     /// Returns nil if the node has no container engine.
-    package init?(_ context: NodeContext, files: NodeFiles, walled: WalledEngine?) {
+    package init?(_ context: NodeContext, files: NodeFiles, walled: IsolatedEngine?) {
         guard let engine = context.configuration.containerEngine.flatMap({ ContainerEngine($0) }) else { return nil }
         collector = ImageCollector(context, engine: engine)
         loader = ImageLoader(engine: engine, files: files, own: OwnImages(in: context.data))

@@ -13,9 +13,9 @@ import Waiting
 /// Commands come first and the files second, so a change is live before the disk is asked, and also on a full one.
 struct Controller {
     private let context: NodeContext
-    private let settings: DoorSettings
+    private let settings: IngressSettings
     private let proxy: HAProxy
-    private let files: DoorFiles
+    private let files: HAProxyFiles
     private let logs: RequestLogService.Logs
 
     private(set) var layout: Layout
@@ -43,7 +43,7 @@ struct Controller {
     private var retryAt = ContinuousClock.now
     private var meter = TrafficMeter()
     private var measuredAt = ContinuousClock.now
-    private var status: DoorStatus
+    private var status: IngressStatus
     /// A dropped server may have requests under way. An earlier gulpd may have left one.
     private var mayBeBusy = true
     private var logReadAt = ContinuousClock.now
@@ -54,25 +54,25 @@ struct Controller {
     private static let mostProblems = 50
     private static let mostBusyTokens = 200
 
-    init(_ context: NodeContext, settings: DoorSettings, proxy: HAProxy, logs: RequestLogService.Logs) {
+    init(_ context: NodeContext, settings: IngressSettings, proxy: HAProxy, logs: RequestLogService.Logs) {
         self.logs = logs
         self.context = context
         self.settings = settings
         self.proxy = proxy
         pageCertificate = PageCertificate(context.configuration.trust)
-        files = DoorFiles(path: proxy.directory)
+        files = HAProxyFiles(path: proxy.directory)
         (layout, isSaved) = files.load(settings)
         mustReload = !isSaved
         heldPorts = Set(layout.tcpPorts)
         heldSixPorts = Set(layout.sixPorts ?? [])
         // A door counts as serving until it knows better, so that the engine waits for it.
-        status = DoorStatus(revision: 0, isServing: true, httpPort: settings.http.port, httpsPort: settings.https.port)
+        status = IngressStatus(revision: 0, isServing: true, httpPort: settings.http.port, httpsPort: settings.https.port)
     }
 
     /// Does what is due, and returns the door's status.
     ///
     /// - Parameter news: nil while the store has not answered. The door then serves its files.
-    mutating func turn(towards news: StoreLink.News?) async -> DoorStatus {
+    mutating func turn(towards news: StoreLink.News?) async -> IngressStatus {
         guard retryAt <= .now else { return status }
         var failure: [Cause] = []
         do {
@@ -254,7 +254,7 @@ struct Controller {
     }
 
     /// Only a certificate that the running HAProxy has taken gets into its files, where a bad one would stop its start.
-    private mutating func installCertificates(of wishes: Wishes, _ worker: Int32) async throws {
+    private mutating func installCertificates(of wishes: DesiredIngress, _ worker: Int32) async throws {
         let paths = Set(wishes.certificates.values.map(\.path))
         findings.refusedCertificates = findings.refusedCertificates.filter { paths.contains($0.key) }
         for (host, file) in wishes.certificates
@@ -278,7 +278,7 @@ struct Controller {
 
     // MARK: The machine
 
-    private mutating func examineMachine(for wishes: Wishes) async throws {
+    private mutating func examineMachine(for wishes: DesiredIngress) async throws {
         findings.takenPorts = try await takenPorts(
             among: wishes.tcpPorts.subtracting(heldPorts).filter(settings.allows(tcpPort:)))
         let takenSix = try await takenSixPorts(among: wishes.sixPorts(settings).subtracting(heldSixPorts))

@@ -15,7 +15,7 @@ import Waiting
 final class StoreLink: Sendable {
     /// The wishes, and a number that grows with each change of them.
     struct News: Sendable {
-        var wishes = Wishes()
+        var wishes = DesiredIngress()
         var number = 0
     }
 
@@ -24,7 +24,7 @@ final class StoreLink: Sendable {
         var news: News?
         /// The agent's presence, under whose lease the status is written.
         var presence: KeyValue?
-        var status: DoorStatus?
+        var status: IngressStatus?
     }
 
     /// Yields when the controller should take a turn.
@@ -80,7 +80,7 @@ final class StoreLink: Sendable {
         // An emptied store, or another cluster's, does not register this agent. Its lack of routes must not count.
         let presence = stored.first?.first.flatMap { (try? NodePresence(json: $0.value))?.pid == getpid() ? $0 : nil }
         if presence != nil {
-            var wishes = Wishes()
+            var wishes = DesiredIngress()
             for kv in stored.dropFirst().joined() { apply(kv, exists: true, to: &wishes) }
             wishes.revision = read.revision
             change { $0 = wishes }
@@ -90,7 +90,7 @@ final class StoreLink: Sendable {
         return [alive] + (presence == nil ? [] : served)
     }
 
-    private func change(_ change: (inout Wishes) -> Void) {
+    private func change(_ change: (inout DesiredIngress) -> Void) {
         state.withLock { state in
             var news = state.news.take() ?? News()
             change(&news.wishes)
@@ -100,7 +100,7 @@ final class StoreLink: Sendable {
         ring()
     }
 
-    private func apply(_ kv: KeyValue, exists: Bool, to wishes: inout Wishes) {
+    private func apply(_ kv: KeyValue, exists: Bool, to wishes: inout DesiredIngress) {
         let (key, certificates) = (kv.keyText, Keys.doorCertificates(node))
         func record<Value: Record>(_: Value.Type) -> Value? {
             guard exists else { return nil }
@@ -116,26 +116,26 @@ final class StoreLink: Sendable {
             wishes.revision = max(wishes.revision, kv.modRevision)
         } else if key.hasPrefix(certificates) {
             let host = String(key.dropFirst(certificates.count))
-            wishes.certificates[host] = record(DoorCertificate.self).map { CertificateFile(host: host, pem: $0.pem) }
+            wishes.certificates[host] = record(IngressCertificate.self).map { CertificateFile(host: host, pem: $0.pem) }
         } else if key.hasPrefix(HostKeys.gatewayKeys) {
             let address = String(key.dropFirst(HostKeys.gatewayKeys.count))
             wishes.gatewayKeys[address] = record(GatewayKeys.self)?.checked
         } else if key.hasPrefix(HostKeys.root) {
             wishes.hosts.apply(key, exists ? kv.value : nil, at: kv.modRevision)
         } else {
-            wishes.cluster = record(DoorChallenge.self)
+            wishes.cluster = record(IngressChallenge.self)
         }
     }
 
     // MARK: Writing
 
-    func publish(_ status: DoorStatus) {
+    func publish(_ status: IngressStatus) {
         if state.withLock({ exchange(&$0.status, with: status) }) != status { reports.signal() }
     }
 
     /// Writes each new status until the task is cancelled.
     func report() async {
-        var written: (status: DoorStatus, presence: KeyValue)?
+        var written: (status: IngressStatus, presence: KeyValue)?
         let loop = context.controllers.loop(.doorStatus, wakeup: reports, retries: .milliseconds(500) ... .seconds(2))
         await loop.run {
             let (status, presence) = state.withLock { ($0.status, $0.presence) }
@@ -158,7 +158,7 @@ extension GatewayKeys {
         guard let root = try? Certificate(pem: authority), let leaf = try? Certificate(pem: certificate.chain),
             let key = try? PrivateKey(pem: certificate.key), key.publicKey == leaf.publicKey
         else { return nil }
-        let pair = DoorCertificate(chain: leaf.pem, key: key.pem)
+        let pair = IngressCertificate(chain: leaf.pem, key: key.pem)
         return GatewayKeys(authority: root.pem, certificate: pair, clusterAuthority: clusterAuthority)
     }
 }

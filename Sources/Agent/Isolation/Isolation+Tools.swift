@@ -51,7 +51,7 @@ extension Isolation {
         var limits = ToolLimits()
         let reach = Reach.transfer(confinement)
         if callsOut, !reach.allows(.otherOrganisation) {
-            limits.group = try await context.walledCaller(for: organisation)?.group
+            limits.group = try await context.isolatedCaller(for: organisation)?.group
         }
         let closedGroup = limits.group ?? MetadataFilter.closedGroup
         if callsOut, !reach.allows(.metadata), try await filter.confirm() == nil {

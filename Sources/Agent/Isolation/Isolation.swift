@@ -39,7 +39,7 @@ package final class Isolation: Sendable {
         credentials = RunCredentials(context, trust: trust)
         users = AssemblyUsers(in: context.data)
         filter = MetadataFilter(context, mayInstall: changesUsers)
-        encloses = changesUsers && Enclosure.isPossible
+        encloses = changesUsers && MountNamespace.isPossible
         machineDirectory = (try? ComponentFile.realPath(trust.directory.path + "/..")) ?? context.data.path
     }
 
@@ -102,7 +102,7 @@ package final class Isolation: Sendable {
         try credentials.publish(to: &run)
         guard encloses, run.component.kind == .process, let owner = run.owner, owner.uid != 0 else { return }
         let folder = context.data.folder(of: run.key.instance)
-        var enclosure = Enclosure(hidden: hiddenFolders, shown: [folder] + run.volumes.values.sorted())
+        var enclosure = MountNamespace(hidden: hiddenFolders, shown: [folder] + run.volumes.values.sorted())
         if run.component.runsLifecycle == true { enclosure.shown.append(context.configuration.ownExecutable) }
         if owner.isOfAssembly {
             // Programs such as PostgreSQL refuse to run as a user without a name.

@@ -57,11 +57,11 @@ public struct AgentConfiguration: Sendable {
     /// How long a directory stays that an update or a scale-down has left.
     public var keep: Duration = .seconds(7 * 86_400)
     /// It counts only if ``isDoor``.
-    package var door = DoorConfiguration()
+    package var door = IngressConfiguration()
     package var builder = BuilderConfiguration()
     package var storeUpload: StoreUpload?
     /// Whether the node tests the ways of its traffic.
-    package var probesWays = true
+    package var probesPaths = true
     /// The hosts of `--host-whitelist`, in lower case. `*` stands for all.
     package var listedHosts: Set<String> = ["*"]
 
@@ -121,7 +121,7 @@ public struct AgentConfiguration: Sendable {
 }
 
 /// The settings of a node that is a door.
-package struct DoorConfiguration: Sendable {
+package struct IngressConfiguration: Sendable {
     /// nil for the usual port, at all addresses unless the node is on loopback.
     package var http: HostAndPort?
     package var https: HostAndPort?

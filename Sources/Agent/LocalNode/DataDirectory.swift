@@ -23,10 +23,10 @@ import Synchronization
 ///     secrets              the secrets of the latest run, to keep them out of reports
 ///     identity, credentials/, passwd, group   in a secure cluster (Isolation)
 /// users, metadata          the assemblies' users and the packet filter of a secure cluster (Isolation)
-/// engine-sockets/, build-runtime   for the services of podman that pull and build (WalledEngine)
+/// engine-sockets/, build-runtime   for the services of podman that pull and build (IsolatedEngine)
 /// git/                     the work folders of git, each for one call (GitFolder)
 /// pins/                    mounts of components' files, while a container starts (MountPins)
-/// backups/ORGANISATION/INSTANCE/   the repositories that this node holds (RepositoryShelf)
+/// backups/ORGANISATION/INSTANCE/   the repositories that this node holds (RepositoryStore)
 /// backup-caches/ORGANISATION/      restic's caches, while a backup or a restore runs (RepositoryCache)
 /// volumes/CLUSTER/INSTANCE.NAME/data   a volume; the component's user owns it
 /// cluster                  the cluster that the agent works for (ClusterNote)

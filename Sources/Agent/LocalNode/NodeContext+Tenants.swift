@@ -21,7 +21,7 @@ package struct Tenant: Sendable {
 
 extension NodeContext {
     /// Takes the assignments that have changed, or all of them.
-    package func noteTenants(_ wishes: [InstanceID: Wish], areAll: Bool) {
+    package func noteTenants(_ wishes: [InstanceID: DesiredInstance], areAll: Bool) {
         var known = areAll ? [:] : tenants
         for (instance, wish) in wishes {
             if case .assigned(_, let new) = wish { known[instance] = Tenant(new) } else { known[instance] = nil }

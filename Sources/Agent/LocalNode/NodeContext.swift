@@ -22,7 +22,7 @@ package final class NodeContext: Sendable {
     private let logins = Mutex<[InstanceID: RegistryCredentials]>([:])
     private let tenancies = Mutex<[InstanceID: Tenant]>([:])
     private let installation = Mutex<NodeSystem?>(nil)
-    private let callerAdmission = Mutex<WalledCaller.Admission?>(nil)
+    private let callerAdmission = Mutex<IsolatedCaller.Admission?>(nil)
     private let pauseEnds = Mutex<[InstanceID: BootTime]>([:])
     private let tcpRoutes = Mutex<[Int]>([])
     private let traffic = Mutex<[InstanceID: RouteTraffic]>([:])
@@ -76,13 +76,13 @@ package final class NodeContext: Sendable {
         set { tenancies.withLock { $0 = newValue } }
     }
 
-    /// Names the source of ``walledCaller(for:)``. Only the node's network calls it.
-    package func admitCallers(by admission: @escaping WalledCaller.Admission) {
+    /// Names the source of ``isolatedCaller(for:)``. Only the node's network calls it.
+    package func admitCallers(by admission: @escaping IsolatedCaller.Admission) {
         callerAdmission.withLock { $0 = admission }
     }
 
     /// Returns the signs for a call to an address that an organisation has chosen; nil on a node without walls.
-    package func walledCaller(for organisation: String?) async throws -> WalledCaller? {
+    package func isolatedCaller(for organisation: String?) async throws -> IsolatedCaller? {
         guard let admit = callerAdmission.withLock({ $0 }) else { return nil }
         return try await admit(organisation ?? Ownership.standard)
     }
@@ -101,9 +101,9 @@ package final class NodeContext: Sendable {
 
     /// The ports that the door keeps from instances; nil if the node is no door, or its door has an address of its own.
     package var doorPorts: [Int]? {
-        let door = configuration.door
-        let isShared = door.http.map { ["0.0.0.0", "::", configuration.advertiseHost].contains($0.host) } ?? true
-        return configuration.isDoor && isShared ? [door.http?.port ?? 80, door.https?.port ?? 443] + routePorts : nil
+        let ingress = configuration.door
+        let isShared = ingress.http.map { ["0.0.0.0", "::", configuration.advertiseHost].contains($0.host) } ?? true
+        return configuration.isDoor && isShared ? [ingress.http?.port ?? 80, ingress.https?.port ?? 443] + routePorts : nil
     }
 
     /// The figures of the runs to which this node's door leads. Only the door sets them.

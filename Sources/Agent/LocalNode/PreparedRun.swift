@@ -20,7 +20,7 @@ package struct PreparedRun: Sendable {
         /// nil if the agent is not root.
         package var assemblyUser: ComponentUser?
         /// A process's view of the machine.
-        package var enclosure: Enclosure?
+        package var enclosure: MountNamespace?
         /// The folder in which a container's attendant pins mounts; nil if this node cannot mount.
         package var pinFolder: String?
 
@@ -44,7 +44,7 @@ package struct PreparedRun: Sendable {
     /// The names of other components with their addresses, those of its own assembly first.
     package var hostNames: [(name: String, address: String)] = []
     /// Set for a container with names on a bridge.
-    package var seat: BridgeSeat?
+    package var seat: BridgeAttachment?
     /// Set for a trial copy: the MAC address by which its walls know its container.
     package var macAddress: String?
     /// The file that a process with names sees as /etc/hosts.
@@ -92,7 +92,7 @@ package struct PreparedRun: Sendable {
     package var macPrefix: MACPrefix {
         if let trial = key.instance.trial { return MACPrefix(trial: trial) }
         return limits?.reachesMetadata == true
-            ? .metadata : MACPrefix(WallTag(organisation: organisation ?? Ownership.standard))
+            ? .metadata : MACPrefix(IsolationTag(organisation: organisation ?? Ownership.standard))
     }
 
     /// Whether it is a preview's, which the doors may call.

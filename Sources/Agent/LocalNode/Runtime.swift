@@ -24,7 +24,7 @@ package protocol Runtime: Sendable {
     /// Whether it has created this run, under this agent or an earlier one. It must answer at once.
     func owns(_ key: RunKey) -> Bool
 
-    /// Does slow work before a run, such as pulling an image, by the rules of ``AgentPart/prepare(_:progress:)``.
+    /// Does slow work before a run, such as pulling an image, by the rules of ``AgentService/prepare(_:progress:)``.
     func prepare(_ run: inout PreparedRun, progress: @escaping PreparedRun.Progress) async throws
 
     /// Creates, starts and watches a run. If this throws, the observer is never called.

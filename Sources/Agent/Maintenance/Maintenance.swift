@@ -16,7 +16,7 @@ import Waiting
 ///
 /// The script runs in a unit of its own, so it can put the former packages back if the new gulpd never starts. The part
 /// exists only where gulpd runs as root from its package. docs/decisions/packages.md gives the reasons.
-package struct Maintenance: AgentPart {
+package struct Maintenance: AgentService {
     /// A person may install packages or updates at any time.
     private static let surveyPause = Duration.seconds(30)
 
@@ -33,9 +33,9 @@ package struct Maintenance: AgentPart {
         context.system = await InstalledSystem.survey(runningBuild: build)
     }
 
-    package var methods: [RPCMethod] { [RPCMethod(path: StoreErrand.method)] }
+    package var methods: [RPCMethod] { [RPCMethod(path: StoreTask.method)] }
 
-    package func makeService(firstMethod: Int) -> (any RPCLoopService)? { ErrandService(context) }
+    package func makeService(firstMethod: Int) -> (any RPCLoopService)? { StoreTaskService(context) }
 
     package func run() async {
         let key = Keys.maintenance(context.configuration.nodeName)

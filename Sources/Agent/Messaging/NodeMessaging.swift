@@ -12,7 +12,7 @@ import LocalNode
 /// The agent keeps nothing about a queue: it is a client of the store on the component's behalf. A component's URLs contain a
 /// key that fits only its assembly, so the port gives nobody else a way to write to the store. In a secure cluster the
 /// port speaks TLS, and the key ends with the run.
-package struct NodeMessaging: AgentPart {
+package struct NodeMessaging: AgentService {
     private let context: NodeContext
     private let port: ComponentPort
 

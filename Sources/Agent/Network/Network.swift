@@ -2,12 +2,12 @@
 //
 // ```
 //   settings, nodes ──▶ NetworkState ──┬──▶ TunnelPlan ──▶ Tunnel          WireGuard, routes and routing rules
-//        PeerInquiry ──▶              └──▶ FilterRules ─▶ PacketFilter    PrivateRules and WallRules
+//        PeerInquiry ──▶              └──▶ FilterRules ─▶ PacketFilter    PrivateRules and IsolationRules
 //                    runs ──▶ Resident ──────────┘
 // ```
 //
 // Nodes keep their addresses. A routing rule sends their traffic through the tunnel, so names, bindings and doors know
-// nothing of it, and a running cluster can switch. `NetworkPart` acts, and the other types decide without I/O.
+// nothing of it, and a running cluster can switch. `NetworkService` acts, and the other types decide without I/O.
 //
 // **Promises.**
 // - The kernel or `wireguard-go` carries the bytes, so the network works while gulpd or the store is down.

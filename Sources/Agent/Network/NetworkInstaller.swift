@@ -19,7 +19,7 @@ struct NetworkInstaller {
     /// The keys of the peers that answer.
     private(set) var answering: Set<String> = []
     /// The next installation lets the walls know these.
-    var callers: Set<WalledCaller> = []
+    var callers: Set<IsolatedCaller> = []
 
     private var statePath: String { "\(context.data.path)/network" }
     private var table: String { "gulp_net_\(context.data.identity)" }
@@ -48,7 +48,7 @@ struct NetworkInstaller {
     ///
     /// - Parameter isLook: also repairs the tunnel, and reads the counters and the crossings.
     mutating func install(
-        _ state: NetworkState, _ residents: [InstanceID: Resident], isLook: Bool, after last: NetworkReport
+        _ state: NetworkState, _ residents: [InstanceID: LocalInstance], isLook: Bool, after last: NetworkReport
     )
         async -> NetworkReport
     {
@@ -85,7 +85,7 @@ struct NetworkInstaller {
     }
 
     /// Lets the owner's own traffic reach the former peers of a revoked machine. The ports of its last runs stay closed.
-    consuming func leaveTunnel(_ state: NetworkState, _ residents: [InstanceID: Resident]) async {
+    consuming func leaveTunnel(_ state: NetworkState, _ residents: [InstanceID: LocalInstance]) async {
         var alone = state
         alone.keepProofs(of: [:])
         try? await installFilter(alone, residents)
@@ -102,7 +102,7 @@ struct NetworkInstaller {
         if written != nil { saved = state }
     }
 
-    private mutating func installFilter(_ state: NetworkState, _ residents: [InstanceID: Resident]) async throws {
+    private mutating func installFilter(_ state: NetworkState, _ residents: [InstanceID: LocalInstance]) async throws {
         let wanted = FilterRules(
             settings: state.settings, place: state.place, residents: residents.sorted { $0.key < $1.key }.map(\.value),
             nodes: state.addresses(), taggers: state.addresses(where: \.sendsTags),
@@ -121,8 +121,8 @@ struct NetworkInstaller {
         }
         guard let routed = await list("inet") else { return [] }
         let bridged = installed.residents.contains(where: \.isOnBridge) ? await list("bridge") : nil
-        return Crossings.read(routed, among: installed.residents)
-            .union(Crossings.read(bridged ?? [], among: installed.residents))
+        return BlockedConnections.read(routed, among: installed.residents)
+            .union(BlockedConnections.read(bridged ?? [], among: installed.residents))
     }
 
     private mutating func installTunnel(_ state: NetworkState, again: Bool) async throws(AgentError) {

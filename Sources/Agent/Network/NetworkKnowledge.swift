@@ -1,7 +1,7 @@
 import LaunchModel
 import LocalNode
 
-/// Everything that the tasks of a ``NetworkPart`` share.
+/// Everything that the tasks of a ``NetworkService`` share.
 struct NetworkKnowledge {
     /// A new node has this long for its first handshakes, before all others rewrite their records.
     static let grace = Duration.seconds(20)
@@ -9,9 +9,9 @@ struct NetworkKnowledge {
     var state = NetworkState()
     /// Whether the state is the store's or the disk's.
     var isKnown = false
-    var residents: [InstanceID: Resident] = [:]
+    var residents: [InstanceID: LocalInstance] = [:]
     /// The organisations for which this agent has called out.
-    var callers: Set<WalledCaller> = []
+    var callers: Set<IsolatedCaller> = []
     /// Counts the admissions, and those of them that the kernel has.
     var admitted = 0, installed = -1
     var isLookDue = true
@@ -35,7 +35,7 @@ struct NetworkKnowledge {
     /// Gives a new run its ports, except those of another organisation's run.
     ///
     /// - Parameter open: the instances that have a run.
-    mutating func admit(_ run: Resident, as instance: InstanceID, beside open: Set<InstanceID>) throws(AgentError) {
+    mutating func admit(_ run: LocalInstance, as instance: InstanceID, beside open: Set<InstanceID>) throws(AgentError) {
         var new = run
         for (other, resident) in residents where other != instance {
             let shared = resident.ports.intersection(new.ports)

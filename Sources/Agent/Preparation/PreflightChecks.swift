@@ -9,7 +9,7 @@ import Waiting
 struct PreflightChecks: Sendable {
     let context: NodeContext
     let runtimes: Runtimes
-    let parts: [any AgentPart]
+    let parts: [any AgentService]
     /// Whether a run needs its organisation's permissions, as in a secure cluster.
     var needsPermissions = false
 
@@ -40,7 +40,7 @@ struct PreflightChecks: Sendable {
         let component = order.component
         // Anybody may have written the order.
         if let complaint = component.complaint { throw .init(.node, component.name, detail: complaint.description) }
-        do { try TrialWalls.check(instance, component, among: parts) } catch {
+        do { try TrialIsolation.check(instance, component, among: parts) } catch {
             throw .init(.node, component.name, detail: error.description)
         }
         // This comes before the secrets, which the agent reads with its own rights.

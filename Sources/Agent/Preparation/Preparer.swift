@@ -49,7 +49,7 @@ final class Preparer: Sendable {
     /// Returns the run to create. A component that needs no preparation gets its directories now.
     func removeRun(_ key: RunKey, _ component: ComponentSpecification) throws(AgentError) -> PreparedRun {
         guard component.needsPreparation || setup.isolation != nil else {
-            try TrialWalls.check(key.instance, component, among: setup.parts)
+            try TrialIsolation.check(key.instance, component, among: setup.parts)
             forget(key.instance)
             return try setup.begin(key, component)
         }
@@ -74,7 +74,7 @@ final class Preparer: Sendable {
     }
 
     private func prepare(_ order: Preparation) async throws -> PreparedRun {
-        try TrialWalls.check(order.key.instance, order.component, among: setup.parts)
+        try TrialIsolation.check(order.key.instance, order.component, among: setup.parts)
         let runtime = try runtimes.of(order.component.kind)
         var secrets: [String: String] = [:]
         for secret in order.component.secretsToRead(for: order.key.instance) {
@@ -104,8 +104,8 @@ final class Preparer: Sendable {
             run.ports = try ports.assign((order.component.ports ?? []) + exposed, to: order.key.instance, last: last)
         }
         for case let names as NodeNames in setup.parts { try await names.admit(&run) }
-        for case let walls as TrialWalls in setup.parts { try await walls.admit(&run) }
-        for case let network as NetworkPart in setup.parts { try await network.admit(run) }
+        for case let walls as TrialIsolation in setup.parts { try await walls.admit(&run) }
+        for case let network as NetworkService in setup.parts { try await network.admit(run) }
         for case let firewall as NodeFirewall in setup.parts { try await firewall.admit(run) }
         return run
     }

@@ -8,7 +8,7 @@ import TOSCALifecycle
 /// The quick steps that every run needs: its directories and its variables.
 struct RunSetup: Sendable {
     let context: NodeContext
-    let parts: [any AgentPart]
+    let parts: [any AgentService]
     /// nil in an open cluster.
     let isolation: Isolation?
 

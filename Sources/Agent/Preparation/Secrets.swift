@@ -14,7 +14,7 @@ struct SealedSecret: Error, CustomStringConvertible {
 }
 
 extension ComponentSpecification {
-    /// Returns its secrets without a trial copy's latch. Only a caller that has passed `TrialWalls.check` may skip that.
+    /// Returns its secrets without a trial copy's latch. Only a caller that has passed `TrialIsolation.check` may skip that.
     func secretsToRead(for instance: InstanceID) -> [SecretReference] {
         let all: [SecretReference] = secrets ?? []
         guard instance.trial != nil else { return all }

@@ -3,7 +3,7 @@ import LaunchModel
 
 extension Registrar.News {
     /// The assignments that have changed, or all of them; nil for other news.
-    var wishes: (wishes: [InstanceID: Wish], areAll: Bool)? {
+    var wishes: (wishes: [InstanceID: DesiredInstance], areAll: Bool)? {
         switch self {
         case .all(_, let wishes, _): (wishes, true)
         case .changes(_, let wishes, _): (wishes, false)
@@ -15,7 +15,7 @@ extension Registrar.News {
     /// Returns the news without the assignments' registry logins, and applies those to `logins`. The agent saves its
     /// assignments in directories that outlast them, and a login must not stay there.
     func movingLogins(to logins: inout [InstanceID: RegistryCredentials]) -> Registrar.News {
-        func stripped(_ wishes: [InstanceID: Wish]) -> [InstanceID: Wish] {
+        func stripped(_ wishes: [InstanceID: DesiredInstance]) -> [InstanceID: DesiredInstance] {
             var result = wishes
             for (instance, wish) in wishes {
                 logins[instance] = nil

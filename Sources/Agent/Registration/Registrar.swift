@@ -49,9 +49,9 @@ struct Registrar: Sendable {
         /// The node is registered. The store has these reports and these keys of kept directories and volumes.
         case registered(Registration, reports: [InstanceID: StoredReport], kept: [KeyValue])
         /// All assignments, and all orders to delete something.
-        case all(number: Int, [InstanceID: Wish], [Deletion.Subject: Int64])
+        case all(number: Int, [InstanceID: DesiredInstance], [Deletion.Subject: Int64])
         /// The assignments and orders that have changed since; nil means that the order was deleted.
-        case changes(number: Int, [InstanceID: Wish], [Deletion.Subject: Int64?])
+        case changes(number: Int, [InstanceID: DesiredInstance], [Deletion.Subject: Int64?])
         /// The keys of all preflights, or of those that have changed since; nil means that the key was deleted.
         case preflights([InstanceID: KeyValue?], areAll: Bool)
         case unregistered
@@ -296,12 +296,12 @@ struct Registrar: Sendable {
     }
 
     private func passOn(all stored: [KeyValue], of registration: Registration) {
-        var wishes: [InstanceID: Wish] = [:]
+        var wishes: [InstanceID: DesiredInstance] = [:]
         var deletions: [Deletion.Subject: Int64] = [:]
         var preflights: [InstanceID: KeyValue?] = [:]
         for kv in stored {
             switch content(of: kv) {
-            case .assignment(let instance): wishes[instance] = Wish(kv, of: instance, in: registration.keeper)
+            case .assignment(let instance): wishes[instance] = DesiredInstance(kv, of: instance, in: registration.keeper)
             case .deletion(let subject): deletions[subject] = kv.modRevision
             case .preflight(let instance): preflights[instance] = kv
             case .other: break
@@ -312,7 +312,7 @@ struct Registrar: Sendable {
     }
 
     private func passOn(_ events: [WatchEvent], of registration: Registration) throws {
-        var wishes: [InstanceID: Wish] = [:]
+        var wishes: [InstanceID: DesiredInstance] = [:]
         var deletions: [Deletion.Subject: Int64?] = [:]
         var preflights: [InstanceID: KeyValue?] = [:]
         for event in events {
@@ -326,7 +326,7 @@ struct Registrar: Sendable {
             let isThere = event.kind == .put
             switch content(of: event.kv) {
             case .assignment(let instance):
-                wishes[instance] = isThere ? Wish(event.kv, of: instance, in: registration.keeper) : .absent
+                wishes[instance] = isThere ? DesiredInstance(event.kv, of: instance, in: registration.keeper) : .absent
             case .deletion(let subject):
                 deletions.updateValue(isThere ? event.kv.modRevision : nil, forKey: subject)
             case .preflight(let instance): preflights.updateValue(isThere ? event.kv : nil, forKey: instance)
@@ -361,12 +361,12 @@ struct Registrar: Sendable {
     }
 }
 
-extension Wish {
+extension DesiredInstance {
     /// Parses and validates an assignment, since anybody may have written the value.
     ///
     /// - Parameter lease: the node's lease, which names the store.
     init(_ kv: KeyValue, of instance: InstanceID, in lease: LeaseKeeper) {
-        func unreadable(_ reason: String) -> Wish {
+        func unreadable(_ reason: String) -> DesiredInstance {
             .unreadable(
                 token: kv.createRevision,
                 reason:

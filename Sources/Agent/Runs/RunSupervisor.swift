@@ -25,7 +25,7 @@ final class RunSupervisor: Sendable {
     private let primaries: PrimaryMonitor
     private let volumes: VolumeStore
     private let instances: InstanceStore
-    private let farewells: Farewells
+    private let farewells: DeleteOperations
     private let collection: LogCollection
     private let emit: @Sendable (Event) -> Void
     private let logger: Logger
@@ -50,7 +50,7 @@ final class RunSupervisor: Sendable {
 
     /// - Parameter emit: receives the events on any thread, and must return soon.
     init(
-        _ context: NodeContext, runtimes: Runtimes, parts: [any AgentPart] = [], collection: LogCollection? = nil,
+        _ context: NodeContext, runtimes: Runtimes, parts: [any AgentService] = [], collection: LogCollection? = nil,
         isolation: Isolation? = nil, emit: @escaping @Sendable (Event) -> Void
     ) {
         data = context.data
@@ -74,7 +74,7 @@ final class RunSupervisor: Sendable {
         }
         primaries = PrimaryMonitor(context, ports: portWatch, emit: emit)
         volumes = VolumeStore(data: data)
-        farewells = Farewells(context, queue: queue)
+        farewells = DeleteOperations(context, queue: queue)
         instances = InstanceStore(data: data, runtimes: runtimes, logger: logger, emit: emit)
     }
 

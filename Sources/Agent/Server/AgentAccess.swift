@@ -45,7 +45,7 @@ enum AgentAccess {
         BundleTransfer.Method.verify.rawValue: [.program(.gateway), .program(.engine), .workerForItsBundle],
         BundleTransfer.Method.keep.rawValue: [.anyWorker],
         ImageLookup.method: [.program(.gateway), .program(.engine)],
-        StoreErrand.method: [.program(.gateway)],
+        StoreTask.method: [.program(.gateway)],
         RequestLog.method: [.program(.gateway)],
         NodeCheck.method: [.program(.gateway), .program(.engine)],
         // The engine orders the moves of a drain with data.

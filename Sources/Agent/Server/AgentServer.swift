@@ -16,7 +16,7 @@ final class AgentServer: Sendable {
     private let calls: LogCalls
 
     /// Listens. Throws ``AgentError`` if it cannot.
-    init(_ context: NodeContext, parts: [any AgentPart]) async throws {
+    init(_ context: NodeContext, parts: [any AgentService]) async throws {
         let configuration = context.configuration
         let calls = LogCalls(context)
         self.calls = calls
@@ -66,7 +66,7 @@ private final class Router: RPCLoopService {
     private let logs: any RPCLoopService
     private var routes: [(methods: Range<Int>, httpPrefix: String?, service: any RPCLoopService)]
 
-    init(_ logs: LogService, _ parts: [any AgentPart]) {
+    init(_ logs: LogService, _ parts: [any AgentService]) {
         self.logs = logs
         routes = [(0..<1, nil, logs)]
         var first = 1

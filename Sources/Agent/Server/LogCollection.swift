@@ -10,7 +10,7 @@ import Waiting
 
 /// Hands the lines of all instances to the analytics, and delays the deletion of lines that it has not stored yet.
 /// Without a connected analytics it does no work and delays nothing.
-final class LogCollection: AgentPart {
+final class LogCollection: AgentService {
     /// The longest delay of a deletion.
     private static let patience: DispatchTimeInterval = .seconds(5)
     private static let mostUncollectedRuns = 20

@@ -31,7 +31,7 @@ struct NameRules: Hashable {
     private(set) var exclusive: [IPAddress: NameService.Primary] = [:]
     /// By organisation.
     private(set) var fences: [String: Fence] = [:]
-    private(set) var gates = Gates()
+    private(set) var gates = DirectAccessRules()
     private let overlay: OverlayPlan?
     /// Whether a container is in a subnet, which need not be the node's present one.
     private let usesSubnet: Bool
@@ -48,7 +48,7 @@ struct NameRules: Hashable {
         let withOutsiders = Set(state.members.filter { $1.seat != nil && $1.seat?.address == nil }.keys.map(\.assembly))
         for (assembly, record) in state.visible {
             fences[record.organisation]?.callers.formUnion(record.hosts.compactMap(state.address))
-            let circles = own[assembly] == nil ? [:] : Circle.all(of: assembly, in: state)
+            let circles = own[assembly] == nil ? [:] : AccessGroup.all(of: assembly, in: state)
             let proved = withOutsiders.contains(assembly) ? [] : state.proved ?? []
             for component in record.components {
                 guard let address = state.addresses["\(component.name).\(assembly)"] else { continue }

@@ -26,7 +26,7 @@ struct NameService: Hashable {
     }
 
     /// The ways of one kind of caller.
-    private struct Ways: Hashable {
+    private struct Paths: Hashable {
         var ports: [NetworkPort: [Destination]] = [:]
         var otherPorts: [Destination] = []
 
@@ -48,8 +48,8 @@ struct NameService: Hashable {
     }
 
     /// The ways of all callers, and of those in the circle.
-    private var declared = Ways(), whole = Ways()
-    private let circle: Circle?
+    private var declared = Paths(), whole = Paths()
+    private let circle: AccessGroup?
 
     /// Returns nil if it leads nowhere.
     ///
@@ -57,12 +57,12 @@ struct NameService: Hashable {
     ///   - circle: nil if no caller of this node reaches more than the declared ports.
     ///   - proved: the subnets in which its declared ports are called at the containers' own addresses.
     init?(
-        _ component: NameRecord.Component, circle: Circle?, proved: Set<ContainerSubnet>, in state: NameState,
+        _ component: NameRecord.Component, circle: AccessGroup?, proved: Set<ContainerSubnet>, in state: NameState,
         on node: NameRules.Node
     ) {
         self.circle = circle
         for target in component.targets { add(target, in: state, on: node, proved: proved) }
-        if declared == Ways(), whole == Ways() { return nil }
+        if declared == Paths(), whole == Paths() { return nil }
     }
 
     private mutating func add(

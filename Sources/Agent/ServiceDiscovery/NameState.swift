@@ -15,7 +15,7 @@ struct NameState: Record {
         /// Its further names that do so, in lower case; nil for none.
         var ownNames: [String]?
         /// Both are set for a container on a bridge, unless release 0.4 has started it.
-        var seat: BridgeSeat?
+        var seat: BridgeAttachment?
         var macAddress: String?
         /// The user of a run on the node's network, if that tells its calls from other organisations'.
         var user: UInt32?

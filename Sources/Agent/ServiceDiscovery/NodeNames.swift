@@ -11,7 +11,7 @@ import Waiting
 
 /// The agent's part for names. It follows the store while an instance with names is on the node, and keeps the kernel and the
 /// hosts files up to date.
-package final class NodeNames: AgentPart {
+package final class NodeNames: AgentService {
     package typealias Locator = @Sendable (RunKey) -> ContainerPlace.State
 
     private struct Knowledge {
@@ -27,7 +27,7 @@ package final class NodeNames: AgentPart {
     }
 
     /// Whether this agent can give names: it needs root, mount namespaces and nftables.
-    package static var isPossible: Bool { geteuid() == 0 && Enclosure.isPossible && PacketFilter.isUsable }
+    package static var isPossible: Bool { geteuid() == 0 && MountNamespace.isPossible && PacketFilter.isUsable }
 
     /// The members, the route and the nodes' host names are checked this often.
     private static let checkInterval: Duration = .seconds(30)
@@ -85,7 +85,7 @@ package final class NodeNames: AgentPart {
         try await awaitRecord(of: instance.assembly)
         if run.component.isNamedContainer { try await seat(&run, keepsAddress: !wasRefused) }
         try await install()
-        let isSeparated = knowledge.withLock { Circle.all(of: instance.assembly, in: $0.state) }.values.contains {
+        let isSeparated = knowledge.withLock { AccessGroup.all(of: instance.assembly, in: $0.state) }.values.contains {
             !$0.excluded.isEmpty
         }
         if isSeparated { try requireSeparation() }

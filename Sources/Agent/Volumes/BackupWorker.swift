@@ -185,10 +185,10 @@ struct BackupWorker: Sendable {
         _ sources: [VolumeKey], at time: Timestamp, to repository: Repository, repairs: Bool, _ statuses: inout Statuses
     ) async throws {
         // The command has made its own consistent copy.
-        var moment: VolumeMoment?
+        var moment: VolumeSnapshot?
         if backup.before == nil {
             let timeout = Duration.milliseconds(backup.timeoutMilliseconds)
-            moment = VolumeMoment(
+            moment = VolumeSnapshot(
                 of: sources, on: node, under: try await node.limits(forReading: sources[0]), timeout: timeout)
         }
         try await moment?.take()
@@ -217,7 +217,7 @@ struct BackupWorker: Sendable {
 
     /// Goes on with the next volume if files of one could not be read.
     private func save(
-        _ sources: [VolumeKey], as moment: VolumeMoment?, at time: Timestamp, to repository: Repository,
+        _ sources: [VolumeKey], as moment: VolumeSnapshot?, at time: Timestamp, to repository: Repository,
         readingAll: Bool, _ statuses: inout Statuses
     ) async -> BackupStatus.Failure? {
         var failure: BackupStatus.Failure?

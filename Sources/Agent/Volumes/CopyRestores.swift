@@ -4,7 +4,7 @@ import Synchronization
 
 /// Says why a restore into a trial copy is given up at once.
 struct CopyRestoreFailure: Error, CustomStringConvertible {
-    let fault: TrialSighting.RestoreFault
+    let fault: TrialObservation.RestoreFault
     let description: String
 }
 
@@ -20,14 +20,14 @@ final class CopyRestores: Sendable {
 
     private let failures = Mutex<[InstanceID: Failures]>([:])
 
-    var faults: [InstanceID: TrialSighting.RestoreFault] {
+    var faults: [InstanceID: TrialObservation.RestoreFault] {
         let all: [InstanceID: Failures] = failures.withLock { $0 }
-        var faults: [InstanceID: TrialSighting.RestoreFault] = [:]
+        var faults: [InstanceID: TrialObservation.RestoreFault] = [:]
         for (instance, failed) in all {
             if let lasting = failed.lasting {
                 faults[instance] = lasting.fault
             } else if failed.count >= Self.mostFailures {
-                faults[instance] = TrialSighting.RestoreFault.unreadable
+                faults[instance] = TrialObservation.RestoreFault.unreadable
             }
         }
         return faults

@@ -95,12 +95,12 @@ extension NodeVolumes {
             throw RPCError(.invalidArgument, "the file is too large")
         }
         if call.offset == 0, piece.count == call.length { return piece }
-        let shelf = RepositoryShelf(root: "\(context.data.path)/offsite-pieces")
+        let storage = RepositoryStore(root: "\(context.data.path)/offsite-pieces")
         return try await blocking {
-            _ = try shelf.answer(call, piece)
+            _ = try storage.answer(call, piece)
             guard call.offset + piece.count == call.length else { return nil }
-            defer { unlink("\(shelf.root)/\(path)") }
-            guard let bytes = FileManager.default.contents(atPath: "\(shelf.root)/\(path)") else {
+            defer { unlink("\(storage.root)/\(path)") }
+            guard let bytes = FileManager.default.contents(atPath: "\(storage.root)/\(path)") else {
                 throw AgentError(cannot: "read", path)
             }
             return Array(bytes)

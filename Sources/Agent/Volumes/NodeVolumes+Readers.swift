@@ -27,8 +27,8 @@ extension NodeVolumes {
         let call = try await admitReader(named, from: machine)
         if call.action == .secret { return try await readSecret(call) }
         if call.isOffsite == true { return try await answerOffsite(call, []) }
-        let shelf = RepositoryShelf(root: "\(context.data.path)/backups")
-        return try await blocking { try shelf.answer(call, []) }
+        let storage = RepositoryStore(root: "\(context.data.path)/backups")
+        return try await blocking { try storage.answer(call, []) }
     }
 
     private func admitReader(_ named: VolumeCall, from machine: Machine) async throws -> VolumeCall {
@@ -38,8 +38,8 @@ extension NodeVolumes {
             throw denial
         }
         if own.role == .worker {
-            let readsShelf = named.isOffsite != true && (named.action == .listFiles || named.action == .readFile)
-            guard readsShelf else { throw denial }
+            let readsBundleStore = named.isOffsite != true && (named.action == .listFiles || named.action == .readFile)
+            guard readsBundleStore else { throw denial }
             // A worker cannot read another node's assignments. It believes a voter, as it does for a backup.
             if machine.role == .voter { return named }
             guard machine == own else {

@@ -15,7 +15,7 @@ import Trust
 ///
 /// ```
 ///   assignments ──▶ BackupWorker ──▶ Repository (restic) ──▶ S3
-///          BackupAgenda, VolumeMoment    ▲   └──▶ RepositoryRelay ──▶ another node's RepositoryShelf, or a voter's Bucket
+///          BackupAgenda, VolumeSnapshot    ▲   └──▶ RepositoryRelay ──▶ another node's RepositoryStore, or a voter's Bucket
 ///   a run's preparation ──▶ seed ────────┤
 ///   VolumeService ──▶ Transfers (tar) ◀──┘
 ///         └─────────▶ BucketArchives, for the ``ArchiveFront`` of any node
@@ -24,7 +24,7 @@ import Trust
 /// Debian's restic and GNU tar read and write the files, as `Tool`s. New content is gathered beside a volume and takes its
 /// place by a rename, and the former content stays as a volume of another name. A node without a component that has
 /// `backup` runs no task here. docs/decisions/backups.md gives the reasons.
-package final class NodeVolumes: AgentPart {
+package final class NodeVolumes: AgentService {
     /// The services of the agent that this part uses.
     package struct Services: Sendable {
         /// Reads a stored secret of an assembly.
@@ -84,10 +84,10 @@ package final class NodeVolumes: AgentPart {
     }
 
     /// The instances of trial copies whose volumes cannot be filled.
-    package var restoreFaults: [InstanceID: TrialSighting.RestoreFault] { copyRestores.faults }
+    package var restoreFaults: [InstanceID: TrialObservation.RestoreFault] { copyRestores.faults }
 
     /// Takes the assignments that have changed, or all of them.
-    package func receive(_ wishes: [InstanceID: Wish], areAll: Bool) {
+    package func receive(_ wishes: [InstanceID: DesiredInstance], areAll: Bool) {
         held.withLock { held in
             for instance in Set(wishes.keys).union(areAll ? Array(held.keys) : []) {
                 let old = held[instance]

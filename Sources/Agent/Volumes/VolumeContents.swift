@@ -4,7 +4,7 @@ import LaunchModel
 import LocalNode
 
 /// The agent's part that fills new volumes with the folders that their file names.
-package struct VolumeContents: AgentPart {
+package struct VolumeContents: AgentService {
     private let files: NodeFiles
 
     package init(files: NodeFiles) { self.files = files }

@@ -168,8 +168,8 @@ extension NodeVolumes {
         case .listBackups: try await blocking { [self] in try listBackups(of: call.instance) }
         case .listFiles, .readFile, .writeFile, .deleteFile, .password:
             if call.isOffsite == true { return try await answerOffsite(call, payload) }
-            let shelf = RepositoryShelf(root: "\(context.data.path)/backups")
-            return try await blocking { try shelf.answer(call, payload) }
+            let storage = RepositoryStore(root: "\(context.data.path)/backups")
+            return try await blocking { try storage.answer(call, payload) }
         case .archive: throw RPCError(.permissionDenied, "permission denied: only agents pass these requests on")
         case .secret: throw RPCError(.permissionDenied, "permission denied: only a copy's node gets a secret")
         }

@@ -2,7 +2,7 @@ import Foundation
 import Synchronization
 
 /// A client that asks for as much as it can get over one connection.
-enum Greed: String, CaseIterable, Sendable {
+enum GreedyClient: String, CaseIterable, Sendable {
     case puts, reads, values, ranges
 
     /// The keys that the servers must hold.
@@ -35,7 +35,7 @@ enum Greed: String, CaseIterable, Sendable {
 /// Puts of 256 KiB to a key that nobody reads.
 private struct LargePuts: RequestSource {
     func next(into message: inout [UInt8]) -> (method: Method, tag: Int) {
-        Puts.write(Greed.keys.count, BenchKeys(count: 1, valueBytes: 256 << 10), into: &message)
+        Puts.write(GreedyClient.keys.count, BenchKeys(count: 1, valueBytes: 256 << 10), into: &message)
         return (.put, 0)
     }
 
@@ -103,12 +103,12 @@ final class BackgroundLoad: Sendable {
 extension TestCluster {
     /// Measures three modest clients alone and beside each kind of greedy client, in turn.
     ///
-    /// - Returns: for each `Greed`, the largest factor by which a modest client's p99 has grown.
+    /// - Returns: for each `GreedyClient`, the largest factor by which a modest client's p99 has grown.
     func measureGreed(_ load: Load) throws -> [Figures] {
         let port = try leader().endpoint.port
         try grantModestLease(port: port)
         var alone = try measureModestClients(port: port, load)
-        let runs = try Greed.allCases.map { greed in
+        let runs = try GreedyClient.allCases.map { greed in
             // The disk often stalls for a while after a start, and a baseline with a stall in it would hide any growth.
             // So the lowest of several counts, spread over the whole time.
             alone.merge(try measureModestClients(port: port, load), uniquingKeysWith: min)
@@ -149,7 +149,7 @@ extension TestCluster {
         }
         // The rates differ, so that the clients do not keep in step.
         let clients = [
-            "put": start(Puts(Greed.keys), rate: 199), "read": start(Reads(Greed.keys), rate: 211),
+            "put": start(Puts(GreedyClient.keys), rate: 199), "read": start(Reads(GreedyClient.keys), rate: 211),
             "renewal": BackgroundLoad { try Renewals.run(port: port, rate: 223, load) },
         ]
         return try clients.mapValues { client in Result { try client.wait() } }.mapValues { result in

@@ -337,19 +337,19 @@ extension Stage {
             isShort: true
         ) { bench, cluster in try cluster.measureNodeLeases(bench.load(), besideModestClients: false) },
         single(
-            row("kube-shared", "Kubernetes: those swaps beside three modest clients"), keys: Greed.keys, isShort: true
+            row("kube-shared", "Kubernetes: those swaps beside three modest clients"), keys: GreedyClient.keys, isShort: true
         ) { bench, cluster in try cluster.measureNodeLeases(bench.load(), besideModestClients: true) },
     ]
 
     private static let greedy = Stage(
-        rows: Greed.allCases.map {
+        rows: GreedyClient.allCases.map {
             row("greedy-\($0.rawValue)", "others' p99 beside one client with \($0.title), over that alone", "×")
         }
     ) { bench, contestant in
         // The large values of a few seconds may pass the default quota.
         let cluster = try bench.cluster(contestant, quotaBytes: 8 << 30)
         defer { cluster.stop() }
-        try cluster.fill(Greed.keys)
+        try cluster.fill(GreedyClient.keys)
         return try cluster.measureGreed(bench.load())
     }
 

@@ -59,17 +59,17 @@ package struct PoolChange: Codable, Sendable {
     }
 
     private func applyLabels(to template: inout MachineTemplate) throws {
-        let door = NodeRecord.doorLabel
-        let wasDoor = template.labels[door] == "true"
+        let ingress = NodeRecord.doorLabel
+        let wasIngressNode = template.labels[ingress] == "true"
         let wasPublic = template.isPublic == true
         template.labels = labels ?? template.labels
         // These machines carry the cluster's address, so a list that forgets the label must not close them.
-        if wasPublic, template.mayVote, template.labels[door] == nil { template.labels[door] = "true" }
-        let isDoor = template.labels[door] == "true"
+        if wasPublic, template.mayVote, template.labels[ingress] == nil { template.labels[ingress] = "true" }
+        let isDoor = template.labels[ingress] == "true"
         guard isDoor || isPublic != true else {
             throw OperationError.field("public", "only doors can be; add --labels door=true")
         }
-        template.isPublic = isDoor && (isPublic ?? (wasPublic || !wasDoor)) ? true : nil
+        template.isPublic = isDoor && (isPublic ?? (wasPublic || !wasIngressNode)) ? true : nil
     }
 
     private static func checkBounds(of pool: Pool) throws {

@@ -28,13 +28,13 @@ package struct ClusterManager: Sendable {
         var workers: [String: (errand: String, task: Task<Void, Never>)] = [:]
         let records = KeyRange.prefix(CloudKeys.clusterRecords)
         try? await StoreFollower(client, of: "the clusters", logger: logger).run { read in
-            let errands = Dictionary(uniqueKeysWithValues: try await read.keys(in: records).compactMap(errand))
-            for (key, worker) in workers where errands[key] != worker.errand {
+            let tasks = Dictionary(uniqueKeysWithValues: try await read.keys(in: records).compactMap(errand))
+            for (key, worker) in workers where tasks[key] != worker.errand {
                 worker.task.cancel()
                 await worker.task.value
                 workers[key] = nil
             }
-            for (key, errand) in errands where workers[key] == nil {
+            for (key, errand) in tasks where workers[key] == nil {
                 workers[key] = (errand, Task { await manager.work(on: key) })
             }
             return [records]

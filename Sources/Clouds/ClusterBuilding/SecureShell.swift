@@ -23,7 +23,7 @@ package struct SecureShell: Sendable {
     let connections: SharedConnections
 
     /// Gets the steps and the warnings of the scripts as they come, with the machine's name.
-    package var onNews: @Sendable (String, ShellNews) -> Void = { _, _ in }
+    package var onNews: @Sendable (String, ShellMessage) -> Void = { _, _ in }
 
     package init(folder: String, environment: [String: String], connections: SharedConnections = SharedConnections()) {
         self.folder = folder

@@ -69,7 +69,7 @@ package struct ClusterEntry: Record {
     /// The records that the domain needs, as lines of a zone file.
     package var dns: [String]? {
         let all = (addresses ?? []) + (ipv6Addresses ?? [])
-        return domain.map { Entrance(addresses: all, isLasting: false).dnsRecords(for: "*." + $0) }
+        return domain.map { PublicAddress(addresses: all, isLasting: false).dnsRecords(for: "*." + $0) }
     }
 }
 

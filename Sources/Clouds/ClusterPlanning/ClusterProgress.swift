@@ -29,7 +29,7 @@ package struct ClusterProgress: Sendable {
     /// The passing problem that made the last step wait.
     package private(set) var obstacle: BuildProblem?
 
-    private let habits: CloudHabits
+    private let habits: CloudTiming
     /// Somebody may have launched on the cluster while its creator was interrupted. A failure then deletes nothing.
     private var mayBeInUse: Bool
     private var stepBegan = Duration.zero
@@ -37,7 +37,7 @@ package struct ClusterProgress: Sendable {
     /// The start of the present doubt, or of the present series of empty lists.
     private var emptySince: Duration?
 
-    package init(_ record: ClusterRecord, habits: CloudHabits) {
+    package init(_ record: ClusterRecord, habits: CloudTiming) {
         self.record = record
         self.habits = habits
         self.record.blocker = nil

@@ -1,7 +1,7 @@
 import CloudModel
 
 /// A line that a script has written for the person who waits.
-package enum ShellNews: Hashable, Sendable {
+package enum ShellMessage: Hashable, Sendable {
     case step(String)
     case warning(String)
 }
@@ -39,8 +39,8 @@ package struct ShellTranscript: Sendable {
     package var lines: [String] { finished + (unfinished.isEmpty ? [] : [String(decoding: unfinished, as: UTF8.self)]) }
 
     /// Returns the news in the lines that these bytes complete.
-    package mutating func add(_ bytes: [UInt8]) -> [ShellNews] {
-        var news: [ShellNews] = []
+    package mutating func add(_ bytes: [UInt8]) -> [ShellMessage] {
+        var news: [ShellMessage] = []
         for byte in bytes {
             if byte == UInt8(ascii: "\n") || byte == UInt8(ascii: "\r") {
                 if let new = endLine() { news.append(new) }
@@ -51,7 +51,7 @@ package struct ShellTranscript: Sendable {
         return news
     }
 
-    private mutating func endLine() -> ShellNews? {
+    private mutating func endLine() -> ShellMessage? {
         let line = String(decoding: unfinished, as: UTF8.self)
         unfinished = []
         func text(after mark: String) -> String? {
@@ -67,6 +67,6 @@ package struct ShellTranscript: Sendable {
         } else if !line.isEmpty {
             finished = finished.suffix(Self.mostLines - 1) + [line]
         }
-        return text(after: "megam-warning: ").map(ShellNews.warning)
+        return text(after: "megam-warning: ").map(ShellMessage.warning)
     }
 }

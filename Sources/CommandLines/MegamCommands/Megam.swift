@@ -61,7 +61,7 @@ struct Megam: ParsableCommand {
                 // Its default command takes a preview's key.
                 if command is PreviewCommand.Type, !PreviewCommand.mistakenCommands.contains(word) { return }
                 let hint: String? =
-                    HabitHints.advice(for: Array(words[...position]))
+                    CommandHints.advice(for: Array(words[...position]))
                     ?? Spelling.nearest(to: word, among: names).map { "did you mean \($0)?" }
                 throw CommandFailure(
                     .usage,

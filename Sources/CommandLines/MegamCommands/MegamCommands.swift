@@ -54,7 +54,7 @@ public enum MegamCommands {
                 return .done
             }
             if let cloud = command as? any CloudCommand, try await cloud.isForThisMachine(environment) {
-                try await cloud.run(on: CloudDesk(keptIn: environment, cloud.global, console))
+                try await cloud.run(on: CloudCommandContext(keptIn: environment, cloud.global, console))
                 return .done
             }
             guard let command = command as? any StoreCommand else {

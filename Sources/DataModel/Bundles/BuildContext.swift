@@ -164,7 +164,7 @@ package final class BuildContext {
                 if gitBytes > Self.mostGitBytes, !namesGit { return nil }
                 do { try add(name, of: folder, status, at: path, to: &draft, &details) } catch {
                     if gitBytes > 0, !namesGit { return nil }
-                    throw BundleError("\(error), or list \(Clutter.name(in: path) ?? "it") in .dockerignore")
+                    throw BundleError("\(error), or list \(ToolFiles.name(in: path) ?? "it") in .dockerignore")
                 }
             }
         }

@@ -71,7 +71,7 @@ package struct BundleDraft: Sendable {
                 let isFolder = status.st_mode & S_IFMT == S_IFDIR
                 guard try !rules.ignores(name, isFolder: isFolder) else { return }
                 do { try addEntry(name, of: folder, status, at: path) } catch {
-                    let line = Clutter.name(in: path) ?? "it"
+                    let line = ToolFiles.name(in: path) ?? "it"
                     throw BundleError("\(error), or list \(line) in \(root)/\(IgnoreRules.fileName) to leave it out")
                 }
                 if isFolder { waiting.append((path, "\(source)/\(name)", rules.entering(name))) }

@@ -6,7 +6,7 @@ import LaunchRecords
 /// whose answer was lost, unless the cloud honours tokens.
 package protocol Provisioner: Sendable {
     /// The limits within which callers must stay.
-    var habits: CloudHabits { get }
+    var habits: CloudTiming { get }
 
     /// Tries the credentials, and changes nothing.
     func check() async throws(CloudError) -> CloudFacts
@@ -18,7 +18,7 @@ package protocol Provisioner: Sendable {
     /// Makes a machine and its tags at once, and first whatever the cluster's machines share, such as firewall rules.
     /// A second call with the same name returns the same machine if the cloud can tell. Some clouds make a second one.
     func create(_ request: MachineRequest) async throws(CloudError) -> CloudMachine
-    /// Returns all machines of the cluster. A new one may be missing for ``CloudHabits/listingDelaySeconds``.
+    /// Returns all machines of the cluster. A new one may be missing for ``CloudTiming/listingDelaySeconds``.
     func list() async throws(CloudError) -> [CloudMachine]
     /// Asks for one machine by its id. Nil: the cloud does not know it, or it is not this cluster's.
     func machine(id: String) async throws(CloudError) -> CloudMachine?
@@ -101,7 +101,7 @@ package struct CloudSetting: Record {
 }
 
 /// The delays and rate limits of a cloud's API.
-package struct CloudHabits: Record {
+package struct CloudTiming: Record {
     /// The longest time for which a new machine may be unknown to `list` and `machine`.
     package var listingDelaySeconds: Int
     /// The pause between two lists while a machine comes or goes.

@@ -18,7 +18,7 @@ public enum HostKeys {
 
     /// ``DomainSettings``.
     public static let domain = KeyKind.domain.key()
-    /// ``Entrance``.
+    /// ``PublicAddress``.
     public static let entrance = KeyKind.entrance.key()
 
     public static let gateways = KeyKind.gateway.key()
@@ -43,12 +43,12 @@ public enum HostKeys {
     /// ``GatewayKeys``.
     public static func gatewayKeys(_ address: String) -> String { gatewayKeys + address }
 
-    /// The `DoorCertificate` of an organisation's own certificate.
+    /// The `IngressCertificate` of an organisation's own certificate.
     public static func ownKey(_ name: String, of organisation: String) -> String {
         "\(secrets)own/\(organisation)/\(name)"
     }
 
-    /// The `DoorCertificate` that ACME or the authority has issued for a host.
+    /// The `IngressCertificate` that ACME or the authority has issued for a host.
     public static func issuedKey(_ host: String, by source: CertificateFacts.Source) -> String {
         "\(secrets)\(source.rawValue)/\(host)"
     }

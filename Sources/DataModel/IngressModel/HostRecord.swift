@@ -20,7 +20,7 @@ public struct HostRecord: Record {
     public var isRenewalWanted: Bool?
     /// Why the host lacks the certificate that its routes ask for, or will soon.
     public var problem: Cause?
-    /// Set while the name does not lead to the cluster's ``Entrance``, as the leading engine finds it in DNS.
+    /// Set while the name does not lead to the cluster's ``PublicAddress``, as the leading engine finds it in DNS.
     public var dnsProblem: Cause?
     /// The name is free. The record only keeps its ``attempts``, which the ACME service goes on counting.
     public var isReleased: Bool?

@@ -13,7 +13,7 @@ package struct HostState: Sendable {
     package private(set) var account: AcmeAccount?
     package private(set) var authority: RouteAuthority?
     package private(set) var domain = DomainSettings()
-    package private(set) var entrance: Entrance?
+    package private(set) var entrance: PublicAddress?
     /// By `IP:PORT`.
     package private(set) var gateways: [String: PageGateway] = [:]
     /// The values under ``HostKeys/secrets``, by key.

@@ -17,11 +17,11 @@ public struct GatewayKeys: Record {
     /// In PEM. It has signed only ``certificate``, and its key was thrown away.
     public var authority: String
     /// Both ends show it.
-    public var certificate: DoorCertificate
+    public var certificate: IngressCertificate
     /// The id of the cluster's authority when they were made. Its rotation replaces these keys too.
     public var clusterAuthority: String
 
-    public init(authority: String, certificate: DoorCertificate, clusterAuthority: String) {
+    public init(authority: String, certificate: IngressCertificate, clusterAuthority: String) {
         self.authority = authority
         self.certificate = certificate
         self.clusterAuthority = clusterAuthority

@@ -63,7 +63,7 @@ package struct PackageSet: Record {
     }
 }
 
-/// The engine's order to one node during a ``Rollout``. The node answers in ``NodeSystem/outcome``.
+/// The engine's order to one node during a ``RollingMaintenance``. The node answers in ``NodeSystem/outcome``.
 package struct MaintenanceOrder: Record {
     package enum Job: String, Codable, Sendable, CaseIterable {
         /// Checks the packages and backs the cluster up. It installs nothing.
@@ -91,7 +91,7 @@ package struct MaintenanceOutcome: Record {
     }
 }
 
-/// Why a ``Rollout`` has stopped. Code reads the kind, and people read the description.
+/// Why a ``RollingMaintenance`` has stopped. Code reads the kind, and people read the description.
 package struct MaintenanceFailure: Record, Error {
     package enum Kind: String, Codable, Sendable, CaseIterable {
         // After these the machine is as it was.

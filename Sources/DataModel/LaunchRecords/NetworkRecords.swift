@@ -25,9 +25,9 @@ public struct NetworkSettings: Record {
 }
 
 /// The number by which the packet filter knows an organisation. It follows from the name, so all nodes agree without a record.
-public struct WallTag: RawRepresentable, Codable, Hashable, Comparable, Sendable {
+public struct IsolationTag: RawRepresentable, Codable, Hashable, Comparable, Sendable {
     /// A container that no organisation has started, such as a step of a build.
-    public static let stranger = WallTag(rawValue: 1)
+    public static let stranger = IsolationTag(rawValue: 1)
 
     /// 0 stands for the platform itself.
     public let rawValue: UInt16
@@ -46,11 +46,11 @@ public struct WallTag: RawRepresentable, Codable, Hashable, Comparable, Sendable
 public struct NetworkReport: Record {
     /// Connections that the walls have cut in the last day, or would have.
     public struct Crossing: Record {
-        public var caller, owner: WallTag
+        public var caller, owner: IsolationTag
         /// nil for a port that no file declares, and for a container's own address.
         public var port: Int?
 
-        public init(caller: WallTag, owner: WallTag, port: Int?) {
+        public init(caller: IsolationTag, owner: IsolationTag, port: Int?) {
             self.caller = caller
             self.owner = owner
             self.port = port
@@ -64,7 +64,7 @@ public struct NetworkReport: Record {
     public var settings: NetworkSettings
     /// WireGuard's public key, once the tunnel has been up.
     public var key: String?
-    /// Whether its connections to other nodes carry the caller's ``WallTag``; nil for false.
+    /// Whether its connections to other nodes carry the caller's ``IsolationTag``; nil for false.
     public var sendsTags: Bool?
     /// Whether `wireguard-go` stands in for the kernel; nil for false.
     public var isInUserSpace: Bool?

@@ -38,9 +38,9 @@ public struct NodeRecord: Record {
     /// The agent's loops that keep failing; nil if there are none.
     package var failingControllers: [ControllerFailure]?
     /// The ways that its probes find broken; nil while all is well, and from release 0.4.
-    package var ways: WayReport?
+    package var ways: PathReport?
     /// Its observations of the trials that it runs, by their ids; nil for none.
-    package var trials: [String: TrialSighting]?
+    package var trials: [String: TrialObservation]?
 
     public init(
         name: String, address: String, agentAddress: String, zone: String? = nil, labels: [String: String] = [:],

@@ -28,7 +28,7 @@ struct DeploymentJournal: Sendable {
 
     /// Returns the part of a revision's transaction that writes the record. So a deployment makes at most one revision,
     /// and none after a cancellation.
-    func rider(for request: Request, id requestID: String) async throws -> LaunchStore.Rider {
+    func rider(for request: Request, id requestID: String) async throws -> LaunchStore.AttachedWrites {
         let stored = try await readOpenRecord()
         var deployment = stored.value
         guard deployment.cancellation == nil, deployment.revision == nil else { throw Outdated() }
@@ -39,7 +39,7 @@ struct DeploymentJournal: Sendable {
         deployment.request = requestID
         deployment.begin(.rollout, at: request.time)
         let isUnchanged = Transaction.Compare.modRevision(.key(id.key), .equal, stored.modRevision)
-        return LaunchStore.Rider(
+        return LaunchStore.AttachedWrites(
             compares: [leading.condition, isUnchanged], operations: deployment.operations(replacing: stored))
     }
 

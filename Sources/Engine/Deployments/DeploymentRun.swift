@@ -211,7 +211,7 @@ struct DeploymentRun {
         let ranges: [KeyRange] = [
             .prefix(Keys.assembly(id.assembly)), .prefix(Keys.deployments(of: id.assembly, in: id.organisation)),
         ]
-        try await store.client.waitForChange(in: ranges + others, after: revision, atMost: PreparationNews.pause)
+        try await store.client.waitForChange(in: ranges + others, after: revision, atMost: PreparationProblems.pause)
     }
 
     private mutating func check(
@@ -345,8 +345,8 @@ extension VisitorCheck {
             found.append(("the visitors' way was tested only in part on \(partlyTested.joined(separator: ", "))", nil))
         }
         if !guarded.isEmpty {
-            let doors = guarded.joined(separator: ", ")
-            found.append(("the firewall of \(doors) admits only some callers, and no visitor has come yet", nil))
+            let ingressNodes = guarded.joined(separator: ", ")
+            found.append(("the firewall of \(ingressNodes) admits only some callers, and no visitor has come yet", nil))
         }
         return found
     }

@@ -46,7 +46,7 @@ struct PreviewRevision: Sendable {
     ///
     /// - Returns: nil if the attempt cannot be made yet.
     func prepare(_ release: inout ReleaseCandidate) async throws -> (
-        rider: LaunchStore.RiderSource, warnings: [String]
+        rider: LaunchStore.AttachedWritesSource, warnings: [String]
     )? {
         guard let view = await journal.leading.snapshot(), view.trials[trial.id] != nil, !hasPredecessor(in: view)
         else { return nil }
@@ -69,7 +69,7 @@ struct PreviewRevision: Sendable {
         }
         release.preview = Previewing(shape, variables: variables)
         let preview = self
-        let rider: LaunchStore.RiderSource = { request, id in
+        let rider: LaunchStore.AttachedWritesSource = { request, id in
             let own = try await preview.journal.rider(for: request, id: id)
             let placing = try await preview.rider(isLaunch: request.action == .launch, file: file, copy: copy)
             return own.adding(placing)
@@ -101,7 +101,7 @@ struct PreviewRevision: Sendable {
     ///
     /// A build may have taken minutes, so the copy is placed again.
     private func rider(isLaunch: Bool, file: AssemblySpecification, copy: AssemblySpecification) async throws
-        -> LaunchStore.Rider
+        -> LaunchStore.AttachedWrites
     {
         let found = try await Self.readTrial(trial.id, for: journal, isLaunch: isLaunch)
         guard let view = await journal.leading.snapshot() else { throw DeploymentJournal.Outdated() }
@@ -111,7 +111,7 @@ struct PreviewRevision: Sendable {
         var operations: [Transaction.Operation] = [.put(trial.id.key, json)]
         if let ownership = placement.ownership { operations.append(.put(Keys.organisation(copy.name), ownership.json)) }
         let isUnchanged = Transaction.Compare.modRevision(.key(trial.id.key), .equal, found.stored.modRevision)
-        return LaunchStore.Rider(compares: [isUnchanged], operations: operations)
+        return LaunchStore.AttachedWrites(compares: [isUnchanged], operations: operations)
     }
 
     private static func readTrial(_ id: TrialID, for journal: DeploymentJournal, isLaunch: Bool) async throws -> (

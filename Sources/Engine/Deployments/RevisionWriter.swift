@@ -133,11 +133,11 @@ struct RevisionWriter {
             current.map { .update(inputsFrom: $0.specification) } ?? .launch(organisation: deployment.organisation)
         var release = ReleaseCandidate(loaded.specification, source: loaded.source, as: target)
         release.rehearsal = order.rehearses.map { .chosen($0) } ?? .bySettings
-        var rider: LaunchStore.RiderSource = journal.rider
+        var attachedWrites: LaunchStore.AttachedWritesSource = journal.rider
         var warnings: [String] = (order.warnings ?? []) + loaded.warnings
         if let preview {
             guard let prepared = try await preview.prepare(&release) else { return .pending }
-            (rider, warnings) = (prepared.rider, warnings + prepared.warnings)
+            (attachedWrites, warnings) = (prepared.rider, warnings + prepared.warnings)
         }
         if current == nil { try await requireNoNewForeignData() }
 
@@ -157,7 +157,7 @@ struct RevisionWriter {
             if round.logs.isEmpty { for line in failure.lines { transcript.add(line) } }
             return .failed(Deployment.Reason(.buildFailed, failure.reason, refusal: failure.error.cause))
         case .done(let built):
-            try await note(store.commit(built, with: rider), of: order, warnings: warnings, &transcript)
+            try await note(store.commit(built, with: attachedWrites), of: order, warnings: warnings, &transcript)
             return .written
         }
     }

@@ -7,13 +7,13 @@ struct StartWatcher {
     /// A reason may quote a program's answer, which can differ each time.
     private static let mostSlowStarts = 20
 
-    private var news = PreparationNews()
+    private var news = PreparationProblems()
     private var shown: Set<String> = []
     private var lastLook = ContinuousClock.now
 
     /// Logs what is new.
     mutating func look(at assembly: Assembly, leading: Leading, _ transcript: inout DeploymentTranscript) async {
-        guard ContinuousClock.now - lastLook >= PreparationNews.pause else { return }
+        guard ContinuousClock.now - lastLook >= PreparationProblems.pause else { return }
         // The view may lag behind the store, or have a later launch of the name.
         guard let view = await leading.snapshot()?.checkedAssembly(assembly.name),
             view.specification?.createRevision == assembly.launch

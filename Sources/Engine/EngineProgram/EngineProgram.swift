@@ -26,9 +26,9 @@ func runEngine(
 ) async throws {
     var configuration = configuration
     let (name, incidentAfter, ranges) = (configuration.name, configuration.incidentAfter, configuration.containerRanges)
-    configuration.standsBack = { try await Caretaker.mustStandBack(name, in: $0) }
+    configuration.standsBack = { try await ClusterControllers.mustStandBack(name, in: $0) }
     let engine = Engine(configuration: configuration, logger: logger) { leading in
-        async let upkeep: Void = Caretaker.run(leading, engine: name, containerRanges: ranges, logger: logger)
+        async let upkeep: Void = ClusterControllers.run(leading, engine: name, containerRanges: ranges, logger: logger)
         async let policies: Void = PolicyManager.run(leading, logger: logger)
         async let clusters: Void = ClusterManager.run(
             leading.client, controllers: leading.controllers, packages: packages, logger: logger)

@@ -143,7 +143,7 @@ struct LeaderGitWorld: GitWorld {
 
     // MARK: The agents
 
-    func look(after facts: GitFacts) async throws -> GitSighting {
+    func look(after facts: GitFacts) async throws -> GitObservation {
         try await git.look(at: try address(facts), for: facts.source.value.choice, login: facts.login)
     }
 

@@ -29,10 +29,10 @@ package actor Notifier {
     /// The time that a fault must last. The other times are multiples of it.
     private let unit: Duration
     private let logger: Logger
-    private let courier: Courier
+    private let courier: NotificationDispatcher
     private let start = ContinuousClock.now
     private var planner: IncidentPlanner
-    private var book = IncidentBook()
+    private var book = IncidentView()
     private var around = Surroundings()
     private var survey: StoreSurvey?
     private var isFollowing = false
@@ -48,7 +48,7 @@ package actor Notifier {
         self.engine = engine
         self.unit = unit
         self.logger = logger
-        courier = Courier(leading, sender: Sender(environment: environment), unit: unit, logger: logger)
+        courier = NotificationDispatcher(leading, sender: Sender(environment: environment), unit: unit, logger: logger)
         planner = IncidentPlanner(unit: Int64(unit / .milliseconds(1)), hide: leading.hide)
     }
 
@@ -102,7 +102,7 @@ package actor Notifier {
             var all: [KeyValue] = []
             for range in Self.followed { try await read.eachPage(of: range) { all += $0 } }
             let store = around.store
-            (book, around) = (IncidentBook(), Surroundings())
+            (book, around) = (IncidentView(), Surroundings())
             around.store = store
             for kv in all { apply(kv, exists: true) }
             isFollowing = true

@@ -18,7 +18,7 @@ public enum PolicyManager {
 
     /// Works for one leadership, until its task is cancelled.
     public static func run(_ leading: Leading, logger: Logger) async {
-        var pilots = Pilots()
+        var pilots = PolicyControllers()
         var clock = WallClockWatch()
         let start = ContinuousClock.now
         let subscriptions = Subscriptions(as: leading.client, logger: logger)
@@ -29,7 +29,7 @@ public enum PolicyManager {
             let now = Timestamp.now
             // Pilots measure by the wall clock how long a condition has held. After a jump they would act too early, or
             // not until the clock has caught up.
-            if clock.wasSet(wall: now, uptime: start.duration(to: .now)) { pilots = Pilots() }
+            if clock.wasSet(wall: now, uptime: start.duration(to: .now)) { pilots = PolicyControllers() }
             let round = pilots.decide(view, feedback: subscriptions.windows, now: now)
             subscriptions.follow(round.needs)
             try await commit(round.steps, leading)

@@ -12,7 +12,7 @@ final class Subscriptions: Sendable {
     private let store: EtcdClient
     private let logger: Logger
     private let received = Mutex(Windows())
-    private let streams = Mutex<[String: (need: Pilots.Need, task: Task<Void, Never>)]>([:])
+    private let streams = Mutex<[String: (need: PolicyControllers.Need, task: Task<Void, Never>)]>([:])
 
     init(as store: EtcdClient, logger: Logger) {
         self.store = store
@@ -22,7 +22,7 @@ final class Subscriptions: Sendable {
     var windows: Windows { received.withLock { $0 } }
 
     /// Starts, replaces and ends streams so that they match the needs.
-    func follow(_ needs: [String: Pilots.Need]) {
+    func follow(_ needs: [String: PolicyControllers.Need]) {
         received.withLock { $0.doors = Set(needs.filter(\.value.isDoor).keys) }
         streams.withLock { streams in
             for (node, stream) in streams where needs[node] != stream.need {
@@ -35,7 +35,7 @@ final class Subscriptions: Sendable {
         }
     }
 
-    private func follow(_ node: String, _ need: Pilots.Need) async {
+    private func follow(_ node: String, _ need: PolicyControllers.Need) async {
         let client = FeedbackClient(
             of: node, at: need.address, as: store, subjects: Set(need.interests.keys),
             metrics: Set(need.interests.values.map(\.metric) + [Metric.healthy.rawValue]))

@@ -51,7 +51,7 @@ actor PoolCaller {
         }
     }
 
-    func perform(_ call: EntranceCall, _ records: CloudView) async -> EntranceCall.Answer {
+    func perform(_ call: PublicAddressCall, _ records: CloudView) async -> PublicAddressCall.Answer {
         guard let cloud = records.clouds[call.cloud] else { return .failed(CloudError(.setting, "cloud")) }
         manager.figures.withLock { $0.calls[cloud.name, default: (0, 0)].all += 1 }
         do {

@@ -15,7 +15,7 @@ actor PoolLoop {
     private let leading: Leading
     private let manager: PoolManager
     private let caller: PoolCaller
-    private let entrance: EntranceKeeper
+    private let entrance: PublicAddressController
     private let start = ContinuousClock.now
     private let wake = Wakeup()
 
@@ -29,14 +29,14 @@ actor PoolLoop {
     private var facts: (revision: Int64, value: ClusterFacts)?
     private var forecast: (revisions: [Int64], value: MachineForecast)?
     private var nextForecastAt: Int64 = 0
-    private var seats: (readAt: Int64, value: ClusterFacts.Seats?)?
+    private var seats: (readAt: Int64, value: ClusterFacts.VoterSlots?)?
     private var hasOfferedPackages = false
 
     init(_ leading: Leading, _ manager: PoolManager) {
         self.leading = leading
         self.manager = manager
         caller = PoolCaller(leading, manager)
-        entrance = EntranceKeeper(leading, caller, logger: manager.logger)
+        entrance = PublicAddressController(leading, caller, logger: manager.logger)
     }
 
     private var uptime: Int64 { (ContinuousClock.now - start).milliseconds }
@@ -104,7 +104,7 @@ actor PoolLoop {
         }
         // This comes first, because reading the seats may wait for a voter that has just died.
         if let view = await leading.snapshot() { entrance.consider(records, view) }
-        await readSeats()
+        await readVoterSlots()
         guard let view = await leading.snapshot(), followed >= written else {
             return .notReady(retryAfter: .seconds(1))
         }
@@ -135,12 +135,12 @@ actor PoolLoop {
         return forecast?.value
     }
 
-    private func readSeats() async {
+    private func readVoterSlots() async {
         let lifetime: Int64 = records.machines.values.contains { $0.state == .draining } ? 500 : 10_000
         if let seats, uptime - seats.readAt < lifetime { return }
         guard !records.machines.isEmpty else { return }
         let value = (try? await VoterStatus(reading: leading.client)).map {
-            ClusterFacts.Seats(
+            ClusterFacts.VoterSlots(
                 members: Set($0.voters + $0.learners), idleProxies: Set($0.idleProxies), wanted: $0.wanted,
                 isRepairing: $0.repair != nil)
         }

@@ -13,7 +13,7 @@ struct Formulas {
     /// `Script.outputs`, by the duty's name.
     private(set) var exports: [String: [String: String]] = [:]
 
-    init(_ topology: Topology, _ hosts: Hosts, _ duties: [Duty], _ luggage: Luggage, _ findings: Findings) {
+    init(_ topology: Topology, _ hosts: Hosts, _ duties: [Duty], _ luggage: HostFiles, _ findings: Findings) {
         (self.topology, self.hosts, self.findings, initialValues) = (topology, hosts, findings, topology.initialValues)
         var readOutputs: [Entity: [Unknown]] = [:]
         let unknowns = topology.unknowns.union(duties.flatMap(\.operation.inputs.values).flatMap(\.unknowns))

@@ -9,7 +9,7 @@ struct Plans {
     /// The hosts that each host waits for. It may have circles.
     private var order = Precedence()
     private let containers: Set<String>
-    private let luggage: Luggage
+    private let luggage: HostFiles
 
     init(_ topology: Topology, _ hosts: Hosts, _ maker: ScriptMaker, _ workflows: Workflows, _ findings: Findings) {
         containers = Set(hosts.all.filter(\.isContainer).map(\.name))

@@ -7,7 +7,7 @@ import TOSCAModel
 struct ScriptMaker {
     let duties: [Duty]
     let formulas: Formulas
-    let luggage: Luggage
+    let luggage: HostFiles
     /// By the duty's name.
     private(set) var scripts: [String: Script] = [:]
     private let findings: Findings
@@ -19,7 +19,7 @@ struct ScriptMaker {
     /// A stop or a destroy waits for these operations, so their usual timeout is shorter.
     private static let undoing = (names: ["stop", "delete", "remove_target", "remove_source"], timeoutSeconds: 60)
 
-    init(_ topology: Topology, _ hosts: Hosts, _ luggage: Luggage, _ findings: Findings) {
+    init(_ topology: Topology, _ hosts: Hosts, _ luggage: HostFiles, _ findings: Findings) {
         let called = Targets(topology).duties
         duties = Duty.all(in: topology, besides: called, hosts, findings)
         formulas = Formulas(topology, hosts, duties + called, luggage, findings)

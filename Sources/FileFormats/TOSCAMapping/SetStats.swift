@@ -5,12 +5,12 @@ import TOSCAModel
 /// xOpera stores each entry of `set_stats` in the attribute of its name. The order of the steps depends on who writes
 /// what, so the names are taken from the playbook's text before it runs.
 struct SetStats {
-    private let luggage: Luggage
+    private let luggage: HostFiles
     /// The attributes that something reads.
     private var read: [Entity: Set<String>] = [:]
     private var namesByFile: [String: Set<String>] = [:]
 
-    init(read unknowns: Set<Unknown>, _ luggage: Luggage) {
+    init(read unknowns: Set<Unknown>, _ luggage: HostFiles) {
         self.luggage = luggage
         for case .attribute(let attribute) in unknowns where attribute.capability == nil {
             read[attribute.entity, default: []].insert(attribute.name)

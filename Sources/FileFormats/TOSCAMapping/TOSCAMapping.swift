@@ -24,7 +24,7 @@ public struct TOSCAMapping {
     public init(_ topology: Topology, name: String, read: @escaping FileReader) {
         let findings = Findings()
         let hosts = Hosts(topology, findings)
-        let scripts = ScriptMaker(topology, hosts, Luggage(read: read, findings), findings)
+        let scripts = ScriptMaker(topology, hosts, HostFiles(read: read, findings), findings)
         let outputs = scripts.formulas.outputs()
         let workflows = Workflows(topology, hosts, scripts, findings)
         let plans = Plans(topology, hosts, scripts, workflows, findings)

@@ -14,7 +14,7 @@ enum Replays {
     private static let mostSeconds = 20
     private static let queue = DispatchQueue(label: "replays", attributes: .concurrent)
 
-    static func run(_ trial: PolicyTrial, on recording: Recording) async throws -> (Replayed, warnings: [String]) {
+    static func run(_ trial: PolicyReplay, on recording: Recording) async throws -> (Replayed, warnings: [String]) {
         let (cancellation, deadline) = (Cancellation(), ContinuousClock.now + .seconds(mostSeconds))
         let checkpoint: @Sendable () throws -> Void = {
             if cancellation.isRequested.load(ordering: .relaxed) { throw CancellationError() }

@@ -63,7 +63,7 @@ public struct NodePage: Codable, Sendable {
 }
 
 /// The leading engine, or the reason why no fit one leads.
-public struct EngineNews: Codable, Sendable {
+public struct EngineLeadership: Codable, Sendable {
     public var leader: String?
     public var warning: String?
 

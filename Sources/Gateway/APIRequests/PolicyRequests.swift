@@ -18,7 +18,7 @@ public struct PolicyOrder: Codable, Sendable, Exemplified {
 }
 
 /// The request to replay policies. Without a file, the stored ones are replayed.
-public struct TrialOrder: Codable, Sendable, Exemplified {
+public struct PolicyReplayRequest: Codable, Sendable, Exemplified {
     public static let examples = PolicyOrder.examples
 
     public var text: String?

@@ -54,7 +54,7 @@ public struct CurrentSession: Codable, Sendable {
 }
 
 /// The way in which a session has begun.
-public enum LoginWay: String, Codable, Sendable, CaseIterable {
+public enum LoginMethod: String, Codable, Sendable, CaseIterable {
     case password, link, provider
     /// A link that `megam-gateway login-link` has printed. Its maker could change the database anyway.
     case machine
@@ -69,7 +69,7 @@ public struct ListedSession: Codable, Sendable {
     /// Whether it has made this request.
     public var isCurrent: Bool
     /// This and the next fields are absent for a session that release 0.4 has made.
-    public var way: LoginWay?
+    public var way: LoginMethod?
     /// The client's address at the login.
     public var address: String?
     /// The client's `User-Agent` at the login.

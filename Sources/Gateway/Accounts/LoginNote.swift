@@ -6,7 +6,7 @@ import LaunchModel
 /// It is stored as JSON in the column of a key's name, which release 0.4 ignores for these. So it needs no migration.
 struct LoginNote: Record {
     /// Nil for a credential of release 0.4, and for a link of an admin.
-    var way: LoginWay?
+    var way: LoginMethod?
     /// Set if a session has approved this link for a terminal: that session's end, in milliseconds since 1970.
     var approverEndsAt: Int64?
     var address: String?

@@ -47,7 +47,7 @@ extension Accounts {
                 throw Problem.taken(.organisation, name, field: "name", "the organisation \(name) exists already")
             }
             let others = try sql.run("SELECT name FROM organisations").map { try $0.text("name") }
-            if let twin = others.first(where: { WallTag(organisation: $0) == WallTag(organisation: name) }) {
+            if let twin = others.first(where: { IsolationTag(organisation: $0) == IsolationTag(organisation: name) }) {
                 throw Problem.invalid("name", "the network's walls could not tell it from \(twin); choose another name")
             }
             // Kept logs, requests and the audit know an organisation only by its name (docs/decisions/accounts.md).

@@ -104,17 +104,17 @@ private func printResult(_ flags: Flags, sealing: Bool = false, of work: (Accoun
     }
     let accounts = try await settings.openAccounts(
         StandardLog.logger(label: "megam-gateway", level: .error), store: store, mustAnswer: true)
-    if settings.isBehindDoors, settings.server.publicURL == nil {
-        settings.server.publicURL = try await store?.urlOfDoors()
+    if settings.isBehindIngress, settings.server.publicURL == nil {
+        settings.server.publicURL = try await store?.urlOfIngress()
     }
     let status = ServiceProcess.show(try await work(accounts, settings))
     if status != 0 { Foundation.exit(status) }
 }
 
 extension EtcdClient {
-    fileprivate func urlOfDoors() async throws -> String? {
+    fileprivate func urlOfIngress() async throws -> String? {
         let address = try await get(.key(HostKeys.entrance)).first.flatMap {
-            try Entrance(json: $0.value).addresses.first
+            try PublicAddress(json: $0.value).addresses.first
         }
         return address.map { $0.contains(":") ? "https://[\($0)]" : "https://\($0)" }
     }

@@ -24,7 +24,7 @@ func serve(_ settings: Settings, _ store: StoreChoice, _ logger: Logger) async t
     store.access.apply(to: &options, endpoints: store.endpoints)
     options.sealSecrets()
     let client = try EtcdClient(endpoints: store.endpoints, options: options)
-    if settings.isBehindDoors { return try await serveBehindDoors(settings, store, client, logger) }
+    if settings.isBehindIngress { return try await serveBehindIngress(settings, store, client, logger) }
     guard !settings.certifiedHosts.isEmpty else {
         return try await assemble(settings, client, logger).serve(settings, logger)
     }
@@ -39,10 +39,10 @@ func serve(_ settings: Settings, _ store: StoreChoice, _ logger: Logger) async t
     try await parts.serve(secured, logger)
 }
 
-private func serveBehindDoors(_ settings: Settings, _ store: StoreChoice, _ client: EtcdClient, _ logger: Logger)
+private func serveBehindIngress(_ settings: Settings, _ store: StoreChoice, _ client: EtcdClient, _ logger: Logger)
     async throws
 {
-    let link = try DoorLink(store, client: client, logger: logger)
+    let link = try IngressAnnouncer(store, client: client, logger: logger)
     defer { link.folder.remove() }
     try await settings.waitForSharedAccounts(logger, store: client)
     var secured = settings
@@ -68,7 +68,7 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
     if let age = settings.auditRetentionMilliseconds {
         parts.tasks.append { await accounts.expireAudit(after: age, on: controllers) }
     }
-    parts.add(accounts, printsLink: !settings.isBehindDoors || settings.server.publicURL != nil)
+    parts.add(accounts, printsLink: !settings.isBehindIngress || settings.server.publicURL != nil)
 
     // Assemblies and nodes.
     let launches = Launches(client: client, logger: logger, organisationExists: accounts.organisationExists)

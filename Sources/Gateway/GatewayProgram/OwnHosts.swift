@@ -21,7 +21,7 @@ struct OwnHosts {
         let named = [settings.server.publicURL.flatMap { URL(string: $0)?.host }].compactMap(\.self)
         hosts = Set((named + settings.certifiedHosts.map { "\($0)" }).map { $0.lowercased() })
             .filter { RouteSpecification.complaint(aboutHost: $0) == nil }
-        guard !hosts.isEmpty, !settings.isBehindDoors else { return nil }
+        guard !hosts.isEmpty, !settings.isBehindIngress else { return nil }
         self.client = client
         self.logger = logger
     }

@@ -19,7 +19,7 @@ struct Settings: Sendable {
     var server: RESTServer.Configuration
     /// The hosts of `--cluster-certificate`; empty without it.
     let certifiedHosts: [String]
-    let isBehindDoors: Bool
+    let isBehindIngress: Bool
     /// Whether `--listen` is given.
     let namesListener: Bool
     let database: String
@@ -72,13 +72,13 @@ struct Settings: Sendable {
         logLevel = try Given("log-level", flags.logLevel).value(or: "info", "debug, info, warn or error") { levels[$0] }
         allowsPlainHTTP = try Given("insecure-http", flags.insecureHTTP ? "true" : nil)
             .value(or: "false", "true or false") { Bool($0) }
-        isBehindDoors = try Given("behind-doors", flags.behindDoors ? "true" : nil)
+        isBehindIngress = try Given("behind-doors", flags.behindDoors ? "true" : nil)
             .value(or: "false", "true or false") { Bool($0) }
         namesListener = listen.text != nil
-        if isBehindDoors { try requireFitForDoors() }
+        if isBehindIngress { try requireFitForIngress() }
     }
 
-    private func requireFitForDoors() throws {
+    private func requireFitForIngress() throws {
         guard server.identity == nil, certifiedHosts.isEmpty, server.trustedProxies.isEmpty else {
             throw ValidationError("with --behind-doors, remove --cert-file, --cluster-certificate and --trusted-proxy")
         }

@@ -22,7 +22,7 @@ package struct LossForecast: Codable, Sendable {
         package var count: Int
     }
 
-    package struct DarkRoute: Codable, Hashable, Sendable {
+    package struct UnservedRoute: Codable, Hashable, Sendable {
         package var address, assembly: String
         /// False if it is served again when its instances have moved.
         package var staysDark: Bool
@@ -50,7 +50,7 @@ package struct LossForecast: Codable, Sendable {
     package var moves: [Move] = []
     package var stranded: [Stranded] = []
     package var machines: [Purchase] = []
-    package var routes: [DarkRoute] = []
+    package var routes: [UnservedRoute] = []
     package var volumes: [LostVolume] = []
     /// The instances whose volumes would be gone, and have copies on other nodes.
     package var copies: [InstanceID]?

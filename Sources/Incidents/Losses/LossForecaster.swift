@@ -6,7 +6,7 @@ import Scheduler
 
 /// Foresees the loss of nodes. It has no rules of placement: the engine's planner and the pools' forecast play it.
 package struct LossForecaster: Sendable {
-    private let player: LossPlayer
+    private let player: LossSimulation
     private let around: Surroundings
     private let engines: Set<String>
     private let doors: [String]
@@ -19,11 +19,11 @@ package struct LossForecaster: Sendable {
 
     /// - Parameter engines: their names, which are those of their nodes.
     package init(_ view: ClusterView, _ around: Surroundings, engines: Set<String>, at now: Timestamp) {
-        player = LossPlayer(view, at: now)
+        player = LossSimulation(view, at: now)
         self.around = around
         self.engines = engines
         self.now = now
-        doors = view.doorNodes
+        doors = view.ingressNodes
         for assembly in view.assemblies.values {
             for (instance, places) in assembly.assignments {
                 for (node, stored) in places {
@@ -48,39 +48,39 @@ package struct LossForecaster: Sendable {
             nodes: nodes.sorted(), voters: voters.count, votersLeft: left,
             keepsQuorum: voters.isEmpty || left > voters.count / 2, keepsEngine: !engines.isSubset(of: nodes),
             keepsDoor: doors.isEmpty || !doors.allSatisfy(nodes.contains))
-        let holdings = player.holdings(on: nodes).filter { !$0.isScheduled && $0.instance.trial == nil }
+        let assignedInstances = player.holdings(on: nodes).filter { !$0.isScheduled && $0.instance.trial == nil }
         let standstill =
             !forecast.keepsQuorum
             ? Cause.quorumLost(count: left, total: voters.count) : forecast.keepsEngine ? nil : Cause.noEngine
         let end = standstill == nil ? player.play(lossOf: nodes) : nil
-        addFates(of: holdings.filter(isWanted), end, standstill, to: &forecast)
+        addFates(of: assignedInstances.filter(isWanted), end, standstill, to: &forecast)
         if let end { addMachines(after: end, to: &forecast) }
-        addRoutes(of: holdings, end, to: &forecast)
-        addData(of: holdings, to: &forecast)
+        addRoutes(of: assignedInstances, end, to: &forecast)
+        addData(of: assignedInstances, to: &forecast)
         return forecast
     }
 
-    private func isWanted(_ holding: Holding) -> Bool {
-        view.assemblies[holding.instance.assembly]?.wanted?.value?.state == .running
+    private func isWanted(_ assigned: AssignedInstance) -> Bool {
+        view.assemblies[assigned.instance.assembly]?.wanted?.value?.state == .running
     }
 
     private func addFates(
-        of holdings: [Holding], _ end: LossPlayer.Aftermath?, _ standstill: Cause?, to forecast: inout LossForecast
+        of assignedInstances: [AssignedInstance], _ end: LossSimulation.Aftermath?, _ standstill: Cause?, to forecast: inout LossForecast
     ) {
-        for holding in holdings {
-            let (instance, name) = (holding.instance, holding.instance.assembly)
+        for assigned in assignedInstances {
+            let (instance, name) = (assigned.instance, assigned.instance.assembly)
             let after = end?.view.assemblies[name]?.holdings(of: instance) ?? []
             if let new = after.last(where: { end?.view.alive[$0.node] != nil }) {
-                forecast.moves.append(.init(instance: instance, from: holding.node, to: new.node))
+                forecast.moves.append(.init(instance: instance, from: assigned.node, to: new.node))
                 continue
             }
-            let cause = (standstill ?? end?.blockers[name]?[instance] ?? Cause.cutOff(of: holding)).withoutForeignText
-            forecast.stranded.append(.init(instance: instance, node: holding.node, cause: cause, text: cause.fact))
+            let cause = (standstill ?? end?.blockers[name]?[instance] ?? Cause.cutOff(of: assigned)).withoutForeignText
+            forecast.stranded.append(.init(instance: instance, node: assigned.node, cause: cause, text: cause.fact))
         }
     }
 
     /// A pool makes machines for the instances that no longer fit, and to keep its minimum.
-    private func addMachines(after end: LossPlayer.Aftermath, to forecast: inout LossForecast) {
+    private func addMachines(after end: LossSimulation.Aftermath, to forecast: inout LossForecast) {
         var clouds = around.clouds
         guard !clouds.pools.isEmpty else { return }
         let lost = forecast.nodes.compactMap { clouds.machines[$0] }
@@ -108,7 +108,7 @@ package struct LossForecaster: Sendable {
         }
     }
 
-    private func addRoutes(of holdings: [Holding], _ end: LossPlayer.Aftermath?, to forecast: inout LossForecast) {
+    private func addRoutes(of assignedInstances: [AssignedInstance], _ end: LossSimulation.Aftermath?, to forecast: inout LossForecast) {
         let lost = Set(forecast.nodes)
         if let entrance = around.hosts.entrance, !entrance.isLasting {
             let own = Set(forecast.nodes.compactMap { around.clouds.machines[$0]?.publicAddress })
@@ -116,7 +116,7 @@ package struct LossForecaster: Sendable {
         }
         // The engine moves a cluster's own address, and nobody else does.
         let isCutOff = !forecast.keepsDoor || (end == nil && around.hosts.entrance?.holder.map(lost.contains) == true)
-        let names = isCutOff ? Set(view.assemblies.keys) : Set(holdings.map(\.instance.assembly))
+        let names = isCutOff ? Set(view.assemblies.keys) : Set(assignedInstances.map(\.instance.assembly))
         for name in names.sorted() {
             guard let assembly = view.assemblies[name], let goal = assembly.specification?.value, !goal.routes.isEmpty
             else { continue }
@@ -138,22 +138,22 @@ package struct LossForecaster: Sendable {
             .reduce(into: [:]) { $0[$1.instance.component, default: []].insert($1.node) }
     }
 
-    private func addData(of holdings: [Holding], to forecast: inout LossForecast) {
+    private func addData(of assignedInstances: [AssignedInstance], to forecast: inout LossForecast) {
         let lost = Set(forecast.nodes)
         var seen: Set<VolumeRecord.ID> = []
         var reported: [String: [InstanceID: OwnBackups]] = [:]
-        for holding in holdings {
-            if holding.hasCopyElsewhere(in: view, without: lost) {
-                forecast.copies = (forecast.copies ?? []) + [holding.instance]
+        for assigned in assignedInstances {
+            if assigned.hasCopyElsewhere(in: view, without: lost) {
+                forecast.copies = (forecast.copies ?? []) + [assigned.instance]
                 continue
             }
-            let name = holding.instance.assembly
+            let name = assigned.instance.assembly
             if reported[name] == nil { reported[name] = view.assemblies[name]?.ownBackups }
-            let ownBackup = reported[name]?[holding.instance.first]?.until
+            let ownBackup = reported[name]?[assigned.instance.first]?.until
             // A volume that only takes a dump for the backup has nothing of its own.
-            let dumps = Set(holding.component.backedUpVolumes.compactMap(\.copy))
-            for id in holding.component.volumeIDs(of: holding.instance) where !dumps.contains(id.name) {
-                guard let record = view.assemblies[id.instance.assembly]?.volumes[id]?[holding.node]?.value,
+            let dumps = Set(assigned.component.backedUpVolumes.compactMap(\.copy))
+            for id in assigned.component.volumeIDs(of: assigned.instance) where !dumps.contains(id.name) {
+                guard let record = view.assemblies[id.instance.assembly]?.volumes[id]?[assigned.node]?.value,
                     seen.insert(id).inserted
                 else { continue }
                 let saved =
@@ -163,7 +163,7 @@ package struct LossForecaster: Sendable {
                 let minutes = max(0, now.milliseconds - (last ?? record.since).milliseconds) / 60_000
                 forecast.volumes.append(
                     .init(
-                        volume: "\(id)", instance: holding.instance, node: holding.node, lastBackup: last,
+                        volume: "\(id)", instance: assigned.instance, node: assigned.node, lastBackup: last,
                         hours: (Double(minutes) / 6).rounded() / 10))
             }
         }

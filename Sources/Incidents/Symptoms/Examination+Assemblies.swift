@@ -11,7 +11,7 @@ extension Examination {
         let specification: AssemblySpecification
         let record: AssemblyRecord
         /// Without the runs of scheduled jobs.
-        let holdings: [Holding]
+        let holdings: [AssignedInstance]
         let followsGit: Bool
 
         var isInError: Bool { record.state == .preerror || record.state == .posterror }
@@ -49,12 +49,12 @@ extension Examination {
         guard let assembly = view.checkedAssembly(name), assembly.wanted?.value?.state == .running,
             let record = assembly.currentRecord, let stored = assembly.specification?.value
         else { return }
-        let holdings = assembly.assignments.keys.sorted().flatMap(assembly.holdings).filter { !$0.isScheduled }
+        let assignedInstances = assembly.assignments.keys.sorted().flatMap(assembly.holdings).filter { !$0.isScheduled }
         let source: GitSource? = view.gitSources[GitSourceID(organisation: assembly.organisation, assembly: name)]?
             .value
         let launch = Launch(
             name: name, view: assembly, specification: stored.steered(by: assembly.currentSteering), record: record,
-            holdings: holdings, followsGit: source != nil && source?.removedAt == nil)
+            holdings: assignedInstances, followsGit: source != nil && source?.removedAt == nil)
         examineRuns(of: launch, stranded: noteStranded(of: launch))
         examineLastUpdate(of: launch)
         examinePasswords(of: launch)
@@ -65,21 +65,21 @@ extension Examination {
     }
 
     /// Hands the instances that are left on lost nodes to those nodes' symptoms, and returns them.
-    private mutating func noteStranded(of launch: Launch) -> [Holding] {
-        let left = launch.holdings.filter { holding in
-            !isAlive(holding.node) && !holding.hasEnded
-                && launch.view.assignments[holding.instance]?.keys.contains(where: isAlive) != true
+    private mutating func noteStranded(of launch: Launch) -> [AssignedInstance] {
+        let left = launch.holdings.filter { assigned in
+            !isAlive(assigned.node) && !assigned.hasEnded
+                && launch.view.assignments[assigned.instance]?.keys.contains(where: isAlive) != true
         }
-        for holding in left {
-            stranded[holding.node, default: 0] += 1
-            dependants[holding.node, default: []].insert(launch.name)
+        for assigned in left {
+            stranded[assigned.node, default: 0] += 1
+            dependants[assigned.node, default: []].insert(launch.name)
             // The engine is about to move any other instance, and its organisation need not hear of it.
-            guard launch.isInError || holding.component.hasVolumes else { continue }
-            let isTied = holding.hasOnlyCopy(in: view)
-            let blocker = launch.record.blockers?["\(holding.instance)"] ?? Cause.cutOff(of: holding)
-            let cause = isTied ? Cause.waitsForVolumes(of: holding) : blocker.withoutForeignText
-            let steps = launch.view.steps(toRecover: holding, cause, isAlive: isAlive)
-            affect(holding.node, launch, cause, steps: steps)
+            guard launch.isInError || assigned.component.hasVolumes else { continue }
+            let isTied = assigned.hasOnlyCopy(in: view)
+            let blocker = launch.record.blockers?["\(assigned.instance)"] ?? Cause.cutOff(of: assigned)
+            let cause = isTied ? Cause.waitsForVolumes(of: assigned) : blocker.withoutForeignText
+            let steps = launch.view.steps(toRecover: assigned, cause, isAlive: isAlive)
+            affect(assigned.node, launch, cause, steps: steps)
         }
         return left
     }
@@ -95,7 +95,7 @@ extension Examination {
     // MARK: Runs
 
     /// An assembly has one incident for its runs, however many of them fail.
-    private mutating func examineRuns(of launch: Launch, stranded: [Holding]) {
+    private mutating func examineRuns(of launch: Launch, stranded: [AssignedInstance]) {
         guard var (finding, patience) = crashLoop(in: launch) ?? failure(of: launch) ?? darkRoute(of: launch) else {
             return
         }
@@ -129,15 +129,15 @@ extension Examination {
 
     private func crashLoop(in launch: Launch) -> (Incident.Finding, Symptom.Patience)? {
         let horizon = Timestamp(milliseconds: now.milliseconds - Self.loop.units * unit)
-        for holding in launch.holdings where holding.assignment.run && !holding.hasEnded {
-            guard let report = holding.latest, report.crashes != nil || report.isTroubling else { continue }
+        for assigned in launch.holdings where assigned.assignment.run && !assigned.hasEnded {
+            guard let report = assigned.latest, report.crashes != nil || report.isTroubling else { continue }
             let count = report.crashes?.since(horizon).count ?? 0
-            guard holding.fault?.kind == .crashLoop || (count >= Self.loop.crashes && report.state != .failed) else {
+            guard assigned.fault?.kind == .crashLoop || (count >= Self.loop.crashes && report.state != .failed) else {
                 continue
             }
             var cause = Cause.crashLoop(
-                of: holding, count: max(count, report.failures ?? 0), detail: report.lastEnd?.text ?? report.reason)
-            if holding.fault?.kind == .crashLoop { cause.total = holding.fault?.total }
+                of: assigned, count: max(count, report.failures ?? 0), detail: report.lastEnd?.text ?? report.reason)
+            if assigned.fault?.kind == .crashLoop { cause.total = assigned.fault?.total }
             if !report.hasLog { cause.lastLines = [] }
             return (launch.finding(.crashLoop, cause), .brief)
         }
@@ -234,27 +234,27 @@ extension Examination {
     private mutating func examineBackups(of launch: Launch) {
         let subject = launch.subject("backup")
         var proven: Set<InstanceID> = []
-        for holding in launch.holdings {
-            let component = holding.component
-            guard let backup = component.backup, let volume = component.backedUpVolumes(of: holding.instance).first,
-                let status = launch.view.volumes[component.volumeID(volume.name, of: holding.instance)]?[holding.node]?
+        for assigned in launch.holdings {
+            let component = assigned.component
+            guard let backup = component.backup, let volume = component.backedUpVolumes(of: assigned.instance).first,
+                let status = launch.view.volumes[component.volumeID(volume.name, of: assigned.instance)]?[assigned.node]?
                     .value?.backups, status.repository == backup.to
             else { continue }
-            if status.attemptedAt != nil, !status.isRunning { proven.insert(holding.instance) }
-            let losses: [BackupLoss] = component.volumeIDs(of: holding.instance).filter { id in
-                component.backedUpVolumes(of: holding.instance).contains { $0.name == id.name }
-            }.compactMap { launch.view.volumes[$0]?[holding.node]?.value?.backups?.loss }
+            if status.attemptedAt != nil, !status.isRunning { proven.insert(assigned.instance) }
+            let losses: [BackupLoss] = component.volumeIDs(of: assigned.instance).filter { id in
+                component.backedUpVolumes(of: assigned.instance).contains { $0.name == id.name }
+            }.compactMap { launch.view.volumes[$0]?[assigned.node]?.value?.backups?.loss }
             if let loss = losses.max(by: { $0.noticedAt < $1.noticedAt }) {
-                let cause = Cause.backupsLost(instance: holding.instance, time: loss.newest)
+                let cause = Cause.backupsLost(instance: assigned.instance, time: loss.newest)
                 add(
-                    loss, under: "lost-backups/\(holding.instance)", launch.finding(.backupsLost, cause),
+                    loss, under: "lost-backups/\(assigned.instance)", launch.finding(.backupsLost, cause),
                     assembly: launch.name)
             }
             if let failure = status.trouble {
                 let cause = Cause.backupFailed(
-                    of: holding, name: String(failure.step.prefix(40)), detail: failure.detail)
+                    of: assigned, name: String(failure.step.prefix(40)), detail: failure.detail)
                 var patience: Symptom.Patience =
-                    !isAlive(holding.node) ? .endless : maintainedNode == nil ? .brief : .planned
+                    !isAlive(assigned.node) ? .endless : maintainedNode == nil ? .brief : .planned
                 // A single failed reading between two backups wakes nobody.
                 if status.failure == nil, !failure.isOfCheck { patience = max(patience, .slow) }
                 if let holder = backup.holder, !isAlive(holder), view.nodes[holder] != nil {
@@ -264,8 +264,8 @@ extension Examination {
                 }
                 add(subject, launch.finding(.backupFailed, cause), patience, assembly: launch.name)
             } else if let due = missedTime(of: backup, status) {
-                let finding = launch.finding(.backupOverdue, Cause.backupOverdue(instance: holding.instance, time: due))
-                add(subject, finding, !isAlive(holding.node) ? .endless : .slow, assembly: launch.name)
+                let finding = launch.finding(.backupOverdue, Cause.backupOverdue(instance: assigned.instance, time: due))
+                add(subject, finding, !isAlive(assigned.node) ? .endless : .slow, assembly: launch.name)
             }
         }
         // A restore or a move gives the volume a new record, without the failure. Only a backup shows that it has ended.
@@ -287,9 +287,9 @@ extension Examination {
     }
 
     private mutating func examineSelfReports(of launch: Launch) {
-        for holding in launch.holdings {
-            guard let fault = holding.latest?.ownFault else { continue }
-            let finding = launch.finding(.reportedFault, Cause.reportsFault(of: holding, detail: fault))
+        for assigned in launch.holdings {
+            guard let fault = assigned.latest?.ownFault else { continue }
+            let finding = launch.finding(.reportedFault, Cause.reportsFault(of: assigned, detail: fault))
             add(launch.subject("fault"), finding, .brief, assembly: launch.name)
             break
         }

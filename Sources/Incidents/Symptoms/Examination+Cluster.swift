@@ -11,7 +11,7 @@ extension Examination {
 
     mutating func examineCluster() {
         examineNodes()
-        examineWays()
+        examinePaths()
         examineStore()
         examineOffsite()
         examinePools()
@@ -45,7 +45,7 @@ extension Examination {
             let patience: Symptom.Patience = !isAlive(node) ? .endless : record.fullDisk == nil ? .slow : .brief
             add("disk/\(node)", Incident.Finding(.diskFilling, node, cause), patience)
         }
-        for node in view.doorNodes {
+        for node in view.ingressNodes {
             guard var cause = view.doors[node]?.value?.problems?.first(where: { $0.kind == .doorFailed }) else {
                 continue
             }

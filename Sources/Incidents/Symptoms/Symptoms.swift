@@ -10,7 +10,7 @@ package struct Symptoms: Sendable {
     ///   - unit: the milliseconds of ``Symptom/Patience/brief``.
     ///   - zones: finds a time zone by its name.
     package init(
-        _ view: ClusterView, _ around: Surroundings, _ book: IncidentBook, at now: Timestamp, unit: Int64,
+        _ view: ClusterView, _ around: Surroundings, _ book: IncidentView, at now: Timestamp, unit: Int64,
         zones: @escaping (String) -> ZoneRules?
     ) {
         var examination = Examination(view: view, around: around, book: book, now: now, unit: unit, zones: zones)
@@ -29,7 +29,7 @@ package struct Symptoms: Sendable {
 struct Examination {
     let view: ClusterView
     let around: Surroundings
-    let book: IncidentBook
+    let book: IncidentView
     let now: Timestamp
     let unit: Int64
     let zones: (String) -> ZoneRules?

@@ -35,7 +35,7 @@ final class HTTP1Connection: ChannelDuplexHandler {
     private var owedBytes: Int?
     private var isShuttingDown = false
     private var idleTimer: Scheduled<Void>?
-    private var farewell: Farewell?
+    private var farewell: LingeringClose?
     var held = HeldBytes()
 
     /// The most bytes that a client may send ahead of the answer that it waits for.
@@ -218,7 +218,7 @@ final class HTTP1Connection: ChannelDuplexHandler {
         guard farewell == nil, let context else { return }
         idleTimer?.cancel()
         input = ByteBuffer()
-        farewell = Farewell(
+        farewell = LingeringClose(
             context, patience: loop.options.httpIdleTimeout, pause: loop.options.farewellPause)
         readAgain()
     }

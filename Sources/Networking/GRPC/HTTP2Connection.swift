@@ -74,7 +74,7 @@ class HTTP2Connection: ChannelInboundHandler {
     private var inputBase: UnsafeRawPointer?
     private let output: OutputBuffer
     private var isHangingUp = false
-    private var farewell: Farewell?
+    private var farewell: LingeringClose?
     /// How long a peer may read nothing of what it was sent last.
     private static let patience = TimeAmount.minutes(1)
     /// How long a peer may take to read why the connection ends.
@@ -272,7 +272,7 @@ class HTTP2Connection: ChannelInboundHandler {
             }
             isHangingUp = true
             isDeaf = true
-            farewell = Farewell(context, patience: Self.patience)
+            farewell = LingeringClose(context, patience: Self.patience)
             return
         }
         isHangingUp = true

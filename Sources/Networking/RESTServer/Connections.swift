@@ -22,7 +22,7 @@ struct Connections: ServerChildChannel {
         balancers = configuration.trustedProxies
         let keyPair = configuration.identity.map { TLSKeyPair(certificateFile: $0.certificate, keyFile: $0.key) }
         var settings = configuration.clusterPort?.tls ?? keyPair.map(TLSServerSettings.init)
-        if let doors = configuration.doors { settings?.authoritiesFile = doors.authorityFile }
+        if let ingressNodes = configuration.doors { settings?.authoritiesFile = ingressNodes.authorityFile }
         tls = try settings.map { try TLSServer($0, logger: responder.logger) }
         http = HTTP1Channel(
             responder: { request, _, channel in try await responder.respond(to: request, on: channel) },

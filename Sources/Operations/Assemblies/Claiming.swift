@@ -32,7 +32,7 @@ extension LaunchStore {
         guard !next.routes.isEmpty else { return Claim() }
         let organisation = organisation ?? Ownership.standard
         let read = try await inventory(
-            [.prefix(HostKeys.claims), .key(Keys.rules(of: organisation))] + Inventory.entranceRanges)
+            [.prefix(HostKeys.claims), .key(Keys.rules(of: organisation))] + Inventory.publicAddressRanges)
         let key = HostKeys.claim(next.name)
         let stored = read.hosts.claims[next.name]
         let held =

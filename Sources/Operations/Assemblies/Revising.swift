@@ -62,12 +62,12 @@ extension LaunchStore {
     }
 
     func writeRevision(
-        of name: String, cause: RevisionNote.Cause, isPreview: Bool = false, with rider: RiderSource? = nil,
+        of name: String, cause: RevisionNote.Cause, isPreview: Bool = false, with attachedWrites: AttachedWritesSource? = nil,
         _ makeDraft: (Assembly) async throws -> RevisionDraft
     ) async throws -> Revised {
         if !isPreview { try OperationError.refuseCopy(name) }
         while true {
-            if let revised = try await write(checkRevision(of: name, cause: cause, makeDraft), with: rider) {
+            if let revised = try await write(checkRevision(of: name, cause: cause, makeDraft), with: attachedWrites) {
                 return revised
             }
         }
@@ -102,7 +102,7 @@ extension LaunchStore {
     }
 
     /// Returns nil if the store has changed since the check, so that nothing was written.
-    func write(_ checked: CheckedRevision, with rider: RiderSource?) async throws -> Revised? {
+    func write(_ checked: CheckedRevision, with attachedWrites: AttachedWritesSource?) async throws -> Revised? {
         let (draft, assembly, name) = (checked.draft, checked.assembly, checked.assembly.name)
         var result = Revised(name: name, launch: assembly.launch, revision: assembly.specification.revisionNumber)
         (result.changed, result.warnings) = (checked.isChange, draft.pinWarnings)
@@ -121,7 +121,7 @@ extension LaunchStore {
             return result
         }
         let claiming = unchanged.and(checked.claim.compares).then(checked.claim.operations)
-        guard let written = try await submit(checked, newFile: newFile, if: claiming, with: rider) else { return nil }
+        guard let written = try await submit(checked, newFile: newFile, if: claiming, with: attachedWrites) else { return nil }
         result.request = written.request
         result.revision += 1
         result.restores = draft.restores
@@ -135,7 +135,7 @@ extension LaunchStore {
     }
 
     private func submit(
-        _ checked: CheckedRevision, newFile: [UInt8]?, if unchanged: Transaction, with rider: RiderSource?
+        _ checked: CheckedRevision, newFile: [UInt8]?, if unchanged: Transaction, with attachedWrites: AttachedWritesSource?
     )
         async throws -> (request: TrackedRequest, warnings: [String])?
     {
@@ -169,7 +169,7 @@ extension LaunchStore {
         let pruning = newFile == nil ? [] : try await sourcesToPrune(of: assembly)
         do {
             return try await submit(
-                request, with: unchanged.then(values.map { .put($0, $1) } + pruning), source: newFile, rider: rider)
+                request, with: unchanged.then(values.map { .put($0, $1) } + pruning), source: newFile, rider: attachedWrites)
         } catch let error as OperationError where error.kind == .tooLarge {
             let bytes = values.reduce(0) { $0 + $1.1.count }
             throw OperationError(.tooLarge, "\(name) is not changed: \(Self.sizeComplaint(bytes: bytes))")

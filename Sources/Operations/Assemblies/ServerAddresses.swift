@@ -8,15 +8,15 @@ extension LaunchStore {
     /// Only a cluster of servers is changed, because in a cloud the engine keeps the addresses.
     package func advertise(_ address: String?, of node: String) async throws {
         while let stored = try await client.get(.key(HostKeys.entrance)).first {
-            guard var entrance = try? Entrance(json: stored.value), let servers = entrance.servers,
+            guard var publicAddress = try? PublicAddress(json: stored.value), let servers = publicAddress.servers,
                 servers[node] != address
             else { return }
-            entrance.servers?[node] = address
-            let present = Set(entrance.servers.map { Array($0.values) } ?? [])
-            entrance.addresses.removeAll { !present.contains($0) }
-            if let address, !entrance.addresses.contains(address) { entrance.addresses.append(address) }
+            publicAddress.servers?[node] = address
+            let present = Set(publicAddress.servers.map { Array($0.values) } ?? [])
+            publicAddress.addresses.removeAll { !present.contains($0) }
+            if let address, !publicAddress.addresses.contains(address) { publicAddress.addresses.append(address) }
             let write = Transaction.if(.modRevision(.key(HostKeys.entrance), .equal, stored.modRevision))
-                .then(.put(HostKeys.entrance, entrance.json(keepingUnknownFieldsOf: stored.value)))
+                .then(.put(HostKeys.entrance, publicAddress.json(keepingUnknownFieldsOf: stored.value)))
             if try await client.change(write, mayRepeat: true).succeeded { return }
         }
     }

@@ -3,7 +3,7 @@ import LaunchModel
 
 extension LaunchStore {
     /// A caller's own conditions and writes, which hold and happen together with a change.
-    package struct Rider: Sendable {
+    package struct AttachedWrites: Sendable {
         let compares: [Transaction.Compare]
         let operations: [Transaction.Operation]
 
@@ -12,13 +12,13 @@ extension LaunchStore {
             self.operations = operations
         }
 
-        package func adding(_ more: Rider) -> Rider {
-            Rider(compares: compares + more.compares, operations: operations + more.operations)
+        package func adding(_ more: AttachedWrites) -> AttachedWrites {
+            AttachedWrites(compares: compares + more.compares, operations: operations + more.operations)
         }
     }
 
     /// Returns the additions to the transaction of a request. It is asked before each attempt, and throws to prevent it.
-    package typealias RiderSource = @Sendable (_ request: Request, _ id: String) async throws -> Rider
+    package typealias AttachedWritesSource = @Sendable (_ request: Request, _ id: String) async throws -> AttachedWrites
 
     func newRequest(_ action: Request.Action, _ subject: String) -> Request {
         var request = Request(action, subject: subject, time: .now, by: caller)
@@ -32,7 +32,7 @@ extension LaunchStore {
     ///
     /// - Parameter change: a transaction without an `else`.
     /// - Returns: nil if a comparison failed, so that nothing was written.
-    func submit(_ request: Request, with change: Transaction, rider: RiderSource? = nil) async throws -> TrackedRequest?
+    func submit(_ request: Request, with change: Transaction, rider: AttachedWritesSource? = nil) async throws -> TrackedRequest?
     {
         let id = String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16)
         let key = Keys.request(id)

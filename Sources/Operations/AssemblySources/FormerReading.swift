@@ -7,7 +7,7 @@ import SecretRedaction
 /// It takes the place of the present reading in two cases, and each has a warning:
 ///
 /// - megam refuses the listed files, and the assembly does not run by a list.
-/// - The present reading would change a running assembly's volumes or ports (``ReadingHold``).
+/// - The present reading would change a running assembly's volumes or ports (``ReinterpretationHold``).
 ///
 /// Only the cluster knows the running revision, so it chooses. A sender adds a former reading to its ``Excerpt`` only
 /// after the present one was not accepted, because that sends more files, such as those of a developer's override.
@@ -185,7 +185,7 @@ extension SourceFile {
     }
 
     /// Previews hold no data that a person must guard.
-    private func hold(on loaded: LoadedAssembly, after earlier: EarlierRevision?) -> ReadingHold? {
+    private func hold(on loaded: LoadedAssembly, after earlier: EarlierRevision?) -> ReinterpretationHold? {
         guard let earlier, !settingOrder.isOfPreview else { return nil }
         return loaded.holdOnFiles(after: earlier, rule: fileRule) ?? loaded.holdOnPaths(after: earlier)
     }

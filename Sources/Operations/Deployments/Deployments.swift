@@ -11,7 +11,7 @@
 // deleted as soon as it has become a revision.
 //
 // `Storing` has the callers' part. `Deciding` chooses steps, cuts logs and picks old records without I/O, for the driver in
-// `Caretaker`. `Git` turns the commits of a repository into deployments, and reports their outcomes to its forge.
+// `ClusterControllers`. `Git` turns the commits of a repository into deployments, and reports their outcomes to its forge.
 // `Activity` picks what people are shown beside an application: its notable deployment and its previews.
 // `Previews` deploys to trial copies.
 //

@@ -29,7 +29,7 @@ struct Diagnosis {
     fileprivate static let recentMilliseconds: Int64 = 600_000
     /// A program gets this long to open its ports.
     private static let startMilliseconds: Int64 = 60_000
-    private static let mostWays = 10
+    private static let mostPaths = 10
 
     private let assembly: Assembly
     private let inventory: Inventory
@@ -47,7 +47,7 @@ struct Diagnosis {
     init(
         _ assembly: Assembly, _ inventory: Inventory, _ dryRun: DryRun, _ forecast: MachineForecast,
         remoteNode: String?,
-        ways: [WayFault], isKept: Bool = false
+        ways: [PathFault], isKept: Bool = false
     ) {
         self.remoteNode = remoteNode
         self.assembly = assembly
@@ -56,7 +56,7 @@ struct Diagnosis {
         if assembly.wanted?.state ?? .running == .running, assembly.specification.complaint(named: name) == nil {
             examinePlacement()
             let instances = dryRun.view.assemblies[name]?.assignments.keys.sorted() ?? []
-            for holding in instances.flatMap(dryRun.holdings) where !holding.isCompleted { examine(holding) }
+            for assigned in instances.flatMap(dryRun.holdings) where !assigned.isCompleted { examine(assigned) }
             for (_, own) in (dryRun.view.assemblies[name]?.ownBackups ?? [:]).sorted(by: { $0.key < $1.key }) {
                 if let cause = Cause.trouble(of: own, at: .now) { add(.failing, cause) }
             }
@@ -161,12 +161,12 @@ struct Diagnosis {
         }
     }
 
-    private mutating func examine(_ ways: [WayFault], excusingStarts: Bool) {
+    private mutating func examine(_ ways: [PathFault], excusingStarts: Bool) {
         // A silent overlay has a finding already, to which only its obstacle adds anything.
         let own = ways.filter { [name, dryRun] in
             $0.concerns(name, in: dryRun.view) && ($0.hop != .overlay || $0.obstacle != nil)
         }
-        for fault in own.prefix(Self.mostWays) {
+        for fault in own.prefix(Self.mostPaths) {
             let way = fault.result.way
             if excusingStarts, fault.isOfInstance,
                 let run = way.instance.flatMap(dryRun.holdings)?.first(where: { $0.token == way.token }),
@@ -180,8 +180,8 @@ struct Diagnosis {
     }
 
     /// Whether a run may still be opening its ports. One with a health check has shown that it is ready.
-    private func isYoung(_ holding: Holding) -> Bool {
-        guard holding.component.health == nil, let report = holding.latest else { return false }
+    private func isYoung(_ assigned: AssignedInstance) -> Bool {
+        guard assigned.component.health == nil, let report = assigned.latest else { return false }
         return Timestamp.now.milliseconds - (report.startedAt ?? report.since).milliseconds < Self.startMilliseconds
     }
 
@@ -189,44 +189,44 @@ struct Diagnosis {
         inventory.nodes[node]?.value.network?.settings.privateNetwork == .on
     }
 
-    private mutating func examine(_ holding: Holding) {
-        let component = holding.component
-        guard isAlive(holding.node) || holding.latest?.isFinal == true else {
-            let blocker = assembly.record?.blockers?["\(holding.instance)"]
+    private mutating func examine(_ assigned: AssignedInstance) {
+        let component = assigned.component
+        guard isAlive(assigned.node) || assigned.latest?.isFinal == true else {
+            let blocker = assembly.record?.blockers?["\(assigned.instance)"]
             let rebuild = blocker?.first(.waitsToRebuild) ?? blocker?.first(.awaitsSuccessor)
-            let isTied = holding.hasOnlyCopy(in: dryRun.view)
-            let cause = rebuild ?? (isTied ? Cause.waitsForVolumes(of: holding) : Cause.cutOff(of: holding))
-            let steps = dryRun.view.assemblies[assembly.name]?.steps(toRecover: holding, cause, isAlive: isAlive)
+            let isTied = assigned.hasOnlyCopy(in: dryRun.view)
+            let cause = rebuild ?? (isTied ? Cause.waitsForVolumes(of: assigned) : Cause.cutOff(of: assigned))
+            let steps = dryRun.view.assemblies[assembly.name]?.steps(toRecover: assigned, cause, isAlive: isAlive)
             return add(.notReachable, cause, steps: steps ?? cause.nextSteps)
         }
-        let backups = inventory.backupStatus(of: holding.instance, component, on: holding.node)
-        for cause in inventory.laterWrites(beside: holding) { add(.state, cause) }
+        let backups = inventory.backupStatus(of: assigned.instance, component, on: assigned.node)
+        for cause in inventory.laterWrites(beside: assigned) { add(.state, cause) }
         if let failure = backups?.trouble {
-            add(.failing, Cause.backupFailed(of: holding, name: failure.step, detail: failure.detail))
+            add(.failing, Cause.backupFailed(of: assigned, name: failure.step, detail: failure.detail))
         }
-        guard holding.assignment.run else {
+        guard assigned.assignment.run else {
             let missing = component.prerequisites.filter { !isUp($0) }
             guard !missing.isEmpty else { return }
-            let cause = Cause.waitsForComponent(of: holding, names: missing)
+            let cause = Cause.waitsForComponent(of: assigned, names: missing)
             return add(.waiting, cause, steps: [NextStep(.followEvents, assembly: name)])
         }
         // Nothing waits for a scheduled run, so only its trouble is a finding.
-        if holding.isScheduled, holding.latest?.state != .waiting, holding.latest?.failures == nil { return }
-        guard let report = holding.latest else { return add(.waiting, Cause.notReported(of: holding)) }
-        if let fault = report.ownFault { add(.failing, Cause.reportsFault(of: holding, detail: fault)) }
-        for port in report.foreignPorts ?? [] { add(.notReachable, Cause.foreignListener(of: holding, port: port)) }
-        if let job = holding.unfinishedJob {
-            add(.waiting, job, steps: [NextStep(.wait), NextStep(.readLogs, instance: holding.instance)])
+        if assigned.isScheduled, assigned.latest?.state != .waiting, assigned.latest?.failures == nil { return }
+        guard let report = assigned.latest else { return add(.waiting, Cause.notReported(of: assigned)) }
+        if let fault = report.ownFault { add(.failing, Cause.reportsFault(of: assigned, detail: fault)) }
+        for port in report.foreignPorts ?? [] { add(.notReachable, Cause.foreignListener(of: assigned, port: port)) }
+        if let job = assigned.unfinishedJob {
+            add(.waiting, job, steps: [NextStep(.wait), NextStep(.readLogs, instance: assigned.instance)])
         } else if report.state == .running {
-            examineCrashes(holding, report)
-            examineAddress(holding, report)
+            examineCrashes(assigned, report)
+            examineAddress(assigned, report)
         } else if let answer = report.unhealthy {
             let cause = Cause.failsCheck(
-                of: holding, count: component.health?.threshold, milliseconds: component.health?.intervalMilliseconds,
+                of: assigned, count: component.health?.threshold, milliseconds: component.health?.intervalMilliseconds,
                 detail: answer)
             if report.foreignPorts == nil { add(.notHealthy, cause) }
         } else if report.wasOnlyInterrupted, report.state == .failed {
-            let cause = Cause.hasFailed(of: holding, count: report.restarts, detail: report.reason)
+            let cause = Cause.hasFailed(of: assigned, count: report.restarts, detail: report.reason)
             add(.failing, cause, steps: [NextStep(.start, assembly: name)])
         } else if report.state == .failed || report.state == .waiting || report.failures ?? 0 > 0,
             !report.wasOnlyInterrupted
@@ -234,27 +234,27 @@ struct Diagnosis {
             let detail = report.reason ?? report.lastEnd?.text
             if report.awaitsFirstStart {
                 // The agent's reason names the obstacle. A log, if there is one, is of an earlier revision.
-                let cause = Cause.starting(of: holding, time: report.since, detail: detail, because: nil)
+                let cause = Cause.starting(of: assigned, time: report.since, detail: detail, because: nil)
                 return add(.failing, cause, steps: [NextStep(.update, assembly: name)])
             }
             let cause =
                 report.state == .failed
-                ? Cause.hasFailed(of: holding, count: report.restarts, detail: detail)
-                : Cause.failing(of: holding, count: report.restarts, detail: detail)
+                ? Cause.hasFailed(of: assigned, count: report.restarts, detail: detail)
+                : Cause.failing(of: assigned, count: report.restarts, detail: detail)
             addEnd(cause, report)
         } else {
             let usual =
                 component.health == nil
                 ? Cause.notUpLongEnough(milliseconds: component.readyAfterMilliseconds) : Cause.checkPending
             let cause = Cause.starting(
-                of: holding, time: report.since, detail: report.reason, because: report.reason == nil ? usual : nil)
-            let logs = report.pid == nil ? [] : [NextStep(.readLogs, instance: holding.instance)]
+                of: assigned, time: report.since, detail: report.reason, because: report.reason == nil ? usual : nil)
+            let logs = report.pid == nil ? [] : [NextStep(.readLogs, instance: assigned.instance)]
             add(.waiting, cause, steps: [NextStep(.wait)] + logs)
         }
     }
 
     /// A run that dies soon after each start looks healthy between two crashes.
-    private mutating func examineCrashes(_ holding: Holding, _ report: Report) {
+    private mutating func examineCrashes(_ assigned: AssignedInstance, _ report: Report) {
         guard !report.wasOnlyInterrupted else { return }
         let horizon = Timestamp(milliseconds: Timestamp.now.milliseconds - Self.recentMilliseconds)
         var times = report.crashes?.since(horizon).map(\.time) ?? []
@@ -265,7 +265,7 @@ struct Diagnosis {
             if report.crashes == nil || count == Report.Crashes.mostKept { count = max(count, report.failures ?? 0) }
         }
         guard let last = times.last else { return }
-        addEnd(Cause.recentCrashes(of: holding, count: count, time: last, detail: report.lastEnd?.text), report)
+        addEnd(Cause.recentCrashes(of: assigned, count: count, time: last, detail: report.lastEnd?.text), report)
     }
 
     /// Adds a finding about a run that has ended, with the end of its log.
@@ -283,24 +283,24 @@ struct Diagnosis {
         }
     }
 
-    private mutating func examineAddress(_ holding: Holding, _ report: Report) {
-        guard let host = inventory.nodes[holding.node]?.value.address else { return }
+    private mutating func examineAddress(_ assigned: AssignedInstance, _ report: Report) {
+        guard let host = inventory.nodes[assigned.node]?.value.address else { return }
         if isLoopback(host), let other = remoteNode {
             let cause = Cause.loopbackAddress(
-                instance: holding.instance, node: holding.node, name: host, names: [other])
+                instance: assigned.instance, node: assigned.node, name: host, names: [other])
             return add(.notReachable, cause)
         }
-        let slot = Slot(instance: holding.instance, node: holding.node)
+        let slot = Slot(instance: assigned.instance, node: assigned.node)
         // A probe is a TCP connection, and exposed ports are open only to other components.
-        let udp = holding.component.ports?.filter { $0.isUDP == true }.map(\.name) ?? []
+        let udp = assigned.component.ports?.filter { $0.isUDP == true }.map(\.name) ?? []
         // In a private network, only nodes reach a port whose number the agent has chosen.
         let closed =
-            isPrivate(holding.node)
-            ? holding.component.ports?.filter { ($0.number ?? $0.lowest) == nil }.map(\.name) ?? [] : []
+            isPrivate(assigned.node)
+            ? assigned.component.ports?.filter { ($0.number ?? $0.lowest) == nil }.map(\.name) ?? [] : []
         let probed = (report.ports ?? [:]).filter { NetworkPort($0.key) == nil && !(udp + closed).contains($0.key) }
         for (name, number) in probed.sorted(by: { $0.key < $1.key }) where (1...65_535).contains(number) {
             if report.foreignPorts?.contains(number) == true { continue }
-            ports.append(Port(slot: slot, name: name, host: host, number: number, isYoung: isYoung(holding)))
+            ports.append(Port(slot: slot, name: name, host: host, number: number, isYoung: isYoung(assigned)))
         }
     }
 }

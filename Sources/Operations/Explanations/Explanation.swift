@@ -61,11 +61,11 @@ extension LaunchStore {
     public func why(_ name: String, probe: @escaping Probe) async throws -> Explanation {
         let ranges = Inventory.clusterRanges + Inventory.engineRanges + CloudView.ranges
         let ofRoutes: [KeyRange] = [.prefix(Keys.doors), .prefix(HostKeys.names)]
-        let (assembly, inventory) = try await read(name, with: ranges + ofRoutes + Inventory.entranceRanges)
+        let (assembly, inventory) = try await read(name, with: ranges + ofRoutes + Inventory.publicAddressRanges)
         let dryRun = inventory.dryRun
         let forecast = MachineForecast(dryRun.view, inventory.cloud, at: .now)
         let diagnosis = Diagnosis(
-            assembly, inventory, dryRun, forecast, remoteNode: inventory.firstRemoteNode, ways: dryRun.view.wayFaults())
+            assembly, inventory, dryRun, forecast, remoteNode: inventory.firstRemoteNode, ways: dryRun.view.pathFaults())
         let closed = await withTaskGroup(of: Explanation.Finding?.self) { group in
             for port in diagnosis.ports.prefix(256) {
                 group.addTask { await probe(port.host, port.number).map(port.finding) }

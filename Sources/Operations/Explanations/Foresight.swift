@@ -26,7 +26,7 @@ extension LaunchStore {
 
     /// Warns of fixed ports that a door holds. A file with `80:80` means to serve the web, which it does only by a route.
     /// It also warns of fixed ports that lead past a route's guard.
-    func doorPortWarnings(about file: AssemblySpecification) async throws -> [String] {
+    func ingressPortWarnings(about file: AssemblySpecification) async throws -> [String] {
         let fixed = file.components.flatMap { component in
             (component.ports ?? []).filter { $0.isUDP != true }.compactMap(\.number).map {
                 (component: component.name, port: $0)

@@ -97,7 +97,7 @@ extension LaunchStore {
             plan.warnings += try await keepVolumes(of: &goal, after: nil)
             plan.warnings += try await addBackups(to: &goal, after: nil)
             plan.warnings += try await imageUserWarnings(about: goal, organisation: owner, replacing: nil)
-            plan.warnings += try await doorPortWarnings(about: goal) + networkWarnings(about: goal)
+            plan.warnings += try await ingressPortWarnings(about: goal) + networkWarnings(about: goal)
             plan.warnings += try await providerWarnings(about: goal, organisation: owner)
         }
         let builds = goal.componentsToBuild

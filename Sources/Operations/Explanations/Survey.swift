@@ -9,7 +9,7 @@ public struct Survey: Sendable {
     private let forecast: MachineForecast
     private let census: AssemblySummary.Census
     private let remoteNode: String?
-    private let ways: [WayFault]
+    private let ways: [PathFault]
 
     public init(_ inventory: Inventory) {
         self.inventory = inventory
@@ -17,7 +17,7 @@ public struct Survey: Sendable {
         forecast = MachineForecast(dryRun.view, inventory.cloud, at: .now)
         census = AssemblySummary.Census(inventory)
         remoteNode = inventory.firstRemoteNode
-        ways = dryRun.view.wayFaults()
+        ways = dryRun.view.pathFaults()
     }
 
     /// Returns the assembly's row of `megam list`.

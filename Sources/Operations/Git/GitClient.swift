@@ -32,10 +32,10 @@ package struct GitClient: Sendable {
     /// Finds the wanted commit. Every `GitFault` is in the result.
     ///
     /// - Throws: only errors of the store, and `CancellationError`.
-    package func look(at url: GitURL, for choice: GitChoice, login: GitLogin?) async throws -> GitSighting {
+    package func look(at url: GitURL, for choice: GitChoice, login: GitLogin?) async throws -> GitObservation {
         let call = GitCall(.look(url: url.description, choice: choice), for: organisation, login: login)
-        do { return try await ask(call).sighting ?? GitSighting(fault: Self.emptyAnswer) } catch let fault as GitFault {
-            return GitSighting(fault: fault)
+        do { return try await ask(call).sighting ?? GitObservation(fault: Self.emptyAnswer) } catch let fault as GitFault {
+            return GitObservation(fault: fault)
         }
     }
 

@@ -19,7 +19,7 @@ package struct ListedChannel: Codable, Sendable {
     package var waiting: Int
     package var status: ChannelStatus
 
-    init(_ id: Channel.ID, _ channel: Channel, in book: IncidentBook) {
+    init(_ id: Channel.ID, _ channel: Channel, in book: IncidentView) {
         name = id.name
         organisation = id.organisation
         kind = channel.kind
@@ -43,7 +43,7 @@ package struct TestedChannel: Codable, Sendable {
     package var secret: String?
 }
 
-extension IncidentBook {
+extension IncidentView {
     /// Lists the channels that a reader may see, by owner and name.
     package func listedChannels(for reader: Reader) -> [ListedChannel] {
         channels.filter { reader.sees($0.key.organisation) }.sorted { $0.key < $1.key }.map {
@@ -87,7 +87,7 @@ extension LaunchStore {
             if try await client.change(write).succeeded { break }
         }
         let made = order.kind == .webhook && order.secret == nil ? channel.secret : nil
-        return TestedChannel(channel: ListedChannel(id, channel, in: IncidentBook()), test: test.id, secret: made)
+        return TestedChannel(channel: ListedChannel(id, channel, in: IncidentView()), test: test.id, secret: made)
     }
 
     package func testChannel(_ name: String, organisation: String?) async throws -> TestedChannel {

@@ -48,7 +48,7 @@ package struct ClusterStatus: Codable, Sendable {
     package var outlook: Outlook?
 
     package init(
-        _ inventory: Inventory, _ book: IncidentBook, drills drillBook: DrillBook, offsite: OffsiteStatus?,
+        _ inventory: Inventory, _ book: IncidentView, drills drillBook: DrillResults, offsite: OffsiteStatus?,
         outlook: Outlook?, for reader: Reader
     ) {
         func sees(_ assembly: String) -> Bool {

@@ -48,8 +48,8 @@ package enum Reader: Sendable {
 }
 
 extension LaunchStore: IncidentAccess {
-    func book(_ ranges: [KeyRange]) async throws -> IncidentBook {
-        var book = IncidentBook()
+    func book(_ ranges: [KeyRange]) async throws -> IncidentView {
+        var book = IncidentView()
         for range in ranges {
             for kv in try await client.get(range).kvs {
                 book.apply(kv.keyText, kv.value, created: kv.createRevision, modified: kv.modRevision)

@@ -59,7 +59,7 @@ extension LaunchStore {
     func wholeCluster() async throws -> Inventory {
         let names = try await names()
         var cluster = try await inventory(
-            Inventory.clusterRanges + Inventory.engineRanges + Inventory.entranceRanges + CloudView.ranges)
+            Inventory.clusterRanges + Inventory.engineRanges + Inventory.publicAddressRanges + CloudView.ranges)
         // A transaction has at most 128 operations.
         for start in stride(from: 0, to: names.count, by: 24) {
             let ranges = names[start...].prefix(24).flatMap(Assembly.ranges)

@@ -3,7 +3,7 @@ import Incidents
 import LaunchModel
 import Refusals
 
-extension IncidentBook {
+extension IncidentView {
     /// Returns the incidents that a reader may see, the newest first.
     package func reports(for reader: Reader, all: Bool) -> [IncidentReport] {
         let now = Timestamp.now

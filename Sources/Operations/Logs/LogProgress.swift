@@ -14,7 +14,7 @@ public struct LogProgress: Codable, Sendable {
     public init() {}
 
     /// Moves past this news.
-    public mutating func add(_ news: LogNews) {
+    public mutating func add(_ news: LogUpdate) {
         switch news {
         case .sources(let sources): launch = sources.launch
         case .lines(let batch): positions["\(batch.instance)@\(batch.node)"] = batch.position

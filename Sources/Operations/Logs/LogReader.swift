@@ -4,7 +4,7 @@ import LaunchModel
 /// Reads the lines of an assembly, a component or an instance from the agents that have them.
 public struct LogReader: Sendable {
     /// Takes the news of a reader, one at a time. A slow receiver slows the agents down.
-    public typealias Receiver = @Sendable (LogNews) async throws -> Void
+    public typealias Receiver = @Sendable (LogUpdate) async throws -> Void
 
     /// The assembly, as the reader has found it.
     public let assembly: Assembly
@@ -125,7 +125,7 @@ private actor SerialReceiver {
 
     init(_ receive: @escaping LogReader.Receiver) { self.receive = receive }
 
-    func pass(_ news: LogNews) async throws {
+    func pass(_ news: LogUpdate) async throws {
         if isBusy { await withCheckedContinuation { waiting.append($0) } }
         isBusy = true
         defer { if waiting.isEmpty { isBusy = false } else { waiting.removeFirst().resume() } }

@@ -5,7 +5,7 @@ import LaunchModel
 extension ClusterCheck {
     /// Adds the places at which the outside calls, and the nodes' verdicts on them.
     mutating func add(_ ports: [String: [Port]], judgedIn answers: [String: NodeAnswer], of inventory: Inventory) {
-        doors = inventory.outerDoors
+        doors = inventory.outerIngressNodes
         for index in nodes.indices {
             let name = nodes[index].name
             let record = inventory.nodes[name]?.value
@@ -22,7 +22,7 @@ extension ClusterCheck {
     }
 }
 
-extension DoorStatus {
+extension IngressStatus {
     fileprivate var allPorts: [Int] { [httpsPort, httpPort] + (tcpPorts ?? []) }
 }
 
@@ -30,7 +30,7 @@ extension Inventory {
     /// The doors' ports and the instances' fixed ones, by node. Nobody outside calls a node on loopback.
     var outerPorts: [String: [ClusterCheck.Port]] {
         var ports: [String: [ClusterCheck.Port]] = [:]
-        for (node, status) in checkedDoors {
+        for (node, status) in checkedIngressNodes {
             var places = status.allPorts.map { PortVerdict.Place(NetworkPort($0)) }
             if let ipv6 = outerIPv6Address(of: node) {
                 places += status.allPorts.map { PortVerdict.Place(NetworkPort($0), at: ipv6) }
@@ -44,24 +44,24 @@ extension Inventory {
                 ports[slot.node, default: []].append(
                     ClusterCheck.Port(
                         instance: slot.instance, verdict: PortVerdict(place, .unknown),
-                        isClosedByCloud: hasCloudEntrance))
+                        isClosedByCloud: hasCloudAddress))
             }
         }
         return ports.filter { entry in nodes[entry.key].map { !HostAndPort.isLoopback($0.value.address) } ?? false }
     }
 
     /// The addresses of the doors that are up.
-    fileprivate var outerDoors: [ClusterCheck.Door] {
-        if hasCloudEntrance, let entrance = hosts.entrance, let first = checkedDoors.first?.value {
-            let ports = [first.httpsPort, first.httpPort] + (entrance.openPorts ?? [])
-            return entrance.addresses.map {
-                ClusterCheck.Door(node: entrance.holder, address: $0, ports: ports, httpsPort: first.httpsPort)
+    fileprivate var outerIngressNodes: [ClusterCheck.IngressNode] {
+        if hasCloudAddress, let publicAddress = hosts.entrance, let first = checkedIngressNodes.first?.value {
+            let ports = [first.httpsPort, first.httpPort] + (publicAddress.openPorts ?? [])
+            return publicAddress.addresses.map {
+                ClusterCheck.IngressNode(node: publicAddress.holder, address: $0, ports: ports, httpsPort: first.httpsPort)
             }
         }
-        return checkedDoors.flatMap { door -> [ClusterCheck.Door] in
+        return checkedIngressNodes.flatMap { door -> [ClusterCheck.IngressNode] in
             let addresses: [String?] = [outerAddress(of: door.key), outerIPv6Address(of: door.key)]
             return addresses.compactMap { $0 }.map {
-                ClusterCheck.Door(
+                ClusterCheck.IngressNode(
                     node: door.key, address: $0, ports: door.value.allPorts, httpsPort: door.value.httpsPort)
             }
         }

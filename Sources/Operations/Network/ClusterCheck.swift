@@ -9,9 +9,9 @@ import Trust
 package struct ClusterCheck: Codable, Sendable {
     /// One way, as the node at its start has found it.
     package struct Result: Codable, Sendable {
-        package var way: Way
-        package var state: WayResult.State
-        package var failure: WayResult.Failure?
+        package var way: NetworkPath
+        package var state: PathResult.State
+        package var failure: PathResult.Failure?
         /// Set if the way is broken, or is unknown for a reason. Its `node` is the one at fault.
         package var cause: Cause?
         package var steps: [NextStep] = []
@@ -39,7 +39,7 @@ package struct ClusterCheck: Codable, Sendable {
     }
 
     /// An address at which visitors arrive, and its TCP ports.
-    package struct Door: Codable, Sendable {
+    package struct IngressNode: Codable, Sendable {
         /// nil if the cluster does not know to which of a cloud's machines the address leads.
         package var node: String?
         /// An IP address, or a node's host name.
@@ -78,7 +78,7 @@ package struct ClusterCheck: Codable, Sendable {
     package var time: Timestamp
     /// In the order of their names.
     package var nodes: [Node]
-    package var doors: [Door] = []
+    package var doors: [IngressNode] = []
 }
 
 /// An agent's answer, or the reason why there is none.
@@ -95,7 +95,7 @@ extension LaunchStore {
     /// Lets each node test all its ways now, and start a container. Voters try the bucket. It adds their clocks, disks and ports.
     package func checkNodes() async throws -> ClusterCheck {
         let inventory = try await inventory(
-            Inventory.clusterRanges + [.prefix(Keys.doors)] + Inventory.entranceRanges)
+            Inventory.clusterRanges + [.prefix(Keys.doors)] + Inventory.publicAddressRanges)
         let ports = inventory.outerPorts
         let places = ports.mapValues { $0.map(\.verdict.place) }
         let answers = await ask(Array(inventory.nodes.keys), in: inventory, NodeCheck.Query(), judging: places)
@@ -147,7 +147,7 @@ extension ClusterCheck {
     private static let mostDisks = 8
 
     init(_ inventory: Inventory, _ answers: [String: NodeAnswer], at time: Timestamp) {
-        let all = inventory.clusterView.wayFaults(with: answers.compactMapValues { $0.check?.report })
+        let all = inventory.clusterView.pathFaults(with: answers.compactMapValues { $0.check?.report })
         let faults = Dictionary(grouping: all, by: \.tester)
         self.time = time
         nodes = inventory.nodes.keys.sorted().map { name in
@@ -161,7 +161,7 @@ extension ClusterCheck {
                 BucketTest(failure: $0.failure?.printable(limit: 400), newestBackup: $0.newestBackup)
             }
             node.hasLocalTunnel = check.hasLocalTunnel
-            node.ways = check.ways.prefix(NodeCheck.mostWays).map { result in
+            node.ways = check.ways.prefix(NodeCheck.mostPaths).map { result in
                 Result(result, on: name, faults[name]?.first { $0.result == result })
             }
             // The node's work between its two times drops out, as in NTP (RFC 5905, 8).
@@ -176,7 +176,7 @@ extension ClusterCheck {
 
 extension ClusterCheck.Result {
     /// A way to a lost node or to a run that has ended has no fault of its own, and counts as unknown.
-    fileprivate init(_ result: WayResult, on node: String, _ fault: WayFault?) {
+    fileprivate init(_ result: PathResult, on node: String, _ fault: PathFault?) {
         self.init(way: result.way, state: result.state == .broken && fault == nil ? .unknown : result.state)
         failure = result.failure
         guard result.failure != nil || result.obstacle != nil else { return }

@@ -61,7 +61,7 @@ public struct NetworkStatus: Codable, Sendable {
         guard walls != .off else { return }
         let owners = Dictionary(
             grouping: Set(inventory.organisations.values).union([Ownership.standard]).sorted(),
-            by: WallTag.init(organisation:))
+            by: IsolationTag.init(organisation:))
         wallProblems = nodes.filter { $0.settings.walls == .off }.map { $0.name + lags }
         wallProblems += owners.values.filter { $0.count > 1 }.map {
             "no wall can part \($0.joined(separator: " and ")), whose names give the same number; launch one's assemblies in a new organisation"

@@ -33,16 +33,16 @@ extension LaunchStore {
         }
         let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges)
         var query = NodeCheck.Query(assembly: name)
-        var doors: [String] = []
+        var ingressNodes: [String] = []
         var routes: PublishedRoutes?
-        if !assembly.specification.routes.isEmpty, !inventory.liveDoors.isEmpty {
+        if !assembly.specification.routes.isEmpty, !inventory.liveIngressNodes.isEmpty {
             let stored = try await client.get(.key(Keys.routes(name))).first
-            doors = inventory.liveDoors
+            ingressNodes = inventory.liveIngressNodes
             query.routesRevision = stored?.modRevision
             routes = stored.flatMap { try? PublishedRoutes(json: $0.value) }
         }
         let hosts = containers.isEmpty ? [] : Set(inventory.slots(of: name).map(\.node)).sorted()
-        let nodes = Set(doors.prefix(Self.mostAskedNodes)).union(hosts.prefix(Self.mostAskedNodes))
+        let nodes = Set(ingressNodes.prefix(Self.mostAskedNodes)).union(hosts.prefix(Self.mostAskedNodes))
         return VisitorCheck(assembly, inventory, routes, await ask(Array(nodes), in: inventory, query))
     }
 }
@@ -52,46 +52,46 @@ extension VisitorCheck {
 
     init(_ assembly: Assembly, _ inventory: Inventory, _ routes: PublishedRoutes?, _ answers: [String: NodeAnswer]) {
         let view = inventory.clusterView
-        let faults = view.wayFaults(with: answers.compactMapValues { $0.check?.report }).filter {
+        let faults = view.pathFaults(with: answers.compactMapValues { $0.check?.report }).filter {
             $0.concerns(assembly.name, in: view)
         }
-        let ofDoors = faults.filter { [.entrance, .door].contains($0.hop) }
+        let ofIngress = faults.filter { [.entrance, .door].contains($0.hop) }
         let ofInstances = faults.filter { [.port, .route, .name].contains($0.hop) }
         // A closed port is only read from the rules. A tunnel may serve the visitors, and the first has yet to come.
-        let isShutOut = Set(ofDoors.filter { $0.hop == .door }.map(\.tester)).isSuperset(of: inventory.liveDoors)
-        func findings(_ faults: [WayFault]) -> [Explanation.Finding] {
+        let isShutOut = Set(ofIngress.filter { $0.hop == .door }.map(\.tester)).isSuperset(of: inventory.liveIngressNodes)
+        func findings(_ faults: [PathFault]) -> [Explanation.Finding] {
             faults.prefix(Self.mostFindings).map { Explanation.Finding(.notReachable, $0.cause) }
         }
         self.init(
             state: assembly.record?.state,
-            broken: findings(ofInstances + (isShutOut ? ofDoors : [])).map { $0.namingInsidePort(in: assembly) },
-            warnings: findings(isShutOut ? [] : ofDoors),
+            broken: findings(ofInstances + (isShutOut ? ofIngress : [])).map { $0.namingInsidePort(in: assembly) },
+            warnings: findings(isShutOut ? [] : ofIngress),
             untested: answers.filter { $0.value.check == nil }.keys.sorted())
         broken += (routes?.targets ?? []).compactMap { Self.finding(ofEmpty: $0, in: assembly) }.prefix(
             Self.mostFindings)
-        noteGaps(in: answers, of: inventory.liveDoors, for: assembly.specification.routes)
+        noteGaps(in: answers, of: inventory.liveIngressNodes, for: assembly.specification.routes)
     }
 
     /// Notes the doors at which the visitors' own way was not observed. An `unknown` of another hop is ordinary.
-    mutating func noteGaps(in answers: [String: NodeAnswer], of doors: [String], for routes: [RouteSpecification]) {
+    mutating func noteGaps(in answers: [String: NodeAnswer], of ingressNodes: [String], for routes: [RouteSpecification]) {
         guard !routes.isEmpty else { return }
-        if doors.isEmpty { lacksDoor = true }
+        if ingressNodes.isEmpty { lacksDoor = true }
         // A door that cannot probe is not asked.
-        if doors.allSatisfy({ answers[$0] == nil }) { partlyTested = Array(doors.prefix(Self.mostFindings)) }
+        if ingressNodes.allSatisfy({ answers[$0] == nil }) { partlyTested = Array(ingressNodes.prefix(Self.mostFindings)) }
         var answered = 0
-        for door in doors {
-            guard let check = answers[door]?.check else { continue }
+        for ingress in ingressNodes {
+            guard let check = answers[ingress]?.check else { continue }
             answered += 1
             let unknown = check.ways.filter { $0.state == .unknown }
             if check.omitted > 0 || unknown.contains(where: { $0.way.hop == .door || $0.way.hop == .route }) {
-                partlyTested.append(door)
+                partlyTested.append(ingress)
             }
-            let entrances: [Way] = unknown.filter { $0.way.hop == .entrance && $0.obstacle != nil }.map(\.way)
+            let entrances: [NetworkPath] = unknown.filter { $0.way.hop == .entrance && $0.obstacle != nil }.map(\.way)
             let isGuarded = routes.contains { route in
-                let scheme = Way.Scheme(route).rawValue
+                let scheme = NetworkPath.Scheme(route).rawValue
                 return entrances.contains { $0.name == scheme && (route.tcp == nil || route.tcp == $0.port) }
             }
-            if isGuarded { guarded.append(door) }
+            if isGuarded { guarded.append(ingress) }
         }
         if guarded.count < answered { guarded = [] }
     }
@@ -110,7 +110,7 @@ extension VisitorCheck {
 }
 
 extension Inventory {
-    fileprivate var liveDoors: [String] {
+    fileprivate var liveIngressNodes: [String] {
         nodes.filter { presences[$0.key] != nil && admissions.checked($0.value.value, of: $0.key).isDoor }.keys.sorted()
     }
 }

@@ -220,10 +220,10 @@ private struct Route {
     /// The things that tie the members together, in words.
     var shared = "volumes"
 
-    init(staying holding: Holding, as component: ComponentSpecification) {
-        (from, to, changesRuns) = (holding.node, holding.node, false)
-        order = MoveOrder(token: holding.token, node: holding.node)
-        members = [Member(instance: holding.instance, component: component, token: holding.token)]
+    init(staying assigned: AssignedInstance, as component: ComponentSpecification) {
+        (from, to, changesRuns) = (assigned.node, assigned.node, false)
+        order = MoveOrder(token: assigned.token, node: assigned.node)
+        members = [Member(instance: assigned.instance, component: component, token: assigned.token)]
     }
 
     init(

@@ -38,14 +38,14 @@ extension LaunchStore {
                 "the gulpd of \(node) runs, and forgetting would revoke it; end it first, or run megam nodes retire \(node)",
                 cause: .init(.inUse, .node, node))
         }
-        try await vacateSeat(of: node)
+        try await vacateVoterSlot(of: node)
         try await revoke(node)
         let keys = [Keys.alive(node), Keys.node(node), Keys.drain(node)]
         _ = try await client.change(Transaction().then(keys.map { .delete(.key($0)) }), mayRepeat: true)
     }
 
     /// A revoked member can never vote again, so its seat would only count against the quorum.
-    private func vacateSeat(of node: String) async throws {
+    private func vacateVoterSlot(of node: String) async throws {
         let members = try await client.members()
         guard let member = members.first(where: { $0.name == node }) else { return }
         // Without a number that is set, self-repair would not give the seat to the next machine.

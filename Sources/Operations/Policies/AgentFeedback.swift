@@ -46,7 +46,7 @@ extension Recording {
             }
             for await answer in group { answer.add(to: &recording) }
             recording.gaps.sort()
-            if !doors.isEmpty { recording.frames = DoorFeedback.joined(recording.frames, doors: doors) }
+            if !doors.isEmpty { recording.frames = IngressFeedback.joined(recording.frames, doors: doors) }
             return recording
         }
     }

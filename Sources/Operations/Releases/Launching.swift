@@ -36,7 +36,7 @@ extension LaunchStore {
         let secretsStay = try await requireOwnSecrets(of: specification.name, organisation: organisation)
         try await claim(for: specification, organisation: organisation, replacing: nil).requireFree()
         var warnings = try await imageUserWarnings(about: specification, organisation: organisation, replacing: nil)
-        warnings += try await doorPortWarnings(about: specification) + networkWarnings(about: specification)
+        warnings += try await ingressPortWarnings(about: specification) + networkWarnings(about: specification)
         warnings += try await providerWarnings(about: specification, organisation: organisation)
         release.specification = specification
         return CheckedLaunch(
@@ -44,7 +44,7 @@ extension LaunchStore {
             warnings: warnings + backupNotes)
     }
 
-    func commitLaunch(_ built: BuiltRelease, _ checked: CheckedLaunch, with rider: RiderSource?) async throws
+    func commitLaunch(_ built: BuiltRelease, _ checked: CheckedLaunch, with attachedWrites: AttachedWritesSource?) async throws
         -> Launched
     {
         let (release, organisation) = (built.checked.release, built.checked.organisation)
@@ -70,14 +70,14 @@ extension LaunchStore {
         do {
             let whole = launch.then(.put(Keys.revision(name, 1), json))
             let result = try await claiming(specification, in: organisation, whole) {
-                try await submit(request, with: $0, source: source.json, rider: rider)
+                try await submit(request, with: $0, source: source.json, rider: attachedWrites)
             }
             submitted = result?.request
             warnings = result?.warnings ?? []
         } catch let error as OperationError where error.kind == .tooLarge {
             // The first release stored one copy, and its files must still launch. `spec` then stands for revision 1.
             submitted = try await claiming(specification, in: organisation, launch) {
-                try await submit(request, with: $0, rider: rider)
+                try await submit(request, with: $0, rider: attachedWrites)
             }
             warnings = ["\(name) cannot be updated or scaled: \(Self.sizeComplaint(bytes: 2 * json.count))"]
         }

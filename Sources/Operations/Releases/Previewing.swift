@@ -20,7 +20,7 @@ extension LaunchStore {
     package func shape(
         ofPreview key: String, of production: AssemblySpecification, in organisation: String, hasAllLogins: Bool
     ) async throws -> PreviewShape {
-        let read = try await inventory(Inventory.doorRanges)
+        let read = try await inventory(Inventory.ingressRanges)
         let ending: String? = RouteNames(read.hosts.domain, addresses: read.outerAddresses).endings.first
         var result = PreviewShape(key: key, original: production.name, ending: ending) { read.address(of: $0) }
         result.bindings = Set(production.components.flatMap(\.foreignBindings))

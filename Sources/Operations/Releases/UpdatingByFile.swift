@@ -14,7 +14,7 @@ extension LaunchStore {
         return nil
     }
 
-    func commitUpdate(_ built: BuiltRelease, checkedAs first: CheckedRevision?, with rider: RiderSource?) async throws
+    func commitUpdate(_ built: BuiltRelease, checkedAs first: CheckedRevision?, with attachedWrites: AttachedWritesSource?) async throws
         -> CommitOutcome
     {
         let release = built.checked.release
@@ -37,17 +37,17 @@ extension LaunchStore {
                 default: break
                 }
             }
-            if let revised = try await write(revision, with: rider) { return .revised(revised) }
+            if let revised = try await write(revision, with: attachedWrites) { return .revised(revised) }
         }
     }
 
     /// Writes the specification of a ``HeldRevision`` as it is. Nothing is built or looked up, because a tag may have moved.
     ///
     /// - Parameter basis: the revision from which it was rehearsed. The call is refused if that is not the current one.
-    package func commit(rehearsed release: ReleaseCandidate, after basis: Int, with rider: RiderSource?) async throws
+    package func commit(rehearsed release: ReleaseCandidate, after basis: Int, with attachedWrites: AttachedWritesSource?) async throws
         -> Revised
     {
-        try await writeRevision(of: release.specification.name, cause: .update, with: rider) { assembly in
+        try await writeRevision(of: release.specification.name, cause: .update, with: attachedWrites) { assembly in
             guard assembly.specification.revisionNumber == basis else {
                 throw OperationError(
                     .refused, "\(assembly.name) was changed during the rehearsal; deploy again",
@@ -111,7 +111,7 @@ extension LaunchStore {
         if let warning = draft.specification.keepCrossingNetworks(after: current) { draft.warnings.append(warning) }
         draft.warnings += try await imageUserWarnings(
             about: file, organisation: assembly.organisation, replacing: current)
-        draft.warnings += try await doorPortWarnings(about: routed) + networkWarnings(about: routed)
+        draft.warnings += try await ingressPortWarnings(about: routed) + networkWarnings(about: routed)
         draft.warnings += try await providerWarnings(about: file, organisation: assembly.organisation)
         let changes = FieldChange.between(current, draft.specification)
         let hasNewValue = file.inputs.contains { name, value in current.inputs[name].map { $0 != value } ?? false }

@@ -90,7 +90,7 @@ extension LaunchStore {
     {
         guard file.routes.contains(where: \.needsHost) else { return file }
         try file.requireSound()
-        let read = try await inventory(Inventory.doorRanges)
+        let read = try await inventory(Inventory.ingressRanges)
         let named = try RouteNames(read.hosts.domain, addresses: read.outerAddresses).naming(file, after: current)
         try named.requireSound()
         return named

@@ -111,7 +111,7 @@ extension RouteStore {
 struct CheckedUpload {
     let name: String
     let facts: CertificateFacts
-    let certificate: DoorCertificate
+    let certificate: IngressCertificate
     var warnings: [String] = []
 
     init(_ upload: CertificateUpload, at now: Timestamp) throws(OperationError) {
@@ -134,7 +134,7 @@ struct CheckedUpload {
         try RouteStore.requireName(name, "name")
         facts.name = name
         self.facts = facts
-        certificate = DoorCertificate(chain: credentials.chain, key: credentials.key.pem)
+        certificate = IngressCertificate(chain: credentials.chain, key: credentials.key.pem)
         if credentials.lacksIssuer {
             warnings.append("the certificate of its issuer is missing; if that is no root, add the full chain instead")
         }

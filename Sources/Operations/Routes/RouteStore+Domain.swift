@@ -6,7 +6,7 @@ import Refusals
 
 extension RouteStore {
     package func domain() async throws -> DomainStatus {
-        let inventory = try await store.inventory(Inventory.doorRanges + [.key(HostKeys.acme)])
+        let inventory = try await store.inventory(Inventory.ingressRanges + [.key(HostKeys.acme)])
         let state = inventory.hosts
         let addresses = inventory.outerAddresses
         var status = DomainStatus(
@@ -22,9 +22,9 @@ extension RouteStore {
             status.proxyProtocol = state.domain.proxyProtocol
         }
         if let domain = status.domain {
-            let doors = Entrance(
+            let ingressNodes = PublicAddress(
                 addresses: addresses.filter(IPNetwork.isAddress) + further, isLasting: status.isLasting)
-            status.dns = doors.dnsRecords(for: "*." + domain)
+            status.dns = ingressNodes.dnsRecords(for: "*." + domain)
         }
         for host in state.pageHosts where !state.pageAddresses.isEmpty {
             status.page.append(inventory.address(of: RouteSpecification(host: host.contains(":") ? "[\(host)]" : host)))
@@ -84,7 +84,7 @@ extension RouteStore {
 
     /// Warns if some doors do not get one of these certificates of routes.
     func workerWarnings(about certificates: [CertificateFacts]) async throws -> [String] {
-        let inventory = try await store.inventory(Inventory.doorRanges)
+        let inventory = try await store.inventory(Inventory.ingressRanges)
         let workers = Set(certificates.flatMap(inventory.doors(without:))).sorted()
         guard !workers.isEmpty else { return [] }
         return [

@@ -22,7 +22,7 @@ package struct RouteStore: RouteAccess {
 
     package func routes(of wanted: String?) async throws -> [RouteSummary] {
         let ranges = [HostKeys.claims, HostKeys.names, Keys.routes].map { KeyRange.prefix($0) }
-        let (inventory, keys) = try await store.inventoryAndKeys(ranges + Inventory.doorRanges)
+        let (inventory, keys) = try await store.inventoryAndKeys(ranges + Inventory.ingressRanges)
         let published = Dictionary(keys.map { ($0.keyText, $0.value) }) { first, _ in first }
         let names = inventory.hosts.claims.filter { maySee($1.organisation) && wanted ?? $0 == $0 }.keys.sorted()
         var rows: [RouteSummary] = []

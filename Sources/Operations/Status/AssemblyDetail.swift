@@ -100,7 +100,7 @@ extension LaunchStore {
     /// Describes one assembly.
     public func show(_ name: String) async throws -> AssemblyDetail {
         let (assembly, inventory) = try await read(
-            name, with: Inventory.doorRanges + [.prefix(Keys.agents), .prefix(Keys.reports)])
+            name, with: Inventory.ingressRanges + [.prefix(Keys.agents), .prefix(Keys.reports)])
         var detail = AssemblyDetail(assembly, inventory)
         detail.live = try await self.inventory(revisionsFor: [assembly]).liveRelease(of: assembly)
         detail.outputs = try await outputs(of: assembly)

@@ -78,7 +78,7 @@ extension LaunchStore {
         let names = try await names()
         var census = AssemblySummary.Census(try await inventory([.prefix(Keys.reports)]))
         var hasAssignments = false
-        var doors: Inventory?
+        var ingressNodes: Inventory?
         var rows: [AssemblySummary] = []
         // A transaction has at most 128 operations. Events, which are many, are not read.
         for start in stride(from: 0, to: names.count, by: 24) {
@@ -91,11 +91,11 @@ extension LaunchStore {
                     try await self.inventory([.prefix(Keys.reports), .prefix(Keys.agents)]))
                 hasAssignments = true
             }
-            if doors == nil, assemblies.contains(where: { !$0.specification.routes.isEmpty }) {
-                doors = try await self.inventory(Inventory.doorRanges)
+            if ingressNodes == nil, assemblies.contains(where: { !$0.specification.routes.isEmpty }) {
+                ingressNodes = try await self.inventory(Inventory.ingressRanges)
             }
             let histories = try await self.inventory(revisionsFor: assemblies)
-            rows += assemblies.map { AssemblySummary($0, census, doors: doors, live: histories.liveRelease(of: $0)) }
+            rows += assemblies.map { AssemblySummary($0, census, doors: ingressNodes, live: histories.liveRelease(of: $0)) }
         }
         return rows
     }

@@ -76,10 +76,10 @@ extension Inventory {
 
 extension Inventory {
     /// Finds the volumes that a restore on another node has left behind, once their own node is back.
-    func laterWrites(beside holding: Holding) -> [Cause] {
-        holding.component.volumeIDs(of: holding.instance).compactMap { id in
+    func laterWrites(beside assigned: AssignedInstance) -> [Cause] {
+        assigned.component.volumeIDs(of: assigned.instance).compactMap { id in
             let all = places(of: id).filter { $0.state != .deleting && $0.record.isMissing != true }
-            guard let present = all.first, present.node == holding.node, let time = present.record.filling?.backupTime,
+            guard let present = all.first, present.node == assigned.node, let time = present.record.filling?.backupTime,
                 let left = all.dropFirst().first, presences[left.node] != nil
             else { return nil }
             // A volume that the restore has displaced on its own node may be the later one.

@@ -6,14 +6,14 @@ import LaunchModel
 /// Turns routes into the addresses that people open.
 extension Inventory {
     /// The ranges that ``address(of:)`` needs.
-    package static let doorRanges: [KeyRange] = [.prefix(Keys.nodes), .prefix(Keys.doors)] + entranceRanges
+    package static let ingressRanges: [KeyRange] = [.prefix(Keys.nodes), .prefix(Keys.doors)] + publicAddressRanges
     /// The ranges that have the cluster's addresses, its domain and the hosts of its page.
-    package static let entranceRanges: [KeyRange] = [
+    package static let publicAddressRanges: [KeyRange] = [
         .key(HostKeys.entrance), .key(HostKeys.domain), .prefix(HostKeys.gateways),
     ]
 
     /// The reports of the nodes that really are doors, by name.
-    package var checkedDoors: [(key: String, value: DoorStatus)] {
+    package var checkedIngressNodes: [(key: String, value: IngressStatus)] {
         doors.filter { nodes[$0.key]?.value.isDoor == true }.sorted { $0.key < $1.key }
     }
 
@@ -22,18 +22,18 @@ extension Inventory {
         if let addresses = hosts.entrance?.addresses, !addresses.isEmpty { return addresses }
         // A door that is down has no report, and comes last.
         let silent = nodes.filter { $0.value.value.isDoor && doors[$0.key] == nil }.keys.sorted()
-        return (checkedDoors.map(\.key) + silent).compactMap { nodes[$0]?.value.address }
+        return (checkedIngressNodes.map(\.key) + silent).compactMap { nodes[$0]?.value.address }
     }
 
     /// Whether the engine keeps the cluster's addresses and its firewall in a cloud.
-    var hasCloudEntrance: Bool { hosts.entrance.map { $0.servers == nil } ?? false }
+    var hasCloudAddress: Bool { hosts.entrance.map { $0.servers == nil } ?? false }
 
     /// The further addresses for DNS, beside ``outerAddresses``.
     package var outerIPv6Addresses: [String] { nodes.keys.sorted().compactMap { outerIPv6Address(of: $0) } }
 
     /// Returns the IPv6 address of a door that DNS names by IPv4. A cloud's firewall admits no visitor there.
     func outerIPv6Address(of node: String) -> String? {
-        guard !hasCloudEntrance, let record = nodes[node]?.value, record.isDoor, let address = record.doorIPv6,
+        guard !hasCloudAddress, let record = nodes[node]?.value, record.isDoor, let address = record.doorIPv6,
             address.contains(":"), IPNetwork.isAddress(address), let first = outerAddress(of: node),
             !first.contains(":")
         else { return nil }
@@ -42,20 +42,20 @@ extension Inventory {
 
     /// Returns the address at which visitors reach a door outside a cloud.
     func outerAddress(of node: String) -> String? {
-        guard let entrance = hosts.entrance else { return nodes[node]?.value.address }
-        return entrance.servers?[node]
+        guard let publicAddress = hosts.entrance else { return nodes[node]?.value.address }
+        return publicAddress.servers?[node]
     }
 
     /// Returns a route's URL with the ports of the first door, such as `https://shop.example.com/api`.
     package func address(of route: RouteSpecification) -> String {
-        let door = checkedDoors.first
+        let ingress = checkedIngressNodes.first
         if let port = route.tcp {
             guard let host = outerAddresses.first else { return route.address }
             return "tcp://\(host.contains(":") ? "[\(host)]" : host):\(port)"
         }
         let isPlain = route.tls == .off
         let usual = isPlain ? 80 : 443
-        let port = (isPlain ? door?.value.httpPort : door?.value.httpsPort) ?? usual
+        let port = (isPlain ? ingress?.value.httpPort : ingress?.value.httpsPort) ?? usual
         return
             "\(isPlain ? "http" : "https")://\(route.host ?? "")\(port == usual ? "" : ":\(port)")\(route.path ?? "")"
     }
@@ -67,9 +67,9 @@ extension Inventory {
 
     /// Returns why the doors do not serve a route as wanted, and why its host lacks its certificate.
     package func problems(of route: RouteSpecification, in assembly: Assembly) -> [Cause] {
-        let doors = checkedDoors
-        var causes = doors.isEmpty ? [Cause.noDoor] : []
-        for (node, status) in doors {
+        let ingressNodes = checkedIngressNodes
+        var causes = ingressNodes.isEmpty ? [Cause.noDoor] : []
+        for (node, status) in ingressNodes {
             for problem in status.problems ?? [] where problem.concerns(route, of: assembly.name) {
                 causes.append(problem.map { $0.node = node })
             }
@@ -93,7 +93,7 @@ extension Inventory {
     package func doors(without certificate: CertificateFacts) -> [String] {
         let namesOfPage = hosts.pageName.map(CertificateFacts.names(covering:)) ?? []
         guard certificate.hosts.contains(where: namesOfPage.contains) else { return [] }
-        return checkedDoors.map(\.key).filter { !admissions.isTrusted($0) }
+        return checkedIngressNodes.map(\.key).filter { !admissions.isTrusted($0) }
     }
 
     /// Returns the record of a route's host, unless it is another organisation's.
@@ -133,7 +133,7 @@ extension Cause {
 extension LaunchStore {
     /// Reads the doors and returns the URLs of an assembly; nil if it has no route.
     package func addresses(of specification: AssemblySpecification) async throws -> [String]? {
-        specification.routes.isEmpty ? nil : try await inventory(Inventory.doorRanges).addresses(of: specification)
+        specification.routes.isEmpty ? nil : try await inventory(Inventory.ingressRanges).addresses(of: specification)
     }
 }
 

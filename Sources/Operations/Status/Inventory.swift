@@ -55,7 +55,7 @@ public struct Inventory: Sendable {
     package var cloud = CloudView()
     package var hosts = HostState()
     /// The doors' reports, by node.
-    package var doors: [String: DoorStatus] = [:]
+    package var doors: [String: IngressStatus] = [:]
     var formerAssignments: [Slot: FormerAssignment] = [:]
     /// The revisions that created the reports, volumes and kept directories, by key.
     var createRevisions: [String: Int64] = [:]
@@ -114,7 +114,7 @@ public struct Inventory: Sendable {
         case .rules(let name): rules[name] = try stored(kv)
         case .formerAssignment(let node, let instance):
             formerAssignments[Slot(instance: instance, node: node)] = try FormerAssignment(json: kv.value)
-        case .door(let node): doors[node] = try DoorStatus(json: kv.value)
+        case .door(let node): doors[node] = try IngressStatus(json: kv.value)
         case .hosts: hosts.apply(kv.keyText, kv.value, at: kv.modRevision)
         case .cloud: if let complaint = cloud.apply(kv.keyText, kv.value, at: kv.modRevision) { throw complaint }
         case .adoption, .preflight, .routes, .registries, .other, nil: break

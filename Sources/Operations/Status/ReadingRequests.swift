@@ -9,18 +9,18 @@ extension LaunchStore {
     ///
     /// - Parameter count: the most requests in the answer.
     public func requestLog(of name: String, count: Int) async throws -> RequestLog {
-        let (assembly, inventory) = try await read(name, with: Inventory.doorRanges)
+        let (assembly, inventory) = try await read(name, with: Inventory.ingressRanges)
         guard assembly.specification.routes.contains(where: { $0.isLogged == true }) else {
             var log = RequestLog(requests: [])
             log.warnings = ["no route of \(name) keeps a log; give one `log: true`, or add it with --log"]
             return log
         }
         let query = RequestLog.Query(assembly: name, launch: assembly.launch)
-        let doors = inventory.nodes.values.map(\.value).filter(\.isDoor)
+        let ingressNodes = inventory.nodes.values.map(\.value).filter(\.isDoor)
         let logs = await withTaskGroup(of: RequestLog.self) { group in
-            for door in doors {
-                let isUp = inventory.doors[door.name] != nil
-                group.addTask { isUp ? await ask(door, query) : Self.gap(at: door, "it is down") }
+            for ingress in ingressNodes {
+                let isUp = inventory.doors[ingress.name] != nil
+                group.addTask { isUp ? await ask(ingress, query) : Self.gap(at: ingress, "it is down") }
             }
             return await group.reduce(into: []) { $0.append($1) }
         }
@@ -30,23 +30,23 @@ extension LaunchStore {
         return log
     }
 
-    private func ask(_ door: NodeRecord, _ query: RequestLog.Query) async -> RequestLog {
+    private func ask(_ ingress: NodeRecord, _ query: RequestLog.Query) async -> RequestLog {
         do {
-            let endpoint = try EtcdEndpoint(door.agentAddress)
-            let agent = try await client.connect(toAgentOf: door.name, at: endpoint, timeout: .seconds(3))
+            let endpoint = try EtcdEndpoint(ingress.agentAddress)
+            let agent = try await client.connect(toAgentOf: ingress.name, at: endpoint, timeout: .seconds(3))
             defer { Task { await agent.close() } }
             let json = try await agent.unary(path: RequestLog.method, message: query.json, timeout: .seconds(10))
             var requests = Array(try RequestLog(json: json).requests.suffix(RequestLog.capacity))
-            for index in requests.indices { requests[index].door = door.name }
+            for index in requests.indices { requests[index].door = ingress.name }
             return RequestLog(requests: requests)
         } catch {
-            return Self.gap(at: door, (error as? RPCError)?.message ?? "\(error)")
+            return Self.gap(at: ingress, (error as? RPCError)?.message ?? "\(error)")
         }
     }
 
-    private static func gap(at door: NodeRecord, _ reason: String) -> RequestLog {
+    private static func gap(at ingress: NodeRecord, _ reason: String) -> RequestLog {
         var log = RequestLog(requests: [])
-        log.warnings = ["the requests of the door on \(door.name) are missing: \(reason)"]
+        log.warnings = ["the requests of the door on \(ingress.name) are missing: \(reason)"]
         return log
     }
 }

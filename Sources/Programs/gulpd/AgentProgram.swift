@@ -60,7 +60,7 @@ enum AgentProgram {
             agent.storeAuthorities = try tls.authoritiesFile.map(absolute)
         }
         agent.metadataAddresses = settings.metadataAddresses
-        agent.probesWays = settings.probesWays
+        agent.probesPaths = settings.probesPaths
         agent.portRange = settings.ports ?? agent.portRange
         (agent.door.http, agent.door.https) = (settings.door.http, settings.door.https)
         agent.door.tcpPorts = settings.door.tcpPorts

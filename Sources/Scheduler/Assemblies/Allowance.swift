@@ -72,7 +72,7 @@ struct Allowance {
     }
 
     /// Returns why an instance may not have a run of `component`, alone or beside one of its present runs.
-    func refusal(of instance: InstanceID, running component: ComponentSpecification, beside old: Holding? = nil)
+    func refusal(of instance: InstanceID, running component: ComponentSpecification, beside old: AssignedInstance? = nil)
         -> Cause?
     {
         guard isLimited else { return nil }
@@ -83,12 +83,12 @@ struct Allowance {
     }
 
     /// Counts the assignments that an instance has after a change.
-    mutating func charge(_ instance: InstanceID, for holdings: [Holding]) {
+    mutating func charge(_ instance: InstanceID, for assignedInstances: [AssignedInstance]) {
         guard isLimited else { return }
-        let more = holdings.reduce(Usage()) { $0 + $1.usage }.beyond(charges[instance] ?? Usage())
+        let more = assignedInstances.reduce(Usage()) { $0 + $1.usage }.beyond(charges[instance] ?? Usage())
         charges[instance, default: Usage()] += more
         used += more
-        for machine in holdings.filter({ !$0.isCompleted }).compactMap(\.claim.machine) {
+        for machine in assignedInstances.filter({ !$0.isCompleted }).compactMap(\.claim.machine) {
             if machines[machine] == nil { used.machines += 1 }
             machines[machine, default: []].insert(instance)
         }
@@ -107,7 +107,7 @@ struct Allowance {
     }
 }
 
-extension Holding {
+extension AssignedInstance {
     /// A completed instance uses no quota. A stopped one keeps its share, as it keeps its node.
     fileprivate var usage: Usage { isCompleted ? Usage() : Usage(ofInstance: component.requirements.resources) }
 }

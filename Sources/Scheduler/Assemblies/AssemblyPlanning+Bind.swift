@@ -4,46 +4,46 @@ import LaunchModel
 extension AssemblyPlanning {
     /// Updates an instance's variables. A change that restarts a healthy run waits for its turn; all others go at once.
     mutating func followBindings(of instance: InstanceID, _ turn: inout Turn) {
-        for holding in roster[instance] where !holding.hasEnded {
-            let old = holding.assignment.bound
-            var bound = directory.bound(for: holding.component, lastKnown: old)
-            guard bound != old, holding.token == 0 || !holding.isUnreported else { continue }
-            let restarting = holding.component.restartingBindings
+        for assigned in roster[instance] where !assigned.hasEnded {
+            let old = assigned.assignment.bound
+            var bound = directory.bound(for: assigned.component, lastKnown: old)
+            guard bound != old, assigned.token == 0 || !assigned.isUnreported else { continue }
+            let restarting = assigned.component.restartingBindings
             var restarts = restarting.contains { bound?[$0] != old?[$0] }
-            if restarts, holding.isServing, !mayRestart(holding, &turn) {
+            if restarts, assigned.isServing, !mayRestart(assigned, &turn) {
                 for name in restarting { bound?[name] = old?[name] }
                 restarts = false
             }
             guard bound ?? [:] != old ?? [:] else { continue }
-            roster.change(holding) {
+            roster.change(assigned) {
                 $0.assignment.bound = bound
-                $0.assignment.boundVersion = (holding.assignment.boundVersion ?? 0).following
+                $0.assignment.boundVersion = (assigned.assignment.boundVersion ?? 0).following
                 if restarts { ($0.notes.restartingVersion, $0.notes.isWithdrawn) = ($0.assignment.boundVersion, nil) }
             }
-            if restarts, holding.isServing, draft.admitUnrest() {
+            if restarts, assigned.isServing, draft.admitUnrest() {
                 let changed = restarting.filter { bound?[$0] != old?[$0] }
-                roster.emit(of: holding, Cause.rebound(instance: instance, node: holding.node, names: changed))
+                roster.emit(of: assigned, Cause.rebound(instance: instance, node: assigned.node, names: changed))
             }
         }
     }
 
-    private mutating func mayRestart(_ holding: Holding, _ turn: inout Turn) -> Bool {
-        let instance = holding.instance
+    private mutating func mayRestart(_ assigned: AssignedInstance, _ turn: inout Turn) -> Bool {
+        let instance = assigned.instance
         // A run that is about to be replaced need not restart as well.
         let awaitsQuickPreflight = progress.preflights[instance]?.values.contains { $0.result == nil } == true
-        guard holding.notes.isWithdrawn != true, !awaitsQuickPreflight else { return false }
+        guard assigned.notes.isWithdrawn != true, !awaitsQuickPreflight else { return false }
         if roster[instance].count > 1 {
             guard turn.stuck.contains(instance), turn.rule.maxUnavailable > 0 else { return false }
             turn.stuck.remove(instance)
-        } else if turn.rule.maxUnavailable == 0, goal.wants(instance), mayOverlap(holding, holding.component) {
-            if goal.isOutdated(holding), turn.awaited == nil { return false }
-            if case .success(let node) = findNode(for: instance, holding.component) {
+        } else if turn.rule.maxUnavailable == 0, goal.wants(instance), mayOverlap(assigned, assigned.component) {
+            if goal.isOutdated(assigned), turn.awaited == nil { return false }
+            if case .success(let node) = findNode(for: instance, assigned.component) {
                 relocate(
-                    holding, to: node, as: holding.component, &turn, isUpdate: false, because: Cause.bindingChanged)
+                    assigned, to: node, as: assigned.component, &turn, isUpdate: false, because: Cause.bindingChanged)
                 return false
             }
         }
-        return admit(holding, &turn, ignoringStuck: true) && letGo(holding)
+        return admit(assigned, &turn, ignoringStuck: true) && letGo(assigned)
     }
 
     /// Writes the endpoints that differ from the published ones. The record keeps their digests, so the engine need

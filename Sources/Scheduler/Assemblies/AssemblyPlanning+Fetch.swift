@@ -3,7 +3,7 @@ import LaunchModel
 /// Has a restore's backups fetched while the runs go on. A fetch that keeps failing blocks the request. The order ends
 /// with that, so no run is touched.
 extension AssemblyPlanning {
-    private typealias Fetch = (holding: Holding, order: Preflight)
+    private typealias Fetch = (holding: AssignedInstance, order: Preflight)
 
     /// Orders the fetches that an instance's restore needs, and returns whether its run may end.
     mutating func hasFetchedBackups(for instance: InstanceID) -> Bool {
@@ -43,21 +43,21 @@ extension AssemblyPlanning {
     }
 
     /// Returns the preflight that must pass before a restore ends this assignment; nil if it has no run to protect.
-    private func fetchOrder(for holding: Holding) -> Preflight? {
-        guard let move = goal.wanted.moveOrder(for: holding), let seed = move.seed,
+    private func fetchOrder(for assigned: AssignedInstance) -> Preflight? {
+        guard let move = goal.wanted.moveOrder(for: assigned), let seed = move.seed,
             seed.sources.contains(where: { $0.snapshot != nil }),
-            goal.wanted.state == .running, holding.assignment.run, holding.assignment.seed == nil, !holding.hasEnded,
-            nodes.alive.contains(holding.node), nodes.records[holding.node]?.value?.has(.fetchesFirst) == true
+            goal.wanted.state == .running, assigned.assignment.run, assigned.assignment.seed == nil, !assigned.hasEnded,
+            nodes.alive.contains(assigned.node), nodes.records[assigned.node]?.value?.has(.fetchesFirst) == true
         else { return nil }
         // The node that it leaves may be the very reason for the restore.
-        let leaves = move.node != holding.node
-        if leaves, !holding.isUp { return nil }
-        if let known = view.preflights[holding.instance]?[holding.node]?.value, known.replaces == holding.token,
+        let leaves = move.node != assigned.node
+        if leaves, !assigned.isUp { return nil }
+        if let known = view.preflights[assigned.instance]?[assigned.node]?.value, known.replaces == assigned.token,
             known.seed == seed
         {
             return known
         }
-        var order = Preflight(replaces: holding.token, component: holding.component.withoutBuildSecrets, ports: [])
+        var order = Preflight(replaces: assigned.token, component: assigned.component.withoutBuildSecrets, ports: [])
         order.seed = seed
         // Another node gets the right to read the backups only with the instance.
         order.onlyReads = leaves ? true : nil

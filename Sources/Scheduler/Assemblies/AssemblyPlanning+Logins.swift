@@ -13,9 +13,9 @@ extension AssemblyPlanning {
         let outdated = roster.holdings.values.joined().filter {
             $0.assignment.registryLogin != registryLogin(for: $0.component, on: $0.node)
         }
-        for holding in outdated.sorted(by: { $0.instance < $1.instance }) {
-            let login = registryLogin(for: holding.component, on: holding.node)
-            roster.change(holding) { $0.assignment.registryLogin = login }
+        for assigned in outdated.sorted(by: { $0.instance < $1.instance }) {
+            let login = registryLogin(for: assigned.component, on: assigned.node)
+            roster.change(assigned) { $0.assignment.registryLogin = login }
         }
     }
 }

@@ -30,38 +30,38 @@ extension AssemblyPlanning {
     }
 
     /// Returns why an instance must leave its node, if it must.
-    func departure(of holding: Holding) -> Departure? {
+    func departure(of assigned: AssignedInstance) -> Departure? {
         // A copy never leaves its node. Its trial ends instead.
         guard !isCopy else { return nil }
         // The data that an undoing takes away may be the very reason why the run has ended.
-        if let order = goal.wanted.moveOrder(for: holding), !holding.hasEnded || order.isUndoing {
+        if let order = goal.wanted.moveOrder(for: assigned), !assigned.hasEnded || order.isUndoing {
             return .ordered(order)
         }
-        guard !holding.hasEnded else { return nil }
-        guard nodes.alive.contains(holding.node) || goal.wanted.state == .stopped else { return nil }
-        if remedy(for: holding)?.replace == true { return .remedy }
-        if nodes.draining.contains(holding.node) { return .drain }
-        if let disk = fullDisk(blocking: holding) { return .noSpace(disk) }
-        if isApartFromNetwork(holding) { return .networkElsewhere }
-        return isMisplaced(holding) ? .misplaced : nil
+        guard !assigned.hasEnded else { return nil }
+        guard nodes.alive.contains(assigned.node) || goal.wanted.state == .stopped else { return nil }
+        if remedy(for: assigned)?.replace == true { return .remedy }
+        if nodes.draining.contains(assigned.node) { return .drain }
+        if let disk = fullDisk(blocking: assigned) { return .noSpace(disk) }
+        if isApartFromNetwork(assigned) { return .networkElsewhere }
+        return isMisplaced(assigned) ? .misplaced : nil
     }
 
     /// Returns the node's full disk if the agent has tried in vain to start the instance. A run that has started stays.
-    func fullDisk(blocking holding: Holding) -> FullDisk? {
-        guard holding.assignment.run, let report = holding.report, report.state == .waiting, report.startedAt == nil
+    func fullDisk(blocking assigned: AssignedInstance) -> FullDisk? {
+        guard assigned.assignment.run, let report = assigned.report, report.state == .waiting, report.startedAt == nil
         else { return nil }
-        return nodes.fullDisk(of: holding.node)
+        return nodes.fullDisk(of: assigned.node)
     }
 
-    private func isMisplaced(_ holding: Holding) -> Bool {
-        nodes.alive.contains(holding.node)
-            && placement.rulesOut(holding.node, for: holding.instance, in: goal.specification)
+    private func isMisplaced(_ assigned: AssignedInstance) -> Bool {
+        nodes.alive.contains(assigned.node)
+            && placement.rulesOut(assigned.node, for: assigned.instance, in: goal.specification)
     }
 
     /// Moves an instance that must leave its node.
     ///
     /// - Returns: whether it has a node to go to, now or when its turn comes.
-    mutating func depart(_ old: Holding, _ turn: inout Turn) -> Bool {
+    mutating func depart(_ old: AssignedInstance, _ turn: inout Turn) -> Bool {
         guard let departure = departure(of: old) else { return false }
         if old.isUnreported, nodes.alive.contains(old.node) { return false }
         let (instance, reason) = (old.instance, departure.reason(leaving: old.node))
@@ -79,7 +79,7 @@ extension AssemblyPlanning {
             }
             return false
         }
-        var primary: Holding?
+        var primary: AssignedInstance?
         if case .drain = departure, old.component.hasVolumes {
             if handOverForDrain(old, &turn) { return true }
             if old.component.hasCopies, leavesCopies(on: old.node) { primary = original(for: instance, component) }
@@ -122,7 +122,7 @@ extension AssemblyPlanning {
         }
     }
 
-    private func tie(of old: Holding, _ component: ComponentSpecification, against departure: Departure) -> Cause? {
+    private func tie(of old: AssignedInstance, _ component: ComponentSpecification, against departure: Departure) -> Cause? {
         if let pin = pin(of: old, component), departure.order?.withoutData != true,
             pin == old.node || pin != departure.order?.node ?? pin
         {
@@ -147,14 +147,14 @@ extension AssemblyPlanning {
     }
 
     /// Moves an instance whose nodes are all lost to another node.
-    mutating func rescue(_ held: [Holding], _ turn: Turn) {
+    mutating func rescue(_ held: [AssignedInstance], _ turn: Turn) {
         guard let old = held.last, held.allSatisfy({ nodes.lost.contains($0.node) && !$0.hasEnded }), !nodes.isBraked,
             goal.wanted.moveOrder(for: old)?.deferral == nil, !awaitsReplay(old)
         else { return }
         let instance = old.instance
         let component = turn.awaited == nil ? turn.component : old.component
         var pin = pin(of: old, component)
-        var primary: Holding?
+        var primary: AssignedInstance?
         if pin == old.node, old.component.hasCopies, let patience = component.primary?.rebuildAfterMilliseconds {
             let isDue = draft.clocks.hasHeld(.lostCopy(instance, token: old.token), for: patience)
             primary = original(for: instance, component)
@@ -189,7 +189,7 @@ extension AssemblyPlanning {
             // other loses it at once: the node's lease has expired, so the instance does not run there.
             let hasQuota = allowance.refusal(of: instance, running: component, beside: held.first) == nil
             let staysBehind = !isAlone && !component.hasVolumes && old.assignment.run && hasQuota
-            for holding in held.dropFirst(staysBehind ? 1 : 0) { remove(holding, because: nil) }
+            for assigned in held.dropFirst(staysBehind ? 1 : 0) { remove(assigned, because: nil) }
             allowance.charge(instance, for: roster[instance])
             let event =
                 staysBehind && held.count == 1
@@ -217,7 +217,7 @@ extension ComponentSpecification {
     }
 }
 
-extension Holding {
+extension AssignedInstance {
     /// Whether the run serves as a server of Compose. A job may inherit a server's health check, but never passes it.
     var servesForCompose: Bool { component.isComposeServer && isServing }
 
@@ -231,8 +231,8 @@ extension Holding {
 
 extension Wanted {
     /// Returns a person's order to move this assignment, unless it is where the order wants it.
-    func moveOrder(for holding: Holding) -> MoveOrder? {
-        guard let order = moves?["\(holding.instance)"], order.token == holding.token else { return nil }
-        return order.node != holding.node || order.seed != nil ? order : nil
+    func moveOrder(for assigned: AssignedInstance) -> MoveOrder? {
+        guard let order = moves?["\(assigned.instance)"], order.token == assigned.token else { return nil }
+        return order.node != assigned.node || order.seed != nil ? order : nil
     }
 }

@@ -73,12 +73,12 @@ extension AssemblyPlanning {
         goal.components[component]?.ifNamed
     }
 
-    private func place(of holding: Holding, isSeparated: Bool) -> NameRecord.Place? {
-        let exposed = (holding.latest?.ports ?? [:]).compactMap { name, number in
+    private func place(of assigned: AssignedInstance, isSeparated: Bool) -> NameRecord.Place? {
+        let exposed = (assigned.latest?.ports ?? [:]).compactMap { name, number in
             NetworkPort(name).map { NetworkPort(number, isUDP: $0.isUDP).description }
         }
         let place = NameRecord.Place(
-            node: holding.node, address: holding.address,
+            node: assigned.node, address: assigned.address,
             exposed: isSeparated && !exposed.isEmpty ? exposed.sorted() : nil)
         return place.address == nil && place.exposed == nil ? nil : place
     }
@@ -87,8 +87,8 @@ extension AssemblyPlanning {
     /// itself need a name, and two components may need each other.
     ///
     /// - Parameter runs: the assignments of each instance.
-    private func targets(among runs: [[Holding]]) -> [NameRecord.Target] {
-        let choices: [(Holding) -> Bool] = [
+    private func targets(among runs: [[AssignedInstance]]) -> [NameRecord.Target] {
+        let choices: [(AssignedInstance) -> Bool] = [
             { $0.isServing && $0.notes.isWithdrawn != true }, { $0.isServing }, { $0.latest?.state.isLive == true },
         ]
         for isChosen in choices {
@@ -98,22 +98,22 @@ extension AssemblyPlanning {
         return []
     }
 
-    private func target(of holding: Holding) -> NameRecord.Target? {
-        guard let host = nodes.address(holding.node) else { return nil }
-        let isOnBridge = holding.component.container?.network == .bridge
+    private func target(of assigned: AssignedInstance) -> NameRecord.Target? {
+        guard let host = nodes.address(assigned.node) else { return nil }
+        let isOnBridge = assigned.component.container?.network == .bridge
         var target = NameRecord.Target(
-            instance: holding.instance, node: holding.node, host: host, ports: nil, isOnBridge: isOnBridge ? true : nil)
+            instance: assigned.instance, node: assigned.node, host: host, ports: nil, isOnBridge: isOnBridge ? true : nil)
         // A component on the node's network that declares no port may listen on any.
-        guard isOnBridge || holding.component.ports != nil else { return target }
-        let reported = holding.latest?.ports ?? [:]
+        guard isOnBridge || assigned.component.ports != nil else { return target }
+        let reported = assigned.latest?.ports ?? [:]
         var ports = reported.filter { NetworkPort($0.key) != nil }
-        for port in holding.component.ports ?? [] {
+        for port in assigned.component.ports ?? [] {
             guard let outside = reported[port.name] else { continue }
             ports["\(NetworkPort(port.inside ?? outside, isUDP: port.isUDP == true))"] = outside
         }
         target.ports = ports
-        target.address = holding.address
-        let networks = (namedGoal(holding.instance.component) ?? holding.component).networks
+        target.address = assigned.address
+        let networks = (namedGoal(assigned.instance.component) ?? assigned.component).networks
         return ports.isEmpty && networks == nil ? nil : target
     }
 }
@@ -123,7 +123,7 @@ extension ComponentSpecification {
     fileprivate var ifNamed: Self? { hasNames == true && !hasOwnNames ? nil : self }
 }
 
-extension Holding {
+extension AssignedInstance {
     /// A worker has written it, so only an address is passed on.
     fileprivate var address: String? { latest?.address.flatMap { IPAddress($0) }?.description }
 }

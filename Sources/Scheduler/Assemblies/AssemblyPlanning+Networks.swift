@@ -46,15 +46,15 @@ extension AssemblyPlanning {
     }
 
     /// Whether an assignment is on another node than its network.
-    func isApartFromNetwork(_ holding: Holding) -> Bool {
-        networkNode(of: holding.instance).map { $0 != holding.node } ?? false
+    func isApartFromNetwork(_ assigned: AssignedInstance) -> Bool {
+        networkNode(of: assigned.instance).map { $0 != assigned.node } ?? false
     }
 
     /// Returns the component that must leave a node before this assignment can.
-    func networkPartner(keeping holding: Holding) -> ComponentSpecification? {
-        guard networkNode(of: holding.instance) == holding.node, let group = networkGroups[holding.instance.component]
+    func networkPartner(keeping assigned: AssignedInstance) -> ComponentSpecification? {
+        guard networkNode(of: assigned.instance) == assigned.node, let group = networkGroups[assigned.instance.component]
         else { return nil }
-        let isOwner = group[0].name == holding.instance.component
+        let isOwner = group[0].name == assigned.instance.component
         return isOwner ? group.dropFirst().first(where: \.hasVolumes) : group[0]
     }
 

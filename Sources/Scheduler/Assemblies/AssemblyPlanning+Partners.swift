@@ -38,15 +38,15 @@ extension AssemblyPlanning {
         let guests = partners.clients.mapValues {
             Set($0.map(\.organisation)).subtracting([partners.organisation]).sorted()
         }
-        func wanted(for holding: Holding) -> Guests? {
-            guard let organisations = guests[holding.instance.component], !organisations.isEmpty else { return nil }
+        func wanted(for assigned: AssignedInstance) -> Guests? {
+            guard let organisations = guests[assigned.instance.component], !organisations.isEmpty else { return nil }
             return Guests(
-                organisations: organisations, ports: goal.components[holding.instance.component]?.offeredPorts ?? [])
+                organisations: organisations, ports: goal.components[assigned.instance.component]?.offeredPorts ?? [])
         }
         let outdated = roster.holdings.values.joined().filter { $0.assignment.guests != wanted(for: $0) }
-        for holding in outdated.sorted(by: { $0.instance < $1.instance }) {
-            let guests = wanted(for: holding)
-            roster.change(holding) { $0.assignment.guests = guests }
+        for assigned in outdated.sorted(by: { $0.instance < $1.instance }) {
+            let guests = wanted(for: assigned)
+            roster.change(assigned) { $0.assignment.guests = guests }
         }
     }
 

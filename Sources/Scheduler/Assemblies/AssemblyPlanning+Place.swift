@@ -131,22 +131,22 @@ extension AssemblyPlanning {
     }
 
     /// Returns the node to which volumes tie an instance that is to run `component`.
-    func pin(of holding: Holding, _ component: ComponentSpecification) -> String? {
-        let open = Set(holding.isCompleted ? [] : holding.component.volumeIDs(of: holding.instance))
+    func pin(of assigned: AssignedInstance, _ component: ComponentSpecification) -> String? {
+        let open = Set(assigned.isCompleted ? [] : assigned.component.volumeIDs(of: assigned.instance))
         let tying = (component.volumes ?? []).filter { $0.isShared == component.sharesVolumes }
-        let isInUse = tying.contains { open.contains($0.id(for: holding.instance)) }
-        return isInUse ? holding.node : home(of: holding.instance, component)
+        let isInUse = tying.contains { open.contains($0.id(for: assigned.instance)) }
+        return isInUse ? assigned.node : home(of: assigned.instance, component)
     }
 
     /// Creates an assignment that does not run yet.
     @discardableResult
     mutating func create(
-        _ instance: InstanceID, _ component: ComponentSpecification, on node: String, after old: Holding?
+        _ instance: InstanceID, _ component: ComponentSpecification, on node: String, after old: AssignedInstance?
     )
-        -> Holding
+        -> AssignedInstance
     {
         let generation = max(old?.assignment.generation ?? .min, goal.wanted.generation)
-        var new = Holding(
+        var new = AssignedInstance(
             node: node,
             assignment: Assignment(
                 instance: instance, launch: goal.launch, generation: generation, run: false, component: component))
@@ -170,13 +170,13 @@ extension AssemblyPlanning {
     ///
     /// - Parameter retiring: an update or a scale-down leaves the directory, so it goes after the agent's time to keep
     ///   it. A directory on an absent node stays until a person decides.
-    mutating func remove(_ holding: Holding, retiring: Bool = false, because reason: Cause?) {
-        roster.remove(holding)
-        if let reason { roster.emit(of: holding, Cause.unassigned(of: holding, because: reason)) }
-        guard retiring, nodes.alive.contains(holding.node), nodes.knowsRevisions(holding.node) else { return }
-        let key = Keys.deletion(holding.node, .retired(.init(holding.instance, token: holding.token)))
+    mutating func remove(_ assigned: AssignedInstance, retiring: Bool = false, because reason: Cause?) {
+        roster.remove(assigned)
+        if let reason { roster.emit(of: assigned, Cause.unassigned(of: assigned, because: reason)) }
+        guard retiring, nodes.alive.contains(assigned.node), nodes.knowsRevisions(assigned.node) else { return }
+        let key = Keys.deletion(assigned.node, .retired(.init(assigned.instance, token: assigned.token)))
         let order = Deletion(since: draft.now, by: goal.isUpdating ? goal.notes.last?.by?.shortened : nil)
-        roster.attach(to: holding.instance) { $0.puts.append(.init(key: key, value: order.json)) }
+        roster.attach(to: assigned.instance) { $0.puts.append(.init(key: key, value: order.json)) }
     }
 
     /// Returns the nodes on which a run of the instance may live on without an assignment. This includes assignments

@@ -10,7 +10,7 @@ extension AssemblyPlanning {
     /// Returns whether it is an instance's turn and `node` is ready for its next run. Until then the old run keeps its
     /// address.
     mutating func admit(
-        _ old: Holding, _ turn: inout Turn, ignoringStuck: Bool, toRun component: ComponentSpecification,
+        _ old: AssignedInstance, _ turn: inout Turn, ignoringStuck: Bool, toRun component: ComponentSpecification,
         on node: String
     ) -> Bool {
         var claimed = turn
@@ -20,7 +20,7 @@ extension AssemblyPlanning {
         if verdict != .failed { turn = claimed }
         if verdict == .pending, node != old.node {
             // The next instance of this round should choose its node as if this one were there already.
-            var next = Holding(node: node, assignment: old.assignment)
+            var next = AssignedInstance(node: node, assignment: old.assignment)
             next.assignment.component = component
             placement.occupy(next.claim)
         }
@@ -29,14 +29,14 @@ extension AssemblyPlanning {
 
     /// A run that is out of service for a moment is protected too. If the update itself has brought the run, it must have
     /// been healthy at its last report, which an order to restart does not change.
-    private func needsPreflight(_ old: Holding, on node: String) -> Bool {
+    private func needsPreflight(_ old: AssignedInstance, on node: String) -> Bool {
         guard goal.wanted.state == .running, nodes.records[node]?.value?.has(Capability.preflights) == true
         else { return false }
         guard old.assignment.run, let state = old.latest?.state, state.isLive else { return false }
-        return !goal.isOnTrial(old) || (state == .running && !old.awaitsOldRun)
+        return !goal.isOnProbation(old) || (state == .running && !old.awaitsOldRun)
     }
 
-    private mutating func preflight(_ old: Holding, _ component: ComponentSpecification, on node: String, _ turn: Turn)
+    private mutating func preflight(_ old: AssignedInstance, _ component: ComponentSpecification, on node: String, _ turn: Turn)
         -> Verdict
     {
         let instance = old.instance

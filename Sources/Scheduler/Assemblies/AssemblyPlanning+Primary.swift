@@ -23,10 +23,10 @@ extension AssemblyPlanning {
     mutating func dateClaims() {
         for component in goal.specification.components where component.primary != nil {
             let reported = roster.runs(of: component.name).filter { $0.latest != nil }
-            for holding in reported.sorted(by: { $0.instance < $1.instance }) {
-                let revision = holding.runReport?.isPrimary == true ? holding.claimRevision : nil
-                if revision != holding.notes.claimRevision {
-                    roster.change(holding) { $0.notes.claimRevision = revision }
+            for assigned in reported.sorted(by: { $0.instance < $1.instance }) {
+                let revision = assigned.runReport?.isPrimary == true ? assigned.claimRevision : nil
+                if revision != assigned.notes.claimRevision {
+                    roster.change(assigned) { $0.notes.claimRevision = revision }
                 }
             }
         }
@@ -46,12 +46,12 @@ extension AssemblyPlanning {
     }
 
     /// Whether a primary must wait, because another instance is out of service or is still to be updated.
-    func mustGoLast(_ holding: Holding, _ turn: Turn, ignoringStuck: Bool) -> Bool {
-        guard holding.claimsPrimary, !holding.wasHandingOver, !holding.wasWithdrawn else { return false }
-        let busy = turn.busy.subtracting(ignoringStuck ? turn.stuck : []).subtracting([holding.instance])
+    func mustGoLast(_ assigned: AssignedInstance, _ turn: Turn, ignoringStuck: Bool) -> Bool {
+        guard assigned.claimsPrimary, !assigned.wasHandingOver, !assigned.wasWithdrawn else { return false }
+        let busy = turn.busy.subtracting(ignoringStuck ? turn.stuck : []).subtracting([assigned.instance])
         return !busy.isEmpty
-            || roster.runs(of: holding.instance.component).contains {
-                $0.instance != holding.instance && $0.isServing && goal.wants($0.instance) && goal.isOutdated($0)
+            || roster.runs(of: assigned.instance.component).contains {
+                $0.instance != assigned.instance && $0.isServing && goal.wants($0.instance) && goal.isOutdated($0)
             }
     }
 
@@ -64,31 +64,31 @@ extension AssemblyPlanning {
     }
 
     /// Has a primary hand over. Returns false while another instance may still become the primary by that.
-    mutating func handOver(_ holding: Holding) -> Bool {
-        guard let rule = holding.component.primary, rule.handOver != nil, holding.isServing,
-            holding.claimsPrimary || holding.wasHandingOver, !awaitsReplay(holding)
+    mutating func handOver(_ assigned: AssignedInstance) -> Bool {
+        guard let rule = assigned.component.primary, rule.handOver != nil, assigned.isServing,
+            assigned.claimsPrimary || assigned.wasHandingOver, !awaitsReplay(assigned)
         else { return true }
-        let others = roster.runs(of: holding.instance.component).filter {
-            $0.node != holding.node || $0.instance != holding.instance
+        let others = roster.runs(of: assigned.instance.component).filter {
+            $0.node != assigned.node || $0.instance != assigned.instance
         }
-        if others.primary?.claimRevision ?? -1 >= (holding.claimsPrimary ? holding.claimRevision : 0) { return true }
+        if others.primary?.claimRevision ?? -1 >= (assigned.claimsPrimary ? assigned.claimRevision : 0) { return true }
         guard others.contains(where: { $0.isServing && goal.wants($0.instance) }) else { return true }
-        roster.change(holding) { $0.assignment.handsOver = true }
+        roster.change(assigned) { $0.assignment.handsOver = true }
         progress.isTimed = true
-        if !holding.wasHandingOver { roster.emit(of: holding, Cause.handsOver(of: holding)) }
+        if !assigned.wasHandingOver { roster.emit(of: assigned, Cause.handsOver(of: assigned)) }
         let limit = rule.handOverWithinMilliseconds
-        guard draft.clocks.hasHeld(.handingOver(holding.instance, token: holding.token), for: limit) else {
-            progress.preparations[holding.instance] = Cause.handsOver(of: holding)
+        guard draft.clocks.hasHeld(.handingOver(assigned.instance, token: assigned.token), for: limit) else {
+            progress.preparations[assigned.instance] = Cause.handsOver(of: assigned)
             return false
         }
-        progress.blockers[holding.instance] = Cause.notHandedOver(of: holding, milliseconds: limit)
+        progress.blockers[assigned.instance] = Cause.notHandedOver(of: assigned, milliseconds: limit)
         return true
     }
 
     // MARK: Copies
 
     /// Returns the primary from which an instance can fill empty volumes; nil if it must stay with its own.
-    func original(for instance: InstanceID, _ component: ComponentSpecification) -> Holding? {
+    func original(for instance: InstanceID, _ component: ComponentSpecification) -> AssignedInstance? {
         guard component.hasCopies, goal.wanted.state == .running, let primary = roster.primary(of: component.name),
             primary.instance != instance, primary.component.hasCopies, !primary.wasWithdrawn
         else { return nil }
@@ -103,17 +103,17 @@ extension AssemblyPlanning {
     /// Has the primary of a drained node hand over, although its volumes keep it there for now.
     ///
     /// - Returns: whether that is under way, or waits for its turn.
-    mutating func handOverForDrain(_ holding: Holding, _ turn: inout Turn) -> Bool {
-        let runs = roster.runs(of: holding.instance.component)
-        guard holding.wasHandingOver || holding.canHandOver(among: runs),
+    mutating func handOverForDrain(_ assigned: AssignedInstance, _ turn: inout Turn) -> Bool {
+        let runs = roster.runs(of: assigned.instance.component)
+        guard assigned.wasHandingOver || assigned.canHandOver(among: runs),
             runs.contains(where: { $0.isServing && !nodes.draining.contains($0.node) }),
-            admit(holding, &turn, ignoringStuck: false)
+            admit(assigned, &turn, ignoringStuck: false)
         else { return false }
-        return !handOver(holding)
+        return !handOver(assigned)
     }
 
     /// Notes that a new assignment leaves its volumes behind. The step holds only while the primary's report does.
-    mutating func startEmpty(_ new: Holding, from node: String?, after primary: Holding) {
+    mutating func startEmpty(_ new: AssignedInstance, from node: String?, after primary: AssignedInstance) {
         roster.change(new) { $0.notes.startsEmpty = true }
         roster.attach(to: new.instance) {
             $0.compares.append(
@@ -123,10 +123,10 @@ extension AssemblyPlanning {
     }
 
     /// Returns the node to which an assignment must give way, because the primary has gone before it could start empty.
-    func homeToReturnTo(_ holding: Holding) -> String? {
-        guard holding.notes.startsEmpty == true, !holding.assignment.run, holding.token != 0,
-            original(for: holding.instance, holding.component) == nil,
-            let home = home(of: holding.instance, holding.component), home != holding.node
+    func homeToReturnTo(_ assigned: AssignedInstance) -> String? {
+        guard assigned.notes.startsEmpty == true, !assigned.assignment.run, assigned.token != 0,
+            original(for: assigned.instance, assigned.component) == nil,
+            let home = home(of: assigned.instance, assigned.component), home != assigned.node
         else { return nil }
         return home
     }
@@ -134,21 +134,21 @@ extension AssemblyPlanning {
 
 extension Roster {
     /// Returns the assignments of a component, in no order.
-    func runs(of component: String) -> [Holding] { holdings.filter { $0.key.component == component }.flatMap(\.value) }
+    func runs(of component: String) -> [AssignedInstance] { holdings.filter { $0.key.component == component }.flatMap(\.value) }
 
-    func primary(of component: String) -> Holding? { runs(of: component).primary }
+    func primary(of component: String) -> AssignedInstance? { runs(of: component).primary }
 }
 
-extension [Holding] {
+extension [AssignedInstance] {
     /// The primary among a component's runs. A node that is dead or cut off cannot take its claim back, so the newest counts.
-    var primary: Holding? {
+    var primary: AssignedInstance? {
         filter(\.claimsPrimary).max {
             ($0.claimRevision, $0.token, $0.instance) < ($1.claimRevision, $1.token, $1.instance)
         }
     }
 }
 
-extension Holding {
+extension AssignedInstance {
     /// Whether the run is healthy and passes the check `primary`.
     package var claimsPrimary: Bool { component.primary != nil && isServing && runReport?.isPrimary == true }
 
@@ -156,14 +156,14 @@ extension Holding {
     var claimRevision: Int64 { notes.claimRevision ?? reportRevision }
 
     /// Whether it is the primary, has a command to hand over, and another of these runs could take over.
-    package func canHandOver(among runs: [Holding]) -> Bool {
+    package func canHandOver(among runs: [AssignedInstance]) -> Bool {
         claimsPrimary && component.primary?.handOver != nil
             && runs.contains { $0.instance.component == instance.component && $0.instance != instance && $0.isServing }
     }
 
     /// Whether another instance is healthy, and none is the primary. A primary may give up its claim, and fail its health
     /// check, long before it has a successor.
-    package func awaitsPrimary(among runs: [Holding]) -> Bool {
+    package func awaitsPrimary(among runs: [AssignedInstance]) -> Bool {
         guard component.primary != nil else { return false }
         let healthy = runs.filter { $0.instance.component == instance.component && $0.isServing }
         return healthy.contains { $0.instance != instance } && healthy.primary == nil

@@ -4,70 +4,70 @@ import LaunchModel
 extension AssemblyPlanning {
     /// Withdraws a run's address, and returns whether the run may end now. It waits until the doors have dropped it. Then
     /// it finishes its requests and lingers, and waits for the components that bind it to follow, though for no longer than `healthy-within`.
-    mutating func letGo(_ holding: Holding) -> Bool {
-        guard handOver(holding) else { return false }
-        let isCalled = holding.component.ports?.isEmpty == false || holding.component.hasNames == true
-        guard holding.isServing, isCalled else { return true }
-        roster.change(holding) { $0.notes.isWithdrawn = true }
+    mutating func letGo(_ assigned: AssignedInstance) -> Bool {
+        guard handOver(assigned) else { return false }
+        let isCalled = assigned.component.ports?.isEmpty == false || assigned.component.hasNames == true
+        guard assigned.isServing, isCalled else { return true }
+        roster.change(assigned) { $0.notes.isWithdrawn = true }
         progress.isTimed = true
-        guard holding.wasWithdrawn else { return false }
-        let behind = doors(behind: holding)
-        guard behind.isEmpty || hasWaited(for: behind, toDrop: holding) else { return false }
-        let rule = goal.rule(for: holding.component)
+        guard assigned.wasWithdrawn else { return false }
+        let behind = doors(behind: assigned)
+        guard behind.isEmpty || hasWaited(for: behind, toDrop: assigned) else { return false }
+        let rule = goal.rule(for: assigned.component)
         let patience =
-            directory.awaitingFollowers.contains(holding.instance.component) ? rule.healthyWithinMilliseconds : 0
+            directory.awaitingFollowers.contains(assigned.instance.component) ? rule.healthyWithinMilliseconds : 0
         let mayEnd = draft.clocks.hasHeld(
-            .withdrawn(holding.instance, token: holding.token), for: max(linger(of: holding, by: rule), patience))
-        if nodes.busyTokens.contains(holding.token), holding.component.ports != nil,
+            .withdrawn(assigned.instance, token: assigned.token), for: max(linger(of: assigned, by: rule), patience))
+        if nodes.busyTokens.contains(assigned.token), assigned.component.ports != nil,
             !draft.clocks.hasHeld(
-                .finishing(holding.instance, token: holding.token),
+                .finishing(assigned.instance, token: assigned.token),
                 for: rule.finishWithinMilliseconds ?? UpdateRule.defaultFinishMilliseconds)
         {
             return false
         }
         if mayEnd, !behind.isEmpty {
             roster.emit(
-                of: holding,
+                of: assigned,
                 Cause.doorsPassedOver(
-                    of: holding, names: Array(behind.prefix(10)), milliseconds: Self.longestDoorMilliseconds))
+                    of: assigned, names: Array(behind.prefix(10)), milliseconds: Self.longestIngressMilliseconds))
         }
         return mayEnd
     }
 
     /// The clients of a component's only run have nowhere to go, so the usual wait would only prolong their outage.
-    private func linger(of holding: Holding, by rule: UpdateRule) -> Int64 {
+    private func linger(of assigned: AssignedInstance, by rule: UpdateRule) -> Int64 {
         guard rule.lingerMilliseconds == UpdateRule().lingerMilliseconds else { return rule.lingerMilliseconds }
         let isAlone =
-            holding.instance.index == 0 && roster[holding.instance].count == 1
-            && !roster.holdings.keys.contains { $0.component == holding.instance.component && $0.index > 0 }
+            assigned.instance.index == 0 && roster[assigned.instance].count == 1
+            && !roster.holdings.keys.contains { $0.component == assigned.instance.component && $0.index > 0 }
         return isAlone ? 0 : rule.lingerMilliseconds
     }
 
     /// Returns whether it is an instance's turn to be replaced. A run that is out of service need not wait.
-    mutating func admit(_ holding: Holding, _ turn: inout Turn, ignoringStuck: Bool) -> Bool {
-        if goal.wanted.moveOrder(for: holding)?.groupSince != nil { return true }
-        if mustGoLast(holding, turn, ignoringStuck: ignoringStuck) {
-            progress.waits[holding.instance] = Cause.primaryGoesLast(of: holding)
+    mutating func admit(_ assigned: AssignedInstance, _ turn: inout Turn, ignoringStuck: Bool) -> Bool {
+        if goal.wanted.moveOrder(for: assigned)?.groupSince != nil { return true }
+        if mustGoLast(assigned, turn, ignoringStuck: ignoringStuck) {
+            progress.waits[assigned.instance] = Cause.primaryGoesLast(of: assigned)
             return false
         }
-        if !holding.isServing || turn.admit(holding.instance, ignoringStuck: ignoringStuck) { return true }
-        waitForTurn(holding, turn)
+        if !assigned.isServing || turn.admit(assigned.instance, ignoringStuck: ignoringStuck) { return true }
+        waitForTurn(assigned, turn)
         return false
     }
 
-    mutating func waitForTurn(_ holding: Holding, _ turn: Turn) {
-        progress.waits[holding.instance] = Cause.waitsForTurn(
-            instance: holding.instance, node: holding.node, component: turn.component.name,
+    mutating func waitForTurn(_ assigned: AssignedInstance, _ turn: Turn) {
+        progress.waits[assigned.instance] = Cause.waitsForTurn(
+            instance: assigned.instance, node: assigned.node, component: turn.component.name,
             count: turn.rule.maxUnavailable)
     }
 
     /// Whether a run of `component` may start while the old run serves. A job never runs twice at once by our choice.
-    func mayOverlap(_ old: Holding, _ component: ComponentSpecification) -> Bool {
+    func mayOverlap(_ old: AssignedInstance, _ component: ComponentSpecification) -> Bool {
         reasonAgainstOverlap(old, component) == nil
     }
 
     /// Returns why the old run must end before a run of `component` starts, if it must.
-    func reasonAgainstOverlap(_ old: Holding, _ component: ComponentSpecification) -> Cause? {
+    func reasonAgainstOverlap(_ old: AssignedInstance, _ component: ComponentSpecification) -> Cause? {
         guard old.isRunning else { return old.isCompleted ? Cause.completedBefore : Cause.notRunning }
         let isService: Bool = component.isService || old.servesForCompose
         if (old.component.restart.when == .never && !isService) || old.isJob || component.isJob == true {
@@ -86,7 +86,7 @@ extension AssemblyPlanning {
 
     /// Gives an instance a run on another node: beside the old one if that is allowed, and otherwise after its end.
     mutating func relocate(
-        _ old: Holding, to node: String, as component: ComponentSpecification, _ turn: inout Turn, isUpdate: Bool,
+        _ old: AssignedInstance, to node: String, as component: ComponentSpecification, _ turn: inout Turn, isUpdate: Bool,
         because reason: Cause
     ) {
         if let lack = lackOfSecondRun(beside: old, component, turn) {
@@ -118,7 +118,7 @@ extension AssemblyPlanning {
     }
 
     /// Ends the overlap of two assignments, once it is clear which of them stays.
-    mutating func resolve(old: Holding, new: Holding, _ turn: Turn) {
+    mutating func resolve(old: AssignedInstance, new: AssignedInstance, _ turn: Turn) {
         let isUpdate = new.notes.replaces == old.token
         if let reason = objection(to: new, beside: old, turn), old.isAtWork || !new.isAtWork {
             if letGo(new) { remove(new, retiring: isUpdate, because: reason) }
@@ -131,7 +131,7 @@ extension AssemblyPlanning {
     }
 
     /// Returns why a successor is no longer wanted, if it is not.
-    private mutating func objection(to new: Holding, beside old: Holding, _ turn: Turn) -> Cause? {
+    private mutating func objection(to new: AssignedInstance, beside old: AssignedInstance, _ turn: Turn) -> Cause? {
         let isOldThere = nodes.alive.contains(old.node)
         if nodes.lost.contains(new.node), isOldThere { return Cause.successorLost(node: old.node) }
         if goal.isOutdated(new), turn.awaited == nil || !new.component.runsLike(old.component) {

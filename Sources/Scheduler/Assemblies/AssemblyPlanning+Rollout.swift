@@ -2,7 +2,7 @@ import LaunchModel
 
 /// Judges an update as a whole: how far it has come, whether it has settled, and whether it must go back.
 extension AssemblyPlanning {
-    enum WayBack {
+    enum RollbackTarget {
         case notNeeded
         /// The settled revision must be read first.
         case reading(RevisionRead)
@@ -18,10 +18,10 @@ extension AssemblyPlanning {
         }
     }
 
-    func wayBack() -> WayBack {
+    func wayBack() -> RollbackTarget {
         guard let failure = progress.failure else { return .notNeeded }
         guard let settled = goal.settled else { return .closed(Cause.noEarlierRevision(because: failure)) }
-        guard !goal.isWayBack else { return .closed(Cause.alreadyGoingBack(because: failure)) }
+        guard !goal.isRollback else { return .closed(Cause.alreadyGoingBack(because: failure)) }
         guard let stored = view.supplied[settled] else {
             return .reading(.init(assembly: name, number: settled, specification: view.specification?.modRevision ?? 0))
         }
@@ -41,7 +41,7 @@ extension AssemblyPlanning {
         return .ready(edit)
     }
 
-    func describeRollout(_ outcome: inout Outcome, _ wayBack: WayBack) {
+    func describeRollout(_ outcome: inout Outcome, _ wayBack: RollbackTarget) {
         guard goal.isUpdating else {
             if outcome.state == .running { outcome.settles = goal.number }
             return

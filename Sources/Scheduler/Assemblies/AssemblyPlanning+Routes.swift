@@ -4,8 +4,8 @@ import SecretRedaction
 /// Publishes an assembly's routes, and holds an old run until the doors have dropped it.
 extension AssemblyPlanning {
     /// A door that follows in this time is not worth a word.
-    private static let usualDoorMilliseconds: Int64 = 3_000
-    static let longestDoorMilliseconds: Int64 = 30_000
+    private static let usualIngressMilliseconds: Int64 = 3_000
+    static let longestIngressMilliseconds: Int64 = 30_000
 
     /// Writes the routes if they differ from the published ones. They are the step's first edit, so that a run leaves
     /// them no later than its assignment says that it is withdrawn.
@@ -58,23 +58,23 @@ extension AssemblyPlanning {
     }
 
     /// - Parameter orFirst: an old run without a port of this name serves at its first one.
-    private func server(among runs: [Holding], port: String, orFirst: Bool) -> PublishedRoutes.Server? {
+    private func server(among runs: [AssignedInstance], port: String, orFirst: Bool) -> PublishedRoutes.Server? {
         guard let instance = runs.first?.instance else { return nil }
         let held = runs.filter { $0.notes.isWithdrawn != true }
-        guard let holding = held.first(where: \.isServing) else {
+        guard let assigned = held.first(where: \.isServing) else {
             // An agent that has registered again has not reported yet.
-            return held.first { $0.isUnreported && nodes.alive.contains($0.node) }.flatMap { holding in
+            return held.first { $0.isUnreported && nodes.alive.contains($0.node) }.flatMap { assigned in
                 let former = view.routes?.value?.targets.first { $0.component == instance.component && $0.port == port }
-                return former?.servers.first { $0.instance == instance && $0.token == holding.token }
+                return former?.servers.first { $0.instance == instance && $0.token == assigned.token }
             }
         }
         // An old run may have the name for UDP, and anybody may hold that number for TCP.
-        let ports = holding.component.routablePorts.filter { $0.isUDP != true }
+        let ports = assigned.component.routablePorts.filter { $0.isUDP != true }
         guard let own = ports.first(where: { $0.name == port }) ?? (orFirst ? ports.first : nil),
-            let number = holding.runReport?.ports?[own.name] ?? own.number, let host = nodes.address(holding.node),
-            holding.runReport?.closedPorts?.contains(number) != true
+            let number = assigned.runReport?.ports?[own.name] ?? own.number, let host = nodes.address(assigned.node),
+            assigned.runReport?.closedPorts?.contains(number) != true
         else { return nil }
-        return PublishedRoutes.Server(instance: instance, token: holding.token, host: host, port: number)
+        return PublishedRoutes.Server(instance: instance, token: assigned.token, host: host, port: number)
     }
 
     /// A route without a healthy run keeps those that may still serve it: the runs of the component that it has led to
@@ -82,32 +82,32 @@ extension AssemblyPlanning {
     private func remainingServers(of route: RouteSpecification) -> [PublishedRoutes.Server] {
         let former = view.routes?.value?.targets.first { $0.routes.contains { $0.address == route.address } }
         return (former?.servers ?? []).filter { server in
-            roster[server.instance].contains { holding in
-                guard holding.token == server.token, holding.notes.isWithdrawn != true else { return false }
-                if holding.isUnreported { return holding.component.onDisconnect == .keep }
-                return holding.isServing && (holding.component.primary == nil || holding.claimsPrimary)
-                    && holding.runReport?.ports?.values.contains(server.port) == true
-                    && holding.runReport?.closedPorts?.contains(server.port) != true
+            roster[server.instance].contains { assigned in
+                guard assigned.token == server.token, assigned.notes.isWithdrawn != true else { return false }
+                if assigned.isUnreported { return assigned.component.onDisconnect == .keep }
+                return assigned.isServing && (assigned.component.primary == nil || assigned.claimsPrimary)
+                    && assigned.runReport?.ports?.values.contains(server.port) == true
+                    && assigned.runReport?.closedPorts?.contains(server.port) != true
             }
         }
     }
 
     /// Returns the live doors that may still send requests to a withdrawn run.
-    func doors(behind holding: Holding) -> [String] {
+    func doors(behind assigned: AssignedInstance) -> [String] {
         guard let routes = view.routes else { return [] }
-        if let component = goal.components[holding.instance.component], component.routes == nil { return [] }
+        if let component = goal.components[assigned.instance.component], component.routes == nil { return [] }
         // The run left the routes no later than either key was written. The lower revision spares it later changes.
-        let needed = min(routes.modRevision, holding.modRevision)
+        let needed = min(routes.modRevision, assigned.modRevision)
         return nodes.doors.filter { $0.value < needed }.keys.sorted()
     }
 
     /// Returns whether the wait for some doors is over. A door that is stuck must not stop all updates for ever.
-    mutating func hasWaited(for doors: [String], toDrop holding: Holding) -> Bool {
-        let wait = Clocks.Condition.undropped(holding.instance, token: holding.token)
-        if draft.clocks.hasHeld(wait, for: Self.longestDoorMilliseconds) { return true }
-        if draft.clocks.hasHeld(wait, for: Self.usualDoorMilliseconds) {
-            progress.blockers[holding.instance] = Cause.waitsForDoors(
-                of: holding, names: Array(doors.prefix(10)), milliseconds: Self.longestDoorMilliseconds)
+    mutating func hasWaited(for ingressNodes: [String], toDrop assigned: AssignedInstance) -> Bool {
+        let wait = Clocks.Condition.undropped(assigned.instance, token: assigned.token)
+        if draft.clocks.hasHeld(wait, for: Self.longestIngressMilliseconds) { return true }
+        if draft.clocks.hasHeld(wait, for: Self.usualIngressMilliseconds) {
+            progress.blockers[assigned.instance] = Cause.waitsForDoors(
+                of: assigned, names: Array(ingressNodes.prefix(10)), milliseconds: Self.longestIngressMilliseconds)
         }
         return false
     }
@@ -115,22 +115,22 @@ extension AssemblyPlanning {
 
 extension ClusterView {
     /// The live nodes that are doors by an admin's word.
-    package var doorNodes: [String] {
-        possibleDoors.compactMap { name in
+    package var ingressNodes: [String] {
+        possibleIngressNodes.compactMap { name in
             guard let record = nodes[name]?.value, alive[name] != nil else { return nil }
             return admissions.checked(record, of: name).isDoor ? name : nil
         }.sorted()
     }
 
     var busyTokens: Set<Int64> {
-        guard hasDoorReports, doors.values.contains(where: { $0.value?.busyTokens != nil }) else { return [] }
-        return Set(doorNodes.flatMap { doors[$0]?.value?.busyTokens ?? [] })
+        guard hasIngressReports, doors.values.contains(where: { $0.value?.busyTokens != nil }) else { return [] }
+        return Set(ingressNodes.flatMap { doors[$0]?.value?.busyTokens ?? [] })
     }
 
     /// The revision that each live door serves. A door that has not reported yet may serve its files of any age.
-    package var doorRevisions: [String: Int64] {
-        guard hasDoorReports else { return [:] }
-        return doorNodes.reduce(into: [:]) { revisions, node in
+    package var ingressRevisions: [String: Int64] {
+        guard hasIngressReports else { return [:] }
+        return ingressNodes.reduce(into: [:]) { revisions, node in
             let status = doors[node]?.value
             if status?.isServing != false { revisions[node] = status?.revision ?? 0 }
         }

@@ -29,7 +29,7 @@ extension AssemblyPlanning {
     func objection(to component: ComponentSpecification, for instance: InstanceID) -> Cause? {
         if let missing = allowance.missingPermission(of: component) { return missing }
         // A run that is older than the quota may move, and a failed update may return to it.
-        guard let undeclared = allowance.undeclaredResource(of: component), !goal.isWayBack,
+        guard let undeclared = allowance.undeclaredResource(of: component), !goal.isRollback,
             !roster[instance].contains(where: { $0.component.runsLike(component) })
         else { return nil }
         return undeclared
@@ -41,7 +41,7 @@ extension AssemblyPlanning {
     }
 
     /// Returns why an instance must wait rather than stop first, if only the quota keeps two runs from overlapping.
-    mutating func lackOfSecondRun(beside old: Holding, _ component: ComponentSpecification, _ turn: Turn) -> Cause? {
+    mutating func lackOfSecondRun(beside old: AssignedInstance, _ component: ComponentSpecification, _ turn: Turn) -> Cause? {
         guard turn.rule.maxUnavailable == 0 || turn.hasExtraOverlap,
             reasonAgainstOverlap(old, component)?.kind == .noQuotaForSecondRun
         else { return nil }
@@ -53,17 +53,17 @@ extension AssemblyPlanning {
     mutating func passOnPermissions() {
         guard let permissions = allowance.permissions else { return }
         let organisation = allowance.organisation
-        for holding in roster.holdings.inOrder.flatMap(\.value) {
-            if holding.assignment.permissions != permissions || holding.assignment.organisation != organisation {
-                roster.change(holding) {
+        for assigned in roster.holdings.inOrder.flatMap(\.value) {
+            if assigned.assignment.permissions != permissions || assigned.assignment.organisation != organisation {
+                roster.change(assigned) {
                     $0.assignment.permissions = permissions
                     $0.assignment.organisation = organisation
                 }
             }
-            guard holding.assignment.run, !holding.isCompleted, progress.blockers[holding.instance] == nil,
-                let missing = allowance.missingPermission(of: holding.component), !goal.isOutdated(holding)
+            guard assigned.assignment.run, !assigned.isCompleted, progress.blockers[assigned.instance] == nil,
+                let missing = allowance.missingPermission(of: assigned.component), !goal.isOutdated(assigned)
             else { continue }
-            progress.blockers[holding.instance] = Cause.permissionRevoked(of: holding, because: missing)
+            progress.blockers[assigned.instance] = Cause.permissionRevoked(of: assigned, because: missing)
         }
     }
 }

@@ -55,15 +55,15 @@ extension AssemblyPlanning {
     private mutating func awaitsDockersProbe(of component: ComponentSpecification, _ instances: [InstanceID]) -> Bool {
         guard component.followsCompose else { return false }
         var awaits = false
-        for holding in instances.flatMap({ roster[$0] }) where holding.isSatisfied && !holding.isCompleted {
-            guard let report = holding.report, let start = report.startedAt?.milliseconds else { continue }
+        for assigned in instances.flatMap({ roster[$0] }) where assigned.isSatisfied && !assigned.isCompleted {
+            guard let report = assigned.report, let start = report.startedAt?.milliseconds else { continue }
             let age: Int64 = max(0, report.since.milliseconds - start)
             // Only the node knows the check of an image.
             guard let probe = component.health?.dockersProbe(from: age) ?? report.imageProbeAgeMilliseconds, probe > age
             else { continue }
             let due: Int64 = age + min(probe - age, HealthCheck.longestAwaitedIntervalMilliseconds)
             // The engine's own clock ends the wait also if the node's is ahead.
-            let passing = Clocks.Condition.passing(holding.instance, token: holding.token, since: report.since)
+            let passing = Clocks.Condition.passing(assigned.instance, token: assigned.token, since: report.since)
             if draft.now.milliseconds - start < due, !draft.clocks.hasHeld(passing, for: due - age) { awaits = true }
         }
         return awaits
@@ -73,58 +73,58 @@ extension AssemblyPlanning {
     func isUpdated(_ instance: InstanceID) -> Bool {
         let held = roster[instance]
         if held.isEmpty { return goal.isExtra(instance) && progress.refusals[instance] != nil }
-        return held.allSatisfy { !goal.isOutdated($0) && (!goal.isOnTrial($0) || ($0.isSatisfied && !isUnproven($0))) }
+        return held.allSatisfy { !goal.isOutdated($0) && (!goal.isOnProbation($0) || ($0.isSatisfied && !isUnproven($0))) }
     }
 
     /// Passes on a new generation, a person's wish to run a job again, and a policy's order to restart.
     private mutating func passOnOrders(to instance: InstanceID) {
         let generation = goal.wanted.generation
-        for holding in roster[instance] {
-            if holding.isCompleted, holding.assignment.generation < goal.wanted.again?[instance.component] ?? .min {
+        for assigned in roster[instance] {
+            if assigned.isCompleted, assigned.assignment.generation < goal.wanted.again?[instance.component] ?? .min {
                 // The next step places it again, because a completed instance has no room reserved.
-                remove(holding, because: Cause.runAgain)
+                remove(assigned, because: Cause.runAgain)
                 continue
             }
-            passOnBackup(to: holding)
-            noteRestoreServing(holding)
-            if holding.notes.standsIn == true, goal.wants(instance) {
-                roster.change(holding) { $0.notes.standsIn = nil }
+            passOnBackup(to: assigned)
+            noteRestoreServing(assigned)
+            if assigned.notes.standsIn == true, goal.wants(instance) {
+                roster.change(assigned) { $0.notes.standsIn = nil }
             }
-            if holding.assignment.generation < generation, !awaitsRetry(holding) {
-                roster.change(holding) { $0.assignment.generation = generation }
+            if assigned.assignment.generation < generation, !awaitsRetry(assigned) {
+                roster.change(assigned) { $0.assignment.generation = generation }
             }
-            guard let restart = remedy(for: holding)?.restart, restart > holding.assignment.restart ?? 0 else {
+            guard let restart = remedy(for: assigned)?.restart, restart > assigned.assignment.restart ?? 0 else {
                 continue
             }
-            if nodes.knowsRevisions(holding.node) {
-                roster.change(holding) { $0.assignment.restart = restart }
+            if nodes.knowsRevisions(assigned.node) {
+                roster.change(assigned) { $0.assignment.restart = restart }
             } else {
-                progress.blockers[instance] = Cause.agentCannotRestart(of: holding)
+                progress.blockers[instance] = Cause.agentCannotRestart(of: assigned)
             }
         }
     }
 
     /// Whether `megam start` has asked for a failed instance again that has prerequisites. Its agent starts it at the new generation.
-    func awaitsRetry(_ holding: Holding) -> Bool {
-        holding.assignment.generation < goal.wanted.generation && holding.runReport?.state == .failed
-            && !holding.component.prerequisites.isEmpty && !holding.isScheduled && !goal.isUpdating
+    func awaitsRetry(_ assigned: AssignedInstance) -> Bool {
+        assigned.assignment.generation < goal.wanted.generation && assigned.runReport?.state == .failed
+            && !assigned.component.prerequisites.isEmpty && !assigned.isScheduled && !goal.isUpdating
     }
 
     /// Passes the new generation on to such an instance once its prerequisites run, as for a first start.
     private mutating func retry(_ instance: InstanceID, _ turn: Turn) {
         let generation = goal.wanted.generation
-        for holding in roster[instance] where awaitsRetry(holding) {
+        for assigned in roster[instance] where awaitsRetry(assigned) {
             if let other = turn.missing {
                 progress.waits[instance] = Cause.waitsForComponent(instance: instance, component: other)
             } else {
-                roster.change(holding) { $0.assignment.generation = generation }
+                roster.change(assigned) { $0.assignment.generation = generation }
             }
         }
     }
 
-    func remedy(for holding: Holding) -> Steering.Remedy? {
-        guard !goal.remedies.isEmpty, let remedy = goal.remedies["\(holding.instance)"] else { return nil }
-        return remedy.token == holding.token ? remedy : nil
+    func remedy(for assigned: AssignedInstance) -> Steering.Remedy? {
+        guard !goal.remedies.isEmpty, let remedy = goal.remedies["\(assigned.instance)"] else { return nil }
+        return remedy.token == assigned.token ? remedy : nil
     }
 
     /// Finds the busy instances and checks their deadlines. It also takes all withdrawals back: the round renews those
@@ -145,13 +145,13 @@ extension AssemblyPlanning {
         for instance in instances {
             timeTrial(of: instance)
             let held = roster[instance]
-            for holding in held where holding.wasWithdrawn {
+            for assigned in held where assigned.wasWithdrawn {
                 turn.busy.insert(instance)
-                roster.change(holding) { $0.notes.isWithdrawn = nil }
+                roster.change(assigned) { $0.notes.isWithdrawn = nil }
             }
-            for holding in held where holding.wasHandingOver {
+            for assigned in held where assigned.wasHandingOver {
                 turn.busy.insert(instance)
-                roster.change(holding) { $0.assignment.handsOver = nil }
+                roster.change(assigned) { $0.assignment.handsOver = nil }
             }
             if held.count == 1, held[0].isUp, !isUnproven(held[0]) { continue }
             if held.isEmpty, isUpdated(instance) { continue }
@@ -163,36 +163,36 @@ extension AssemblyPlanning {
     }
 
     /// Judges the newest run of a busy instance. If the update brought that run, its failure is the update's.
-    private mutating func isStuck(_ holding: Holding, _ turn: Turn) -> Bool {
-        guard nodes.alive.contains(holding.node) || holding.hasEnded else { return true }
-        guard holding.assignment.run else { return turn.awaited != nil }
-        let limit = deadlineMilliseconds(of: holding, turn)
+    private mutating func isStuck(_ assigned: AssignedInstance, _ turn: Turn) -> Bool {
+        guard nodes.alive.contains(assigned.node) || assigned.hasEnded else { return true }
+        guard assigned.assignment.run else { return turn.awaited != nil }
+        let limit = deadlineMilliseconds(of: assigned, turn)
         // The new run's time begins when the old one has ended, or should have.
         let isEarly =
-            holding.awaitsOldRun
+            assigned.awaitsOldRun
             && !draft.clocks.hasHeld(
-                .ending(holding.instance, token: holding.token), for: turn.component.stopGraceMilliseconds)
+                .ending(assigned.instance, token: assigned.token), for: turn.component.stopGraceMilliseconds)
         let isLate =
             !isEarly
             && draft.clocks.hasHeld(
                 .unready(
-                    holding.instance, token: holding.token, introduced: holding.notes.introduced,
-                    generation: holding.assignment.generation), for: limit)
-        if decidesUpdate(holding) { progress.isTimed = true }
-        let hasFailed = holding.report?.state == .failed || isHopeless(holding, turn)
-        guard !holding.isUp, isLate || hasFailed else { return holding.fault != nil }
+                    assigned.instance, token: assigned.token, introduced: assigned.notes.introduced,
+                    generation: assigned.assignment.generation), for: limit)
+        if decidesUpdate(assigned) { progress.isTimed = true }
+        let hasFailed = assigned.report?.state == .failed || isHopeless(assigned, turn)
+        guard !assigned.isUp, isLate || hasFailed else { return assigned.fault != nil }
         // Without a failure, the last end is that of the run that was replaced.
-        let detail = holding.report.flatMap {
+        let detail = assigned.report.flatMap {
             $0.unhealthy ?? $0.reason ?? ($0.failures ?? 0 > 0 ? $0.lastEnd?.text : nil)
         }
         let late =
-            holding.isJob
-            ? Cause.jobNotDoneInTime(of: holding, milliseconds: limit, detail: detail, because: holding.jobPresumption)
-            : Cause.notHealthyInTime(of: holding, milliseconds: limit, detail: detail, because: holding.jobPresumption)
-        let cause = hasFailed ? holding.fault ?? late : late
-        progress.overdue.insert(holding.instance)
-        if roster[holding.instance].count > 1 { progress.blockers[holding.instance] = cause }
-        if decidesUpdate(holding), progress.failure == nil { progress.failure = cause }
+            assigned.isJob
+            ? Cause.jobNotDoneInTime(of: assigned, milliseconds: limit, detail: detail, because: assigned.jobPresumption)
+            : Cause.notHealthyInTime(of: assigned, milliseconds: limit, detail: detail, because: assigned.jobPresumption)
+        let cause = hasFailed ? assigned.fault ?? late : late
+        progress.overdue.insert(assigned.instance)
+        if roster[assigned.instance].count > 1 { progress.blockers[assigned.instance] = cause }
+        if decidesUpdate(assigned), progress.failure == nil { progress.failure = cause }
         return true
     }
 
@@ -220,23 +220,23 @@ extension AssemblyPlanning {
     /// Starts an instance whose prerequisites run. It is not stopped when they fail later, because it may work without
     /// them.
     private mutating func start(_ instance: InstanceID, _ turn: Turn) {
-        for holding in roster[instance] where !holding.assignment.run && !holding.isExcused && !goal.isOutdated(holding)
+        for assigned in roster[instance] where !assigned.assignment.run && !assigned.isExcused && !goal.isOutdated(assigned)
         {
-            if awaitsReplay(holding) { continue }
-            if let other = goal.isOnTrial(holding) ? turn.awaited : turn.missing {
-                if !holding.isCompleted {
+            if awaitsReplay(assigned) { continue }
+            if let other = goal.isOnProbation(assigned) ? turn.awaited : turn.missing {
+                if !assigned.isCompleted {
                     progress.waits[instance] = Cause.waitsForComponent(instance: instance, component: other)
                 }
-            } else if let reason = formerRun(of: instance, holding.component, on: holding.node)
-                ?? formerRun(beforeReplayIn: holding)
+            } else if let reason = formerRun(of: instance, assigned.component, on: assigned.node)
+                ?? formerRun(beforeReplayIn: assigned)
             {
                 progress.waits[instance] = reason
-            } else if !holding.isCompleted, let other = user(inTheWayOf: holding, running: holding.component) {
+            } else if !assigned.isCompleted, let other = user(inTheWayOf: assigned, running: assigned.component) {
                 progress.waits[instance] = Cause.waitsForVolume(instance: instance, holder: other)
-            } else if !holding.isCompleted, let missing = allowance.missingPermission(of: holding.component) {
+            } else if !assigned.isCompleted, let missing = allowance.missingPermission(of: assigned.component) {
                 progress.refusals[instance] = missing
             } else {
-                roster.change(holding) { $0.assignment.run = true }
+                roster.change(assigned) { $0.assignment.run = true }
             }
         }
     }
@@ -257,7 +257,7 @@ extension AssemblyPlanning {
             guard let component = instances.first.flatMap({ roster[$0].last?.component }) else { continue }
             var turn = beginTurn(of: component, instances)
             for instance in instances {
-                let isIdle = roster[instance].allSatisfy { !$0.isUp && (!$0.assignment.run || goal.isOnTrial($0)) }
+                let isIdle = roster[instance].allSatisfy { !$0.isUp && (!$0.assignment.run || goal.isOnProbation($0)) }
                 // The withdrawal restarts the components that bind this one, which must not call it off again.
                 let hasBegun = roster[instance].contains {
                     ($0.wasWithdrawn || $0.wasHandingOver) && $0.notes.dismissedBy == goal.number
@@ -288,11 +288,11 @@ extension AssemblyPlanning {
             (held.last?.notes.standsIn == true ? Cause.standInEnded : nil)
             ?? goal.components[instance.component].map { Cause.scaledDown(component: $0.name, count: $0.count) }
             ?? Cause.componentRemoved(component: instance.component, revision: goal.number)
-        for holding in held {
-            roster.change(holding) { $0.notes.dismissedBy = goal.number }
-            guard letGo(holding) else { continue }
-            remove(holding, retiring: held.count == 1, because: reason)
-            if directory.completion(of: holding) != nil {
+        for assigned in held {
+            roster.change(assigned) { $0.notes.dismissedBy = goal.number }
+            guard letGo(assigned) else { continue }
+            remove(assigned, retiring: held.count == 1, because: reason)
+            if directory.completion(of: assigned) != nil {
                 roster.attach(to: instance) { $0.amendments.append(.removedJob(instance, isRemoved: true)) }
             }
         }

@@ -11,8 +11,8 @@ extension AssemblyPlanning {
         guard let records = view.currentRecord?.schedules else { return }
         for component in records.keys.sorted() where goal.components[component]?.schedule == nil {
             let instance = InstanceID(assembly: name, component: component, index: 0)
-            for holding in roster[instance] where holding.isScheduled {
-                remove(holding, because: Cause.replacedByRevision(revision: goal.number))
+            for assigned in roster[instance] where assigned.isScheduled {
+                remove(assigned, because: Cause.replacedByRevision(revision: goal.number))
             }
             // A failed update brings the schedule back, and the job then goes on from its record.
             if !goal.isUpdating { roster.attach(to: instance) { $0.amendments.append(.schedule(component, nil)) } }
@@ -32,7 +32,7 @@ extension AssemblyPlanning {
         let isPaused = goal.wanted.state != .running || job.count == 0
         // A job that gets its schedule by an update has had its runs for the wishes that an engine has seen.
         let served = goal.number == 1 ? nil : view.currentRecord?.generation
-        var book = ScheduleBook(stored, of: schedule, served: served, now: draft.now)
+        var book = ScheduleTracker(stored, of: schedule, served: served, now: draft.now)
         var timetable: Timetable?
         if let zone = configuration.zones?(schedule.timeZone ?? "UTC"), let cron = try? CronExpression(schedule.cron) {
             timetable = Timetable(cron, in: zone)
@@ -68,38 +68,38 @@ extension AssemblyPlanning {
     }
 
     /// Ends the present run if it is over, lost or too long.
-    private mutating func settleRun(of instance: InstanceID, _ schedule: JobSchedule, _ book: inout ScheduleBook) {
-        guard let holding = roster[instance].first(where: \.isScheduled) else {
+    private mutating func settleRun(of instance: InstanceID, _ schedule: JobSchedule, _ book: inout ScheduleTracker) {
+        guard let assigned = roster[instance].first(where: \.isScheduled) else {
             return book.end(.running, as: .stopped)
         }
-        if let report = holding.latest, report.state == .completed || report.state == .failed {
+        if let report = assigned.latest, report.state == .completed || report.state == .failed {
             // An agent refuses to start the assignment of a snapshot, and reports that as a failure without an end.
-            let isRefused = report.lastEnd == nil && holding.assignment.scheduled?.store != book.record.store
+            let isRefused = report.lastEnd == nil && assigned.assignment.scheduled?.store != book.record.store
             let result: ScheduleRecord.State = report.state == .completed ? .succeeded : isRefused ? .unknown : .failed
             endRun(of: instance, as: result, &book, report)
-        } else if nodes.lost.contains(holding.node), !nodes.isBraked {
-            roster.attach(to: instance) { $0.compares.append(.init(key: Keys.alive(holding.node), modRevision: 0)) }
+        } else if nodes.lost.contains(assigned.node), !nodes.isBraked {
+            roster.attach(to: instance) { $0.compares.append(.init(key: Keys.alive(assigned.node), modRevision: 0)) }
             endRun(of: instance, as: .lost, &book)
         } else if let limit = schedule.timeoutMilliseconds,
-            draft.clocks.hasHeld(.running(instance, token: holding.token), for: limit)
+            draft.clocks.hasHeld(.running(instance, token: assigned.token), for: limit)
         {
             endRun(of: instance, as: .timedOut, &book)
-        } else if isApartFromNetwork(holding) {
+        } else if isApartFromNetwork(assigned) {
             endRun(of: instance, as: .stopped, &book)
-        } else if nodes.draining.contains(holding.node) {
-            progress.blockers[instance] = holding.runsOnlyOnce
+        } else if nodes.draining.contains(assigned.node) {
+            progress.blockers[instance] = assigned.runsOnlyOnce
         }
     }
 
     /// The node keeps the run's directory, and with it the log.
     private mutating func endRun(
-        of instance: InstanceID, as result: ScheduleRecord.State, _ book: inout ScheduleBook, _ report: Report? = nil
+        of instance: InstanceID, as result: ScheduleRecord.State, _ book: inout ScheduleTracker, _ report: Report? = nil
     ) {
-        for holding in roster[instance] where holding.isScheduled { remove(holding, because: nil) }
+        for assigned in roster[instance] where assigned.isScheduled { remove(assigned, because: nil) }
         book.end(.running, as: result, report)
     }
 
-    private mutating func startRun(of instance: InstanceID, _ job: ComponentSpecification, _ book: inout ScheduleBook) {
+    private mutating func startRun(of instance: InstanceID, _ job: ComponentSpecification, _ book: inout ScheduleTracker) {
         guard let due = book.run(.waiting)?.due else { return }
         if job.schedule?.overlap == .replace { endRun(of: instance, as: .stopped, &book) }
         guard roster.isUnassigned(instance), formerRun(of: instance, job) == nil else {
@@ -133,7 +133,7 @@ extension AssemblyPlanning {
     }
 }
 
-extension Holding {
+extension AssignedInstance {
     /// Whether the assignment is one run of a scheduled job.
     package var isScheduled: Bool { assignment.scheduled != nil }
 }

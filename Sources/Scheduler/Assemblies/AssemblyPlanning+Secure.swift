@@ -5,33 +5,33 @@ extension AssemblyPlanning {
     /// Restarts such a run when it is its turn, or starts its successor beside it if none may be unavailable.
     mutating func replaceOpenRun(of instance: InstanceID, _ turn: inout Turn) {
         let held = roster[instance]
-        guard held.count == 1, let holding = held.first, holding.isOpenRun, nodes.alive.contains(holding.node),
-            holding.notes.isWithdrawn != true
+        guard held.count == 1, let assigned = held.first, assigned.isOpenRun, nodes.alive.contains(assigned.node),
+            assigned.notes.isWithdrawn != true
         else { return }
         let reason = Cause.clusterSecured
-        if holding.isServing {
+        if assigned.isServing {
             // A new run may fail as its new user. The other instances then keep their old runs.
             guard turn.admit(instance, ignoringStuck: false) else { return }
-            if turn.rule.maxUnavailable == 0, !goal.isOutdated(holding), mayOverlap(holding, holding.component),
-                lackOfSecondRun(beside: holding, holding.component, turn) == nil,
-                case .success(let node) = findNode(for: instance, holding.component)
+            if turn.rule.maxUnavailable == 0, !goal.isOutdated(assigned), mayOverlap(assigned, assigned.component),
+                lackOfSecondRun(beside: assigned, assigned.component, turn) == nil,
+                case .success(let node) = findNode(for: instance, assigned.component)
             {
-                return relocate(holding, to: node, as: holding.component, &turn, isUpdate: false, because: reason)
+                return relocate(assigned, to: node, as: assigned.component, &turn, isUpdate: false, because: reason)
             }
-            guard letGo(holding) else { return }
-        } else if holding.fault == nil {
+            guard letGo(assigned) else { return }
+        } else if assigned.fault == nil {
             // The run may only await its first health check after its agent's restart.
             return
         }
-        roster.change(holding) {
-            $0.assignment.restart = (holding.assignment.restart ?? 0).following
+        roster.change(assigned) {
+            $0.assignment.restart = (assigned.assignment.restart ?? 0).following
             $0.notes.isWithdrawn = nil
         }
-        roster.emit(of: holding, Cause.clusterSecured(of: holding))
+        roster.emit(of: assigned, Cause.clusterSecured(of: assigned))
     }
 }
 
-extension Holding {
+extension AssignedInstance {
     /// Whether the run began in the open cluster, and may be ended for that. A run that is not repeated is left to finish.
     var isOpenRun: Bool {
         runReport?.isOpenRun == true && assignment.run && !hasEnded && !isJob && component.restart.when != .never

@@ -8,7 +8,7 @@ extension AssemblyPlanning {
     }
 
     /// Ends an assignment whose volumes get other content on the same node, or by a replay. The next round places the instance again.
-    mutating func makeWayForSeed(_ old: Holding, because reason: Cause) {
+    mutating func makeWayForSeed(_ old: AssignedInstance, because reason: Cause) {
         guard letGo(old) else { return }
         // A run sends its last files to the archive while it ends, and only an assignment gives it the right to.
         if awaitsReplay(old), old.assignment.run || old.latest?.state.isLive == true {
@@ -18,11 +18,11 @@ extension AssemblyPlanning {
     }
 
     /// Whether an assignment must give way to a restore from its component's archive.
-    func awaitsReplay(_ holding: Holding) -> Bool { goal.wanted.moveOrder(for: holding)?.seed?.replay != nil }
+    func awaitsReplay(_ assigned: AssignedInstance) -> Bool { goal.wanted.moveOrder(for: assigned)?.seed?.replay != nil }
 
     /// Returns why a restore from an archive cannot begin yet. While any former run lives, it may acknowledge a write that
     /// the restore would miss.
-    func formerRun(beforeReplayIn holding: Holding) -> Cause? {
+    func formerRun(beforeReplayIn holding: AssignedInstance) -> Cause? {
         guard let seed = holding.assignment.seed, seed.replay != nil, let since = seed.groupSince else { return nil }
         for other in holding.component.instances(of: name) {
             let assigned = (view.assignments[other] ?? [:]).filter { $0.value.createRevision <= since }.map(\.key)
@@ -36,25 +36,25 @@ extension AssemblyPlanning {
     }
 
     /// Notes the first health on new data at once, because the request may be judged much later.
-    mutating func noteRestoreServing(_ holding: Holding) {
-        guard let moves = goal.wanted.moves, holding.servesRestore,
-            let order = moves["\(holding.component.hasArchive ? holding.instance.first : holding.instance)"],
-            order.returnsTo != nil, holding.token > order.groupSince ?? order.token
+    mutating func noteRestoreServing(_ assigned: AssignedInstance) {
+        guard let moves = goal.wanted.moves, assigned.servesRestore,
+            let order = moves["\(assigned.component.hasArchive ? assigned.instance.first : assigned.instance)"],
+            order.returnsTo != nil, assigned.token > order.groupSince ?? order.token
         else { return }
-        roster.change(holding) { $0.notes.hasServedRestore = true }
+        roster.change(assigned) { $0.notes.hasServedRestore = true }
     }
 
     /// Passes on a changed `backup`, which restarts nothing, and drops a seed that the volumes have got.
-    mutating func passOnBackup(to holding: Holding) {
-        if let backup = goal.components[holding.instance.component].map(\.backup), backup != holding.component.backup,
-            !goal.isOutdated(holding)
+    mutating func passOnBackup(to assigned: AssignedInstance) {
+        if let backup = goal.components[assigned.instance.component].map(\.backup), backup != assigned.component.backup,
+            !goal.isOutdated(assigned)
         {
-            roster.change(holding) { $0.assignment.component.backup = backup }
+            roster.change(assigned) { $0.assignment.component.backup = backup }
         }
-        guard holding.assignment.seed != nil, holding.token != 0 else { return }
-        let tokens = view.volumes(of: holding.instance, holding.component).filter { $0.node == holding.node }
-        if !tokens.isEmpty, tokens.allSatisfy({ $0.token >= holding.token }), holding.latest?.startedAt != nil {
-            roster.change(holding) { $0.assignment.seed = nil }
+        guard assigned.assignment.seed != nil, assigned.token != 0 else { return }
+        let tokens = view.volumes(of: assigned.instance, assigned.component).filter { $0.node == assigned.node }
+        if !tokens.isEmpty, tokens.allSatisfy({ $0.token >= assigned.token }), assigned.latest?.startedAt != nil {
+            roster.change(assigned) { $0.assignment.seed = nil }
         }
     }
 }
@@ -101,7 +101,7 @@ extension VolumeSeed {
     }
 }
 
-extension Holding {
+extension AssignedInstance {
     /// Whether it takes writes, or has done so since its restore.
     var servesRestore: Bool {
         let isWritten = component.primary == nil || !component.hasArchive || latest?.isPrimary == true

@@ -13,7 +13,7 @@ extension AssemblyPlanning {
     }
 
     /// Starts the stand-in that a run needs before it is replaced, and says how far that has come.
-    mutating func cover(_ old: Holding, _ turn: inout Turn) -> Cover {
+    mutating func cover(_ old: AssignedInstance, _ turn: inout Turn) -> Cover {
         let id = standInID(for: old)
         if let standIn = roster[id].last {
             guard standIn.notes.standsIn == true else { return .none }
@@ -41,7 +41,7 @@ extension AssemblyPlanning {
     }
 
     /// Returns nil if the run needs no stand-in, or there is no room for one.
-    func nodeForStandIn(for old: Holding, _ turn: Turn) -> String? {
+    func nodeForStandIn(for old: AssignedInstance, _ turn: Turn) -> String? {
         let (id, component) = (standInID(for: old), turn.component)
         // A stand-in would begin without the data of the image's volumes.
         guard component.count == 1, component.allowsStandIn, old.latest?.hasImageData != true, old.isServing,
@@ -54,14 +54,14 @@ extension AssemblyPlanning {
         return try? placement.place(id, component.standIn, in: goal.specification).get()
     }
 
-    func hasStandIn(_ old: Holding) -> Bool { roster[standInID(for: old)].last?.notes.standsIn == true }
+    func hasStandIn(_ old: AssignedInstance) -> Bool { roster[standInID(for: old)].last?.notes.standsIn == true }
 
-    private func standInID(for old: Holding) -> InstanceID {
+    private func standInID(for old: AssignedInstance) -> InstanceID {
         InstanceID(assembly: name, component: old.instance.component, index: old.instance.index + 1)
     }
 
     private mutating func start(
-        standIn id: InstanceID, for old: Holding, _ component: ComponentSpecification, on node: String
+        standIn id: InstanceID, for old: AssignedInstance, _ component: ComponentSpecification, on node: String
     ) {
         let new = create(id, component.standIn, on: node, after: nil)
         roster.change(new) {

@@ -102,23 +102,23 @@ extension AssemblyPlanning {
         return Cause.placed(total: all.count, because: shown)
     }
 
-    private func standing(of instance: InstanceID, _ held: [Holding]) -> Standing {
+    private func standing(of instance: InstanceID, _ held: [AssignedInstance]) -> Standing {
         // A start leaves a healthy run alone, so the state need not wait for its agent to echo the generation.
         if held.contains(where: \.isUp) { return .satisfied }
         if let refusal = progress.refusals[instance] { return .stuck(refusal, node: held.last?.node) }
-        guard let holding = held.last(where: { nodes.alive.contains($0.node) || $0.hasEnded }) else {
+        guard let assigned = held.last(where: { nodes.alive.contains($0.node) || $0.hasEnded }) else {
             guard let node = held.last?.node else { return .pending(Cause.unplaced(instance: instance)) }
             // A new assignment's node may have gone meanwhile: that shows in the next round.
             return nodes.heldByBrake.contains(node) && held.allSatisfy({ $0.token != 0 })
                 ? .braked : .pending(Cause.onLostNode(instance: instance, node: node))
         }
-        guard let report = holding.report, !awaitsRetry(holding) else { return .pending(Cause.notStarted(of: holding)) }
-        if let fault = holding.fault { return .stuck(fault, node: holding.node) }
+        guard let report = assigned.report, !awaitsRetry(assigned) else { return .pending(Cause.notStarted(of: assigned)) }
+        if let fault = assigned.fault { return .stuck(fault, node: assigned.node) }
         switch report.state {
         case .waiting:
-            return .started(Cause.restarting(of: holding, detail: report.lastEnd?.text ?? report.reason))
-        case .starting, .running, .completed: return .started(pendingWork(of: holding))
-        case .stopped, .failed: return .pending(Cause.instanceStopped(of: holding))
+            return .started(Cause.restarting(of: assigned, detail: report.lastEnd?.text ?? report.reason))
+        case .starting, .running, .completed: return .started(pendingWork(of: assigned))
+        case .stopped, .failed: return .pending(Cause.instanceStopped(of: assigned))
         }
     }
 }

@@ -9,8 +9,8 @@ extension AssemblyPlanning {
         let running = roster.holdings.inOrder.flatMap(\.value).filter(\.assignment.run)
         let isStopping =
             !running.isEmpty || view.reports.values.joined().contains { $0.value.value?.state.isLive == true }
-        for holding in running where !needed.contains(holding.instance.component) {
-            roster.change(holding) { $0.assignment.run = false }
+        for assigned in running where !needed.contains(assigned.instance.component) {
+            roster.change(assigned) { $0.assignment.run = false }
         }
         keepJobsCompleted()
         if !isStopping { tidyPlaces() }
@@ -42,9 +42,9 @@ extension AssemblyPlanning {
                 let kept = held.last(where: \.isCompleted) ?? held.last(where: { nodes.alive.contains($0.node) })
                     ?? held.last
             else { continue }
-            for holding in held where holding.node != kept.node {
+            for assigned in held where assigned.node != kept.node {
                 remove(
-                    holding, retiring: kept.notes.replaces == holding.token,
+                    assigned, retiring: kept.notes.replaces == assigned.token,
                     because: Cause.alsoElsewhere(node: kept.node))
             }
             var turn = Turn(component: component, rule: goal.rule(for: component))

@@ -38,21 +38,21 @@ extension AssemblyPlanning {
         draft.sumUpUnrest(outcome)
         var told: [String: Timestamp] = [:]
         var failedComponents: Set<String> = []
-        for holding in roster.holdings.inOrder.flatMap(\.value) {
+        for assigned in roster.holdings.inOrder.flatMap(\.value) {
             for kind in Incident.allCases {
-                let key = "\(holding.instance)@\(holding.token) \(kind.rawValue)"
+                let key = "\(assigned.instance)@\(assigned.token) \(kind.rawValue)"
                 told[key] = draft.notes.told?[key]
-                guard let (time, cause) = kind.find(in: holding) else { continue }
+                guard let (time, cause) = kind.find(in: assigned) else { continue }
                 // The state's own event has the cause of the first instance that is stuck.
                 if outcome.reason?.first(cause.kind) == cause { told[key] = time }
                 if kind == .failure {
                     // The state only counts the others. Instances of a component mostly fail alike, so one stands for all.
-                    let isFirst = failedComponents.insert(holding.instance.component).inserted
+                    let isFirst = failedComponents.insert(assigned.instance.component).inserted
                     guard isFirst, outcome.reason?.first(.severalStuck) != nil else { continue }
                 }
                 guard told[key] != time, draft.admitUnrest(isCounted: false) else { continue }
-                var edit = Edit(holding.instance)
-                edit.emit(cause, holding.node)
+                var edit = Edit(assigned.instance)
+                edit.emit(cause, assigned.node)
                 edit.amendments = [.told(key, time)]
                 draft.edits.append(edit)
             }
@@ -78,25 +78,25 @@ private enum Incident: String, CaseIterable {
     /// A failure without last lines, for which no end is told: a missing program or image, for example.
     case failure
 
-    func find(in holding: Holding) -> (time: Timestamp, cause: Cause)? {
-        guard let report = holding.latest else { return nil }
+    func find(in assigned: AssignedInstance) -> (time: Timestamp, cause: Cause)? {
+        guard let report = assigned.latest else { return nil }
         switch self {
         case .check:
-            return report.unhealthy.map { (report.since, Cause.unhealthy(of: holding, detail: $0)) }
+            return report.unhealthy.map { (report.since, Cause.unhealthy(of: assigned, detail: $0)) }
         case .end:
             // After the first few ends in a row, the state says that the instance does not stay up.
             guard let end = report.lastEnd, !report.isTroubling || report.state == .failed,
                 end.lastLines != nil || report.state == .waiting
             else { return nil }
             let cause = Cause.ended(
-                instance: holding.instance, node: holding.node, detail: end.text, lastLines: end.lastLines)
+                instance: assigned.instance, node: assigned.node, detail: end.text, lastLines: end.lastLines)
             return (end.time, cause)
         case .failure:
             // A scheduled run's failure has an event of its own.
-            guard report.state == .failed, report.lastEnd?.lastLines == nil, holding.assignment.scheduled == nil else {
+            guard report.state == .failed, report.lastEnd?.lastLines == nil, assigned.assignment.scheduled == nil else {
                 return nil
             }
-            return holding.fault.map { (report.since, $0) }
+            return assigned.fault.map { (report.since, $0) }
         }
     }
 }

@@ -5,20 +5,20 @@ extension AssemblyPlanning {
     /// A rollback runs no job again. The job takes the restored component, so that later revisions see no difference.
     mutating func keepJobsCompleted() {
         guard goal.isRestoring else { return }
-        for holding in roster.holdings.inOrder.flatMap(\.value) where goal.isOutdated(holding) {
-            guard let component = goal.components[holding.instance.component], component.restart.when != .always,
-                directory.completion(of: holding) != nil
+        for assigned in roster.holdings.inOrder.flatMap(\.value) where goal.isOutdated(assigned) {
+            guard let component = goal.components[assigned.instance.component], component.restart.when != .always,
+                directory.completion(of: assigned) != nil
             else { continue }
             if component.count == 0 { continue }
-            roster.change(holding) {
+            roster.change(assigned) {
                 $0.assignment.component = component
-                if !holding.isCompleted { ($0.assignment.run, $0.notes.isExcused) = (false, true) }
+                if !assigned.isCompleted { ($0.assignment.run, $0.notes.isExcused) = (false, true) }
             }
-            roster.emit(of: holding, Cause.jobKept(of: holding))
+            roster.emit(of: assigned, Cause.jobKept(of: assigned))
         }
     }
 
-    mutating func update(_ old: Holding, _ turn: inout Turn) {
+    mutating func update(_ old: AssignedInstance, _ turn: inout Turn) {
         let (instance, component) = (old.instance, turn.component)
         guard !old.isUnreported, nodes.alive.contains(old.node) || old.hasEnded else { return }
         if let other = turn.awaited, old.assignment.run || old.isCompleted {
@@ -85,7 +85,7 @@ extension AssemblyPlanning {
     }
 
     /// Returns why the instance's own node cannot take the new version.
-    private mutating func obstacleInPlace(_ old: Holding, _ component: ComponentSpecification) -> Placement.Refusal? {
+    private mutating func obstacleInPlace(_ old: AssignedInstance, _ component: ComponentSpecification) -> Placement.Refusal? {
         var trial = placement
         if !old.isCompleted { trial.release(old.claim) }
         // A completed job has given its place up, so it must meet the policies anew and avoids a drained node.
@@ -102,7 +102,7 @@ extension AssemblyPlanning {
         return refusal
     }
 
-    private mutating func updateInPlace(_ old: Holding, _ turn: inout Turn, because reason: Cause) {
+    private mutating func updateInPlace(_ old: AssignedInstance, _ turn: inout Turn, because reason: Cause) {
         let gainsVolume = !Set(turn.component.volumeIDs(of: old.instance)).isSubset(
             of: old.component.volumeIDs(of: old.instance))
         if gainsVolume, let other = user(inTheWayOf: old, running: turn.component) {
@@ -140,7 +140,7 @@ extension AssemblyPlanning {
     /// run itself.
     ///
     /// - Returns: whether the agent has no run, and will start one when it is told to.
-    private mutating func haltOnEarlierRelease(_ old: Holding) -> Bool {
+    private mutating func haltOnEarlierRelease(_ old: AssignedInstance) -> Bool {
         if old.isCompleted {
             remove(old, because: Cause.revisionRunsAgain(revision: goal.number))
             roster.attach(to: old.instance) { $0.amendments.append(.removedJob(old.instance, isRemoved: true)) }
@@ -152,7 +152,7 @@ extension AssemblyPlanning {
             && draft.clocks.hasHeld(.halted(old.instance), for: 1_000)
     }
 
-    private mutating func refuseUpdate(of old: Holding, _ reason: Cause, _ turn: Turn) {
+    private mutating func refuseUpdate(of old: AssignedInstance, _ reason: Cause, _ turn: Turn) {
         progress.refusals[old.instance] = reason
         countAsUnplaced(old.instance, reason, turn)
     }
@@ -179,7 +179,7 @@ extension AssemblyPlanning {
         let pin =
             own.last.map { self.pin(of: $0, turn.component) } ?? home(of: instance, turn.component)
         var trial = placement
-        for holding in leaving + own where !holding.isCompleted { trial.release(holding.claim) }
+        for assigned in leaving + own where !assigned.isCompleted { trial.release(assigned.claim) }
         let barred = Set(turn.rule.maxUnavailable == 0 ? own.map(\.node) : [])
         if case .success = trial.place(instance, turn.component, in: goal.specification, only: pin, excluding: barred) {
             progress.needsRoomOfSurplus = true

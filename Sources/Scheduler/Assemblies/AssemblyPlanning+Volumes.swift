@@ -74,37 +74,37 @@ extension AssemblyPlanning {
     }
 
     /// Returns why an assignment without a run must go, so that its instance is placed with its group again.
-    func reasonToRejoin(_ holding: Holding) -> Cause? {
-        guard holding.component.sharesVolumes, !holding.isCompleted, let group = volumeGroups[holding.component.name]
+    func reasonToRejoin(_ assigned: AssignedInstance) -> Cause? {
+        guard assigned.component.sharesVolumes, !assigned.isCompleted, let group = volumeGroups[assigned.component.name]
         else { return nil }
         // A failed run would otherwise start again on the copy that the others have left.
-        if holding.hasEnded, let order = group.pendingOrders[holding.instance],
-            sharerThatFetches(beside: holding.instance) == nil
+        if assigned.hasEnded, let order = group.pendingOrders[assigned.instance],
+            sharerThatFetches(beside: assigned.instance) == nil
         {
-            return Departure.ordered(order).reason(leaving: holding.node)
+            return Departure.ordered(order).reason(leaving: assigned.node)
         }
         // A move was given up before all had left.
-        guard group.pendingOrders.isEmpty, !holding.assignment.run, holding.latest?.startedAt == nil,
-            let home = group.newest?.node, let other = sharer(apartFrom: holding, in: group), other.node == home
+        guard group.pendingOrders.isEmpty, !assigned.assignment.run, assigned.latest?.startedAt == nil,
+            let home = group.newest?.node, let other = sharer(apartFrom: assigned, in: group), other.node == home
         else { return nil }
-        return volumesStay(of: holding.instance, on: home)
+        return volumesStay(of: assigned.instance, on: home)
     }
 
-    private func sharer(apartFrom holding: Holding, in group: VolumeGroup) -> Holding? {
+    private func sharer(apartFrom assigned: AssignedInstance, in group: VolumeGroup) -> AssignedInstance? {
         group.members.lazy.flatMap { roster[$0.instance] }.first {
-            $0.node != holding.node && $0.component.sharesVolumes && !$0.isCompleted
+            $0.node != assigned.node && $0.component.sharesVolumes && !$0.isCompleted
         }
     }
 
     /// Returns an instance that must leave a volume before `component` may start. An unwanted one is ended for that.
-    mutating func user(inTheWayOf holding: Holding, running component: ComponentSpecification) -> InstanceID? {
+    mutating func user(inTheWayOf assigned: AssignedInstance, running component: ComponentSpecification) -> InstanceID? {
         // Only a shared volume changes hands, or one that a rollback takes back.
         guard component.hasVolumes, component.sharesVolumes || goal.isUpdating else { return nil }
-        let own = Set(component.volumeIDs(of: holding.instance))
+        let own = Set(component.volumeIDs(of: assigned.instance))
         // A database must not run twice on its files, under its former name and its new one.
         let leaving = roster.holdings.filter { other, held in
             let kept = goal.wants(other) ? goal.components[other.component]?.volumeIDs(of: other) ?? [] : []
-            return other != holding.instance
+            return other != assigned.instance
                 && held.contains { one in
                     one.notes.standsIn != true && !one.isCompleted && !(one.isScheduled && !goal.isOutdated(one))
                         && !own.subtracting(kept).isDisjoint(with: one.component.volumeIDs(of: other))
@@ -115,15 +115,15 @@ extension AssemblyPlanning {
         guard component.sharesVolumes || goal.isRestoring else { return nil }
         // A report does not say which volumes its run has.
         let ending = view.reports.keys.filter { other in
-            other != holding.instance && isEndingOldRun(other, on: holding.node)
+            other != assigned.instance && isEndingOldRun(other, on: assigned.node)
         }
         if let first = ending.min() { return first }
         guard let group = volumeGroups[component.name] else { return nil }
-        if let other = sharer(apartFrom: holding, in: group), !goal.isOutdated(other) { return other.instance }
-        guard goal.wanted.moves?["\(holding.instance)"]?.groupSince != nil || holding.assignment.seed != nil else {
+        if let other = sharer(apartFrom: assigned, in: group), !goal.isOutdated(other) { return other.instance }
+        guard goal.wanted.moves?["\(assigned.instance)"]?.groupSince != nil || assigned.assignment.seed != nil else {
             return nil
         }
-        return group.pendingOrders.keys.filter { $0 != holding.instance }.min()
+        return group.pendingOrders.keys.filter { $0 != assigned.instance }.min()
             ?? group.members.map(\.instance).first { other in
                 !nodesWithFormerRun(of: other).isEmpty || roster[other].contains { $0.isScheduled && !$0.hasEnded }
             }

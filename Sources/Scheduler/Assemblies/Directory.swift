@@ -28,10 +28,10 @@ struct Directory {
         for component in members.keys { refresh(component, from: roster) }
         let consumers = roster.holdings.values.joined().filter { $0.component.binds != nil }
             .sorted { ($0.modRevision, $0.instance) < ($1.modRevision, $1.instance) }
-        for holding in consumers { handedOut.merge(holding.assignment.bound ?? [:]) { _, later in later } }
-        for holding in consumers where holding.assignment.run && holding.latest?.state == .running {
-            let isBehind = holding.latest?.boundVersion ?? 0 < holding.assignment.boundVersion ?? 0
-            let bindings = isBehind ? holding.component.binds ?? [] : changedBindings(of: holding)
+        for assigned in consumers { handedOut.merge(assigned.assignment.bound ?? [:]) { _, later in later } }
+        for assigned in consumers where assigned.assignment.run && assigned.latest?.state == .running {
+            let isBehind = assigned.latest?.boundVersion ?? 0 < assigned.assignment.boundVersion ?? 0
+            let bindings = isBehind ? assigned.component.binds ?? [] : changedBindings(of: assigned)
             awaitingFollowers.formUnion(bindings.filter { $0.onChange != .ignore }.compactMap(\.ownProvider))
         }
     }
@@ -53,7 +53,7 @@ struct Directory {
         return endpoints(among: Roles(instances.map { roster[$0] }).leading, nodes: nodes)
     }
 
-    private static func endpoints(among runs: [[Holding]], nodes: NodesNow) -> Endpoints {
+    private static func endpoints(among runs: [[AssignedInstance]], nodes: NodesNow) -> Endpoints {
         // A stand-in would restart the components that bind this one twice more.
         let found = runs.compactMap { held in
             held.first { $0.isUp && $0.notes.isWithdrawn != true && $0.notes.standsIn != true }
@@ -65,19 +65,19 @@ struct Directory {
     /// Whether some assignment has the variables of a binding.
     func hasHandedOut(_ name: String) -> Bool { handedOut[name] != nil }
 
-    private static func endpoint(of holding: Holding, nodes: NodesNow) -> Endpoints.Instance? {
-        guard !holding.isExcused, let report = holding.runReport else { return holding.notes.completion }
-        let first = holding.component.ports?.first
+    private static func endpoint(of assigned: AssignedInstance, nodes: NodesNow) -> Endpoints.Instance? {
+        guard !assigned.isExcused, let report = assigned.runReport else { return assigned.notes.completion }
+        let first = assigned.component.ports?.first
         return Endpoints.Instance(
-            instance: holding.instance, host: nodes.address(holding.node) ?? "",
+            instance: assigned.instance, host: nodes.address(assigned.node) ?? "",
             port: first.flatMap { report.ports?[$0.name] ?? $0.number },
             ports: report.ports?.filter { NetworkPort($0.key) == nil } ?? [:],
             outputs: report.outputs.filter { !SelfReport.names.contains($0.key) })
     }
 
     /// Returns the result of the job's last completion; nil if it has never completed.
-    func completion(of holding: Holding) -> Endpoints.Instance? {
-        holding.isCompleted ? Self.endpoint(of: holding, nodes: nodes) : holding.notes.completion
+    func completion(of assigned: AssignedInstance) -> Endpoints.Instance? {
+        assigned.isCompleted ? Self.endpoint(of: assigned, nodes: nodes) : assigned.notes.completion
     }
 
     /// Returns the variables of a component's bindings. A binding without a healthy instance keeps its last ones.
@@ -121,17 +121,17 @@ struct Directory {
         return fitting?.variables(of: name) ?? [:]
     }
 
-    private mutating func changedBindings(of holding: Holding) -> [Binding] {
-        let bound = bound(for: holding.component, lastKnown: holding.assignment.bound)
-        return (holding.component.binds ?? []).filter {
-            bound?[$0.component] != holding.assignment.bound?[$0.component]
+    private mutating func changedBindings(of assigned: AssignedInstance) -> [Binding] {
+        let bound = bound(for: assigned.component, lastKnown: assigned.assignment.bound)
+        return (assigned.component.binds ?? []).filter {
+            bound?[$0.component] != assigned.assignment.bound?[$0.component]
         }
     }
 
     /// Whether the current variables would restart a healthy run.
-    mutating func needsRestart(_ holding: Holding) -> Bool {
-        let restarting = holding.component.restartingBindings
-        return holding.isServing && changedBindings(of: holding).contains { restarting.contains($0.component) }
+    mutating func needsRestart(_ assigned: AssignedInstance) -> Bool {
+        let restarting = assigned.component.restartingBindings
+        return assigned.isServing && changedBindings(of: assigned).contains { restarting.contains($0.component) }
     }
 }
 

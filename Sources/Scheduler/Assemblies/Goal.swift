@@ -47,24 +47,24 @@ struct Goal {
     var isRestoring: Bool { pendingChange?.restores != nil }
 
     /// Whether a failed or cancelled update is being undone.
-    var isWayBack: Bool { pendingChange?.cause == .failure || pendingChange?.cause == .cancel }
+    var isRollback: Bool { pendingChange?.cause == .failure || pendingChange?.cause == .cancel }
 
     /// Whether new runs must prove themselves. Scaling changes no run, and the way back has nowhere else to go.
-    var triesNewRuns: Bool { pendingChange != nil && !isWayBack }
+    var triesNewRuns: Bool { pendingChange != nil && !isRollback }
 
     func wants(_ instance: InstanceID) -> Bool { instance.index < components[instance.component]?.count ?? 0 }
 
     /// Whether only scaling wants the instance. An update does not fail for lack of room for it.
     func isExtra(_ instance: InstanceID) -> Bool { instance.index >= ownCounts[instance.component] ?? 0 }
 
-    func isOutdated(_ holding: Holding) -> Bool {
-        let component = components[holding.instance.component]
-        let isStandIn = holding.notes.standsIn == true && !wants(holding.instance)
-        return (isStandIn ? component?.standIn : component)?.runsLike(holding.component) != true
+    func isOutdated(_ assigned: AssignedInstance) -> Bool {
+        let component = components[assigned.instance.component]
+        let isStandIn = assigned.notes.standsIn == true && !wants(assigned.instance)
+        return (isStandIn ? component?.standIn : component)?.runsLike(assigned.component) != true
     }
 
     /// Whether the run came with the update that is under way.
-    func isOnTrial(_ holding: Holding) -> Bool { isUpdating && holding.notes.introduced ?? 1 > settled ?? 0 }
+    func isOnProbation(_ assigned: AssignedInstance) -> Bool { isUpdating && assigned.notes.introduced ?? 1 > settled ?? 0 }
 
     /// Returns the rule for replacing a component.
     func rule(for component: ComponentSpecification) -> UpdateRule {

@@ -39,12 +39,12 @@ struct Removal {
     }
 
     /// A run sends its last files to the archive while it ends, and only an assignment gives it the right to.
-    private func archivingRun(of instance: InstanceID, key: String) -> (StoreEntry<Assignment>, Holding)? {
-        guard let holding = view.holdings(of: instance).first(where: { Keys.assignment($0.node, instance) == key }),
-            holding.component.hasArchive, nodes.alive.contains(holding.node),
-            holding.assignment.run || holding.latest?.state.isLive == true
+    private func archivingRun(of instance: InstanceID, key: String) -> (StoreEntry<Assignment>, AssignedInstance)? {
+        guard let assigned = view.holdings(of: instance).first(where: { Keys.assignment($0.node, instance) == key }),
+            assigned.component.hasArchive, nodes.alive.contains(assigned.node),
+            assigned.assignment.run || assigned.latest?.state.isLive == true
         else { return nil }
-        return view.assignments[instance]?[holding.node].map { ($0, holding) }
+        return view.assignments[instance]?[assigned.node].map { ($0, assigned) }
     }
 
     /// The reports of absent nodes, whose agents cannot delete them.

@@ -3,15 +3,15 @@ import LaunchModel
 /// Divides a component's runs among its own name and that of its replicas. Each list has the runs of one instance.
 struct Roles {
     /// The primary, or all runs of a component without one.
-    let leading: [[Holding]]
+    let leading: [[AssignedInstance]]
     /// The other healthy runs. Without any, reads go to the primary.
-    let replicas: [[Holding]]
+    let replicas: [[AssignedInstance]]
     /// nil for a component without `primary`.
     let replicasName: String?
     /// Whether ``leading`` is a primary.
     let isExclusive: Bool
 
-    init(_ runs: [[Holding]]) {
+    init(_ runs: [[AssignedInstance]]) {
         replicasName = runs.joined().lazy.compactMap(\.component.replicasName).first
         guard replicasName != nil else {
             (leading, replicas, isExclusive) = (runs, [], false)

@@ -5,9 +5,9 @@ import SecretRedaction
 /// atomic edit for each instance that differs from the store.
 struct Roster {
     private let view: AssemblyView
-    private let stored: [InstanceID: [Holding]]
+    private let stored: [InstanceID: [AssignedInstance]]
     /// Each instance's assignments, oldest first.
-    private(set) var holdings: [InstanceID: [Holding]] = [:]
+    private(set) var holdings: [InstanceID: [AssignedInstance]] = [:]
     /// The edits that remove assignments of other launches and unreadable ones.
     private(set) var strays: [InstanceID: Edit] = [:]
     /// The events and orders that go with an instance's change.
@@ -19,8 +19,8 @@ struct Roster {
         self.view = view
         for (instance, assignments) in view.assignments {
             for (node, stored) in assignments.inOrder {
-                guard var holding = view.holding(of: instance, on: node),
-                    holding.assignment.launch == view.specification?.createRevision
+                guard var assigned = view.holding(of: instance, on: node),
+                    assigned.assignment.launch == view.specification?.createRevision
                 else {
                     let event = Cause.strayRemoved(instance: instance, node: node, detail: stored.complaint)
                     strays[instance] = Edit(instance)
@@ -28,34 +28,34 @@ struct Roster {
                     strays[instance]?.emit(event, node)
                     continue
                 }
-                if !alive.contains(node), holding.latest?.isFinal != true { holding.latest = nil }
-                holdings[instance, default: []].append(holding)
+                if !alive.contains(node), assigned.latest?.isFinal != true { assigned.latest = nil }
+                holdings[instance, default: []].append(assigned)
             }
             holdings[instance]?.sort { $0.token < $1.token }
         }
         stored = holdings
     }
 
-    subscript(instance: InstanceID) -> [Holding] { holdings[instance] ?? [] }
+    subscript(instance: InstanceID) -> [AssignedInstance] { holdings[instance] ?? [] }
 
     /// Whether the store has no assignment of the instance, and this step has made none.
     func isUnassigned(_ instance: InstanceID) -> Bool { view.assignments[instance] == nil && holdings[instance] == nil }
 
-    mutating func add(_ holding: Holding) {
-        attach(to: holding.instance) { _ in }
-        holdings[holding.instance, default: []].append(holding)
+    mutating func add(_ assigned: AssignedInstance) {
+        attach(to: assigned.instance) { _ in }
+        holdings[assigned.instance, default: []].append(assigned)
     }
 
-    mutating func change(_ holding: Holding, _ change: (inout Holding) -> Void) {
-        guard let index = self[holding.instance].firstIndex(where: { $0.node == holding.node }) else { return }
-        attach(to: holding.instance) { _ in }
-        change(&holdings[holding.instance, default: []][index])
+    mutating func change(_ assigned: AssignedInstance, _ change: (inout AssignedInstance) -> Void) {
+        guard let index = self[assigned.instance].firstIndex(where: { $0.node == assigned.node }) else { return }
+        attach(to: assigned.instance) { _ in }
+        change(&holdings[assigned.instance, default: []][index])
     }
 
-    mutating func remove(_ holding: Holding) {
-        attach(to: holding.instance) { _ in }
-        let rest = self[holding.instance].filter { $0.node != holding.node }
-        holdings[holding.instance] = rest.isEmpty ? nil : rest
+    mutating func remove(_ assigned: AssignedInstance) {
+        attach(to: assigned.instance) { _ in }
+        let rest = self[assigned.instance].filter { $0.node != assigned.node }
+        holdings[assigned.instance] = rest.isEmpty ? nil : rest
     }
 
     /// Adds something to the edit of an instance.
@@ -64,8 +64,8 @@ struct Roster {
         add(&extras[instance, default: Edit(instance)])
     }
 
-    mutating func emit(of holding: Holding, _ cause: Cause) {
-        attach(to: holding.instance) { $0.emit(cause, holding.node) }
+    mutating func emit(of assigned: AssignedInstance, _ cause: Cause) {
+        attach(to: assigned.instance) { $0.emit(cause, assigned.node) }
     }
 
     var edits: [Edit] {
@@ -98,9 +98,9 @@ struct Roster {
             endsRun = true
         }
         // Such a decision relies on the reports: a successor may have failed since, or a job may have completed.
-        for holding in before.suffix(2) where endsRun {
-            let revision = view.reports[instance]?[holding.node]?.modRevision ?? 0
-            edit.compares.append(.init(key: Keys.report(holding.node, instance), modRevision: revision))
+        for assigned in before.suffix(2) where endsRun {
+            let revision = view.reports[instance]?[assigned.node]?.modRevision ?? 0
+            edit.compares.append(.init(key: Keys.report(assigned.node, instance), modRevision: revision))
         }
         return edit.puts.isEmpty && edit.deletes.isEmpty && edit.amendments.isEmpty ? nil : edit
     }

@@ -48,7 +48,7 @@ package struct DryRun: Sendable {
     package func usage(of organisation: String) -> [String: Usage] { ledger.usage(of: organisation) }
 
     /// Returns an instance's assignments, the oldest first.
-    package func holdings(of instance: InstanceID) -> [Holding] {
+    package func holdings(of instance: InstanceID) -> [AssignedInstance] {
         view.assemblies[instance.assembly]?.holdings(of: instance) ?? []
     }
 

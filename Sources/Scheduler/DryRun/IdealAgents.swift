@@ -30,15 +30,15 @@ struct IdealAgents {
                     changes.append((Preflight.ID(instance, on: node).key, .put(order.json, createRevision: 1)))
                 }
             }
-            let holdings = assembly.assignments.keys.flatMap(assembly.holdings)
+            let assignedInstances = assembly.assignments.keys.flatMap(assembly.holdings)
             // A further instance of a component that has completed before will complete too.
-            let jobs = Set(holdings.filter { $0.isJob || $0.isCompleted }.map(\.instance.component))
-            for holding in holdings where view.alive[holding.node] != nil {
-                let isLikeJob = holding.component.restart.when != .always && jobs.contains(holding.instance.component)
-                guard let report = nextReport(on: holding, completes: holding.isJob || isLikeJob, earlier, now),
-                    report != holding.latest
+            let jobs = Set(assignedInstances.filter { $0.isJob || $0.isCompleted }.map(\.instance.component))
+            for assigned in assignedInstances where view.alive[assigned.node] != nil {
+                let isLikeJob = assigned.component.restart.when != .always && jobs.contains(assigned.instance.component)
+                guard let report = nextReport(on: assigned, completes: assigned.isJob || isLikeJob, earlier, now),
+                    report != assigned.latest
                 else { continue }
-                changes.append((Keys.report(holding.node, holding.instance), .put(report.json, createRevision: 1)))
+                changes.append((Keys.report(assigned.node, assigned.instance), .put(report.json, createRevision: 1)))
             }
         }
         if changes.isEmpty { changes = elections(in: view) }
@@ -69,12 +69,12 @@ struct IdealAgents {
     }
 
     private mutating func nextReport(
-        on holding: Holding, completes: Bool, _ earlier: [String: Int64], _ now: Planner.Time
+        on assigned: AssignedInstance, completes: Bool, _ earlier: [String: Int64], _ now: Planner.Time
     ) -> Report? {
-        guard !holding.isCompleted, holding.fault == nil else { return nil }
-        let assignment = holding.assignment
+        guard !assigned.isCompleted, assigned.fault == nil else { return nil }
+        let assignment = assigned.assignment
         var report =
-            holding.runReport ?? Report(token: holding.token, generation: 0, state: .starting, since: now.wall)
+            assigned.runReport ?? Report(token: assigned.token, generation: 0, state: .starting, since: now.wall)
         report.generation = assignment.generation
         report.revision = assignment.revision
         report.restart = assignment.restart
@@ -82,12 +82,12 @@ struct IdealAgents {
         report.isStable = assignment.notes?.stableSince == report.since ? true : nil
         guard assignment.run else {
             report.state = .stopped
-            return holding.latest?.state.isLive == true ? report : nil
+            return assigned.latest?.state.isLive == true ? report : nil
         }
-        guard report.state != .running || holding.isJob else { return report }
-        let key = Keys.report(holding.node, holding.instance)
-        let known = holding.runReport == nil ? nil : earlier[key]
-        let moment = known ?? now.uptime + holding.component.readyAfterMilliseconds
+        guard report.state != .running || assigned.isJob else { return report }
+        let key = Keys.report(assigned.node, assigned.instance)
+        let known = assigned.runReport == nil ? nil : earlier[key]
+        let moment = known ?? now.uptime + assigned.component.readyAfterMilliseconds
         if moment > now.uptime {
             readyAt[key] = moment
             report.state = .starting
@@ -95,15 +95,15 @@ struct IdealAgents {
         }
         report.state = completes ? .completed : .running
         report.since = now.wall
-        report.outputs = holding.latest?.outputs ?? [:]
-        report.ports = ports(of: holding)
+        report.outputs = assigned.latest?.outputs ?? [:]
+        report.ports = ports(of: assigned)
         return report
     }
 
     /// An agent keeps the ports of an assignment. Any number will do for a new one.
-    private func ports(of holding: Holding) -> [String: Int]? {
-        holding.component.ports.map { ports in
-            let numbers = ports.map { ($0.name, $0.number ?? holding.latest?.ports?[$0.name] ?? 1) }
+    private func ports(of assigned: AssignedInstance) -> [String: Int]? {
+        assigned.component.ports.map { ports in
+            let numbers = ports.map { ($0.name, $0.number ?? assigned.latest?.ports?[$0.name] ?? 1) }
             return Dictionary(numbers) { first, _ in first }
         }
     }

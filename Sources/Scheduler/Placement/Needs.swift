@@ -53,7 +53,7 @@ struct Needs {
         if let own = node.architecture, let other = architectures.first(where: { $0 != own }) {
             return .architecture(other)
         }
-        if let port = node.doorPorts?.first(where: tcpPorts.contains) { return .doorPort(port) }
+        if let port = node.doorPorts?.first(where: tcpPorts.contains) { return .ingressPort(port) }
         let cores = max(0, node.capacity.millicores)
         let memory = max(0, node.capacity.memoryBytes)
         // An instance that needs no resources fits even on an overcommitted node.

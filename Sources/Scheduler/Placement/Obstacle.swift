@@ -27,7 +27,7 @@ enum Obstacle: Sendable, Hashable {
     case cores(free: Int64, of: Int64)
     case memory(free: Int64, of: Int64)
     case port(Int, holder: InstanceID)
-    case doorPort(Int)
+    case ingressPort(Int)
 
     /// The obstacle as a cause, without a count of nodes.
     var cause: Cause {
@@ -54,7 +54,7 @@ enum Obstacle: Sendable, Hashable {
         case .cores(let free, let all): Cause.notEnoughCpu(free: free, capacity: all)
         case .memory(let free, let all): Cause.notEnoughMemory(free: free, capacity: all)
         case .port(let port, let holder): Cause.portTaken(holder: holder, port: port)
-        case .doorPort(let port): Cause.doorHasPort(port: port)
+        case .ingressPort(let port): Cause.doorHasPort(port: port)
         }
     }
 }

@@ -28,7 +28,7 @@ struct Draft {
         lastCopied = situation.lastCopied
     }
 
-    var hasRoom: Bool { steering.decisions.count { $0.sequence > lastCopied } < Pilot.mostUncopied }
+    var hasRoom: Bool { steering.decisions.count { $0.sequence > lastCopied } < PolicyController.mostUncopied }
 
     /// Records a decision. The cause's `detail` is its text.
     mutating func decide(_ cause: Cause) {

@@ -5,7 +5,7 @@ struct Healer: Sendable {
     let policy: String
     let components: [String: ComponentSpecification]
     private let rule: HealRule
-    private var patients: [InstanceID: Patient] = [:]
+    private var patients: [InstanceID: InstanceObservations] = [:]
 
     init(_ policy: String, _ rule: HealRule, of components: [ComponentSpecification]) {
         self.policy = policy
@@ -24,7 +24,7 @@ struct Healer: Sendable {
         var due: [(placed: Situation.Placed, symptom: String)] = []
         for (instance, placed) in instances {
             let remedy = draft.steering.remedies[instance.description].flatMap { $0.token == placed.token ? $0 : nil }
-            var patient = patients[instance] ?? Patient()
+            var patient = patients[instance] ?? InstanceObservations()
             patient.observe(placed, remedy: remedy, now: now)
             patients[instance] = patient
             discharge(placed, patient, &draft)
@@ -64,7 +64,7 @@ struct Healer: Sendable {
     }
 
     /// Withdraws a remedy that is no longer needed, and forgets the steps after lasting health, a start or an update.
-    private func discharge(_ placed: Situation.Placed, _ patient: Patient, _ draft: inout Draft) {
+    private func discharge(_ placed: Situation.Placed, _ patient: InstanceObservations, _ draft: inout Draft) {
         let instance = placed.assignment.instance
         let name = instance.description
         guard let steps = draft.steering.healings?[name], draft.hasRoom else { return }

@@ -15,7 +15,7 @@ public struct Replay {
     private typealias Recorded = (instance: InstanceID, node: String, sample: Sample?)
 
     private let policy: Policy
-    private var pilot: Pilot
+    private var pilot: PolicyController
     private var situation = Situation(steering: Steering(launch: 1))
     private var windows = Windows()
     /// The start of each imagined instance of a scaled component.
@@ -31,7 +31,7 @@ public struct Replay {
     ) rethrows -> [Steering.Decision] {
         var specification = specification
         specification.policies = [policy]
-        var replay = Replay(policy: policy, pilot: Pilot(specification))
+        var replay = Replay(policy: policy, pilot: PolicyController(specification))
         return try replay.run(recording, checkpoint)
     }
 

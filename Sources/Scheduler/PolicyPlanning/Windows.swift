@@ -25,12 +25,12 @@ public struct Windows: Sendable {
         var earlier = series.removeValue(forKey: node) ?? [:]
         var next = [String: Series](minimumCapacity: frame.samples.count)
         for (instance, sample) in frame.samples {
-            let isOfDoor = instance.hasSuffix(RouteTraffic.subjectSuffix)
-            let name = instance.dropLast(isOfDoor ? RouteTraffic.subjectSuffix.count : 0)
+            let isOfIngress = instance.hasSuffix(RouteTraffic.subjectSuffix)
+            let name = instance.dropLast(isOfIngress ? RouteTraffic.subjectSuffix.count : 0)
             guard let dot = name.utf8.lastIndex(of: UInt8(ascii: ".")), let interest = interests[String(name[..<dot])],
-                frame.spanMilliseconds > 0, isOfDoor || frame.start >= sample.startedAt + interest.graceMilliseconds,
+                frame.spanMilliseconds > 0, isOfIngress || frame.start >= sample.startedAt + interest.graceMilliseconds,
                 // The instance's own series then only says since when it is healthy.
-                let value = sample[interest.metric] ?? (isOfDoor || routeMetric(of: interest) == nil ? nil : 0)
+                let value = sample[interest.metric] ?? (isOfIngress || routeMetric(of: interest) == nil ? nil : 0)
             else { continue }
             var one = earlier.removeValue(forKey: instance) ?? Series(interest: interest, token: sample.token)
             if one.interest != interest || one.token != sample.token || one.parts.last?.end != frame.start {

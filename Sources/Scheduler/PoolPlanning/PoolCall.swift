@@ -26,7 +26,7 @@ package struct PoolCall: Sendable, Hashable {
 }
 
 package enum PoolAnswer: Sendable {
-    case listed([CloudMachine], CloudHabits)
+    case listed([CloudMachine], CloudTiming)
     /// The answer to a creation or a look-up.
     case machine(CloudMachine?)
     /// The lines that explain a failure, without secrets.

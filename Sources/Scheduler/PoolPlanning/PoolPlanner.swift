@@ -57,7 +57,7 @@ package struct PoolPlanner: Sendable {
     ///   - seats: nil while they are unknown. No machine is retired then.
     ///   - forecast: nil unless it was made from these records. Nothing grows or shrinks by demand then.
     package mutating func plan(
-        _ records: CloudView, _ cluster: ClusterFacts, seats: ClusterFacts.Seats?, forecast: MachineForecast?,
+        _ records: CloudView, _ cluster: ClusterFacts, seats: ClusterFacts.VoterSlots?, forecast: MachineForecast?,
         at now: Planner.Time
     ) -> Plan {
         var round = Round(self, records, cluster, seats: seats, forecast: forecast, now: now)

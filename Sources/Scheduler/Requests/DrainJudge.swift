@@ -22,18 +22,18 @@ struct DrainJudge {
         for name in tenants.sorted() {
             guard let assembly = view.assemblies[name] else { continue }
             for instance in assembly.assignments.keys.sorted() {
-                guard let holding = assembly.holding(of: instance, on: node), !holding.hasEnded else { continue }
+                guard let assigned = assembly.holding(of: instance, on: node), !assigned.hasEnded else { continue }
                 // The drain ends a copy's trial, so the copy goes whatever holds it up.
                 let isCopy = assembly.mark(asCopy: name) != nil
                 guard !isCopy, let blocker = blockers[name]?[instance], blocker.kind != .waitsForDoors else {
                     isMoving = true
                     continue
                 }
-                let isInNetwork = assembly.specification?.value?.networkGroup(of: holding.component).isEmpty == false
+                let isInNetwork = assembly.specification?.value?.networkGroup(of: assigned.component).isEmpty == false
                 if isInNetwork, blocker.kind == .waitsToMove {
                     // It leaves when its partner does, and that one decides the verdict.
                     tied.append(blocker)
-                } else if holding.component.hasVolumes, holding.assignment.run, view.drainsWithData.contains(node) {
+                } else if assigned.component.hasVolumes, assigned.assignment.run, view.drainsWithData.contains(node) {
                     // The engine's carrier is about to order the move, unless no node fits.
                     if blocker.isForLackOfNode {
                         blocked.append(Cause.blocked(instance: instance, because: blocker))
@@ -41,8 +41,8 @@ struct DrainJudge {
                         isMoving = true
                     }
                 } else if let tie =
-                    holding.component.hasVolumes && !(holding.component.hasCopies && blocker.isForLackOfNode)
-                    ? volumesStay(of: instance, on: node) : holding.runsOnlyOnce
+                    assigned.component.hasVolumes && !(assigned.component.hasCopies && blocker.isForLackOfNode)
+                    ? volumesStay(of: instance, on: node) : assigned.runsOnlyOnce
                 {
                     tied.append(tie)
                 } else {

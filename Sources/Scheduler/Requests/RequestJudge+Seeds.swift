@@ -45,7 +45,7 @@ extension RequestJudge {
         let unfilled = sharers.sorted().flatMap(view.holdings).first {
             $0.assignment.run && $0.assignment.seed != nil && $0.latest?.startedAt == nil && !$0.hasEnded
         }
-        return unfilled.map { holding in holding.fault.map { .blocked($0) } ?? .working(Cause.starting(of: holding)) }
+        return unfilled.map { assigned in assigned.fault.map { .blocked($0) } ?? .working(Cause.starting(of: assigned)) }
     }
 
     /// After a return, the writes that it has acknowledged on the new data would leave the data in use.
@@ -60,7 +60,7 @@ extension RequestJudge {
 
     private func mayReturn(_ instance: InstanceID, after order: MoveOrder) -> Bool {
         guard order.returnsTo != nil, !hasServed(instance, after: order) else { return false }
-        let holdings: [Holding] = view.holdings(of: instance)
+        let assignedInstances: [AssignedInstance] = view.holdings(of: instance)
         if let since = order.groupSince {
             // No sharer is touched until each fetch has passed.
             return !view.preflights.values.joined().compactMap(\.value.value).contains {
@@ -68,8 +68,8 @@ extension RequestJudge {
             }
         }
         // A return needs the same node that has not taken the instance, and the order lapses with its request.
-        if holdings.isEmpty { return order.node != order.returnsTo }
-        return !holdings.contains { $0.token == order.token }
+        if assignedInstances.isEmpty { return order.node != order.returnsTo }
+        return !assignedInstances.contains { $0.token == order.token }
     }
 }
 

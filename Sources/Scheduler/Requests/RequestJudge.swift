@@ -95,15 +95,15 @@ struct RequestJudge {
             return replay(in: instance.component, since: seed.groupSince ?? 0, goal, outcome)
         }
         let held = (view.assignments[instance] ?? [:]).inOrder.compactMap { view.holding(of: instance, on: $0.key) }
-        if held.count == 1, let holding = held.first {
-            if let order = goal.wanted.moveOrder(for: holding) {
-                if holding.hasEnded, !order.isUndoing { return .ended(.failed, Cause.nothingToMove(of: holding)) }
-            } else if let node = goal.wanted.moves?["\(instance)"]?.node, node != holding.node {
+        if held.count == 1, let assigned = held.first {
+            if let order = goal.wanted.moveOrder(for: assigned) {
+                if assigned.hasEnded, !order.isUndoing { return .ended(.failed, Cause.nothingToMove(of: assigned)) }
+            } else if let node = goal.wanted.moves?["\(instance)"]?.node, node != assigned.node {
                 return .ended(
-                    .failed, Cause.placedElsewhere(instance: instance, node: node, from: holding.node))
-            } else if holding.isUp || outcome.state == .stopped {
+                    .failed, Cause.placedElsewhere(instance: instance, node: node, from: assigned.node))
+            } else if assigned.isUp || outcome.state == .stopped {
                 return verdict(onSharersOf: goal.wanted.moves?["\(instance)"], goal)
-                    ?? .ended(.done, Cause.arrived(of: holding))
+                    ?? .ended(.done, Cause.arrived(of: assigned))
             }
         }
         if let wait = outcome.blockers[instance]?.first(.waitsForDoors) { return .working(wait) }

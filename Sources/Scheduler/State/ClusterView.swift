@@ -18,7 +18,7 @@ public struct ClusterView: Sendable {
     package private(set) var drains: Set<String> = []
     /// The drained nodes whose instances take their volumes along.
     package private(set) var drainsWithData: Set<String> = []
-    package private(set) var rollout: StoreEntry<Rollout>?
+    package private(set) var rollout: StoreEntry<RollingMaintenance>?
     package private(set) var trials: [TrialID: StoreEntry<Trial>] = [:]
     /// The specifications that are being rehearsed.
     private(set) var trialRevisions: [TrialID: StoreEntry<AssemblySpecification>] = [:]
@@ -26,10 +26,10 @@ public struct ClusterView: Sendable {
     package private(set) var gitStatuses: [GitSourceID: StoreEntry<GitStatus>] = [:]
     package private(set) var gitNudges: [GitSourceID: StoreEntry<GitNudge>] = [:]
     private(set) var offsite: StoreEntry<OffsiteStatus>?
-    /// The doors' own reports, by node. ``doorNodes`` says which of them count.
-    package private(set) var doors: [String: StoreEntry<DoorStatus>] = [:]
+    /// The doors' own reports, by node. ``ingressNodes`` says which of them count.
+    package private(set) var doors: [String: StoreEntry<IngressStatus>] = [:]
     /// A dry run has none, and waits for no door.
-    var hasDoorReports = true
+    var hasIngressReports = true
     /// A dry run lacks the other assemblies and their secrets, and takes every binding to them as met.
     var hasPartners = true
     /// The stored secrets that are named like a binding to another assembly.
@@ -52,7 +52,7 @@ public struct ClusterView: Sendable {
     }
     private var admitted = Admissions()
     /// The nodes whose agents can be doors.
-    private(set) var possibleDoors: Set<String> = []
+    private(set) var possibleIngressNodes: Set<String> = []
     /// The instances that each node reports as live.
     package private(set) var liveRuns: [String: Set<InstanceID>] = [:]
     /// The requests to drain that have not ended, by node and id.
@@ -87,11 +87,11 @@ public struct ClusterView: Sendable {
         drains: Set<String>, assemblies: [String: AssemblyView], rules: [String: StoreEntry<OrganisationRules>] = [:]
     ) {
         self.rules = rules
-        hasDoorReports = false
+        hasIngressReports = false
         hasPartners = false
         self.revision = revision
         self.nodes = nodes
-        possibleDoors = Set(nodes.filter { $0.value.value?.has(.doors) == true }.keys)
+        possibleIngressNodes = Set(nodes.filter { $0.value.value?.has(.doors) == true }.keys)
         self.alive = alive
         self.drains = drains
         self.assemblies = assemblies
@@ -139,7 +139,7 @@ public struct ClusterView: Sendable {
             changeAssembly(instance.assembly) { $0.formerAssignments.set(instance, node, to: stored()) }
         case .ownership(let name): changeAssembly(name) { $0.ownership = stored() }
         case .routes(let name): changeAssembly(name) { $0.routes = stored() }
-        case .door(let node): changeDoor(node, to: stored())
+        case .door(let node): changeIngressNode(node, to: stored())
         case .rules(let organisation):
             rules[organisation] = stored()
             changes.concernAll = true
@@ -247,9 +247,9 @@ public struct ClusterView: Sendable {
     private mutating func changeNode(_ node: String, _ change: (inout ClusterView) -> Void) {
         change(&self)
         changes.nodes.insert(node)
-        if possibleDoors.remove(node) != nil { changes.concernAll = true }
+        if possibleIngressNodes.remove(node) != nil { changes.concernAll = true }
         guard nodes[node]?.value?.has(.doors) == true else { return }
-        possibleDoors.insert(node)
+        possibleIngressNodes.insert(node)
         changes.concernAll = true
     }
 
@@ -278,7 +278,7 @@ public struct ClusterView: Sendable {
 
     /// Only an assembly whose routes the door did not serve, before or after, can be waiting for it, or one whose run has
     /// finished its requests.
-    private mutating func changeDoor(_ node: String, to status: StoreEntry<DoorStatus>?) {
+    private mutating func changeIngressNode(_ node: String, to status: StoreEntry<IngressStatus>?) {
         let lowest = min(doors[node]?.value?.revision ?? 0, status?.value?.revision ?? 0)
         let finished = Set(doors[node]?.value?.busyTokens ?? []).subtracting(status?.value?.busyTokens ?? [])
         doors[node] = status

@@ -59,11 +59,11 @@ package struct PreviewPlacement: Sendable {
         guard providers.count < TrialLimits.copies else {
             throw TrialProblem(.notCopyable, "a preview binds at most \(TrialLimits.copies - 1) assemblies")
         }
-        let demand = TrialRoom.Demand(
+        let demand = TrialCapacity.Demand(
             copies: providers + [record], components: components, repositoryNodes: repositoryNodes)
         let trials: [Trial] = view.readableTrials.filter { $0.id != preview.id } + [preview]
         let node: String
-        switch TrialRoom(view, trials: trials).admit(preview: preview, demand) {
+        switch TrialCapacity(view, trials: trials).admit(preview: preview, demand) {
         case .node(let name): node = name
         case .refused(let reason): throw TrialProblem(.noRoom, reason)
         case .later: throw TrialProblem(.noRoom, "other trials hold the capacity; deploy again")

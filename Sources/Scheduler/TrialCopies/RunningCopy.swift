@@ -26,9 +26,9 @@ struct RunningCopy {
     let record: Trial.Copy
     let view: AssemblyView
     let specification: AssemblySpecification
-    let sighting: TrialSighting
+    let sighting: TrialObservation
 
-    var holdings: [Holding] { view.assignments.keys.sorted().flatMap(view.holdings) }
+    var holdings: [AssignedInstance] { view.assignments.keys.sorted().flatMap(view.holdings) }
 
     /// Whether its present revision reads the original's archive.
     var isRestoring: Bool { specification.components.contains(where: \.hasArchive) }
@@ -65,7 +65,7 @@ struct RunningCopy {
     /// Whether an instance still restores its data, or starts on it. The others may fail for lack of it.
     var isStartingOnData: Bool {
         let seeded = seededComponents
-        return holdings.contains { (holding: Holding) -> Bool in
+        return holdings.contains { (holding: AssignedInstance) -> Bool in
             guard seeded.contains(holding.instance.component), holding.assignment.run else { return false }
             return !holding.isSatisfied && trouble(of: holding) == nil
         }
@@ -89,18 +89,18 @@ struct RunningCopy {
     /// A job completes without passing one, and so does a worker that has its web server's image.
     func hasCheck(_ component: ComponentSpecification) -> Bool {
         let first = InstanceID(assembly: name, component: component.name, index: 0)
-        guard let holding = view.holdings(of: first).last, !holding.isJob, !holding.isCompleted else { return false }
+        guard let assigned = view.holdings(of: first).last, !assigned.isJob, !assigned.isCompleted else { return false }
         if component.health != nil { return true }
-        return holding.assignment.doubtsImageCheck != true && sighting.imageChecks?.contains(first) == true
+        return assigned.assignment.doubtsImageCheck != true && sighting.imageChecks?.contains(first) == true
     }
 
     /// Whether a health check tests the present revision. That of an unchanged database passes on any schema.
     var checksRelease: Bool {
-        let services: [Holding] = holdings.filter { !$0.isJob && !$0.isCompleted }
-        let replaced: [Holding] = services.filter { $0.notes.introduced == specification.revisionNumber }
+        let services: [AssignedInstance] = holdings.filter { !$0.isJob && !$0.isCompleted }
+        let replaced: [AssignedInstance] = services.filter { $0.notes.introduced == specification.revisionNumber }
         guard replaced.isEmpty else { return replaced.contains { hasCheck($0.component) } }
         let seeded = seededComponents
-        return services.contains { (service: Holding) -> Bool in
+        return services.contains { (service: AssignedInstance) -> Bool in
             let isStore = seeded.contains(service.instance.component) && service.component.prerequisites.isEmpty
             return !isStore && hasCheck(service.component)
         }
@@ -109,9 +109,9 @@ struct RunningCopy {
     /// The time in which the services that the present revision has left running would notice a harmful migration.
     var noticeMilliseconds: Int64 {
         var longest: Int64 = 0
-        for holding in holdings where holding.notes.introduced != specification.revisionNumber {
-            guard hasCheck(holding.component) else { continue }
-            guard let check = holding.component.health else { return Self.longestNoticeMilliseconds }
+        for assigned in holdings where assigned.notes.introduced != specification.revisionNumber {
+            guard hasCheck(assigned.component) else { continue }
+            guard let check = assigned.component.health else { return Self.longestNoticeMilliseconds }
             let interval: Int64 = min(check.intervalMilliseconds, Self.longestNoticeMilliseconds)
             longest = max(longest, interval * Int64(min(check.threshold, 1_000) + 1))
         }
@@ -153,9 +153,9 @@ struct RunningCopy {
     }
 
     /// Whether another instance has begun to run on its restored data after a time of the copy's node.
-    private func hasDataCome(after time: Timestamp, beside own: Holding) -> Bool {
+    private func hasDataCome(after time: Timestamp, beside own: AssignedInstance) -> Bool {
         let seeded = seededComponents
-        return holdings.contains { (other: Holding) -> Bool in
+        return holdings.contains { (other: AssignedInstance) -> Bool in
             guard other.instance != own.instance, seeded.contains(other.instance.component), other.isSatisfied,
                 let since = other.report?.since
             else { return false }
@@ -163,24 +163,24 @@ struct RunningCopy {
         }
     }
 
-    private func trouble(of holding: Holding) -> Trouble? {
-        guard let report = holding.report, !holding.isSatisfied else { return nil }
+    private func trouble(of assigned: AssignedInstance) -> Trouble? {
+        guard let report = assigned.report, !assigned.isSatisfied else { return nil }
         let detail: String = report.reason ?? report.lastEnd?.text ?? "it gives no reason"
         let text: String
         var patience = Self.shortestPatienceMilliseconds
         if report.state == .failed {
             text = "has failed: \(detail)"
         } else if let end = report.lastEnd, report.failures ?? 0 >= Self.mostFailures,
-            !hasDataCome(after: end.time, beside: holding)
+            !hasDataCome(after: end.time, beside: assigned)
         {
             // Failed preparations are among the failures too, and have no end.
             text = "keeps crashing: \(end.text)"
         } else if let answer = report.unhealthy {
             // A large restore outlasts the check's grace, and one that fails ends its run.
-            if holding.component.hasArchive { return nil }
+            if assigned.component.hasArchive { return nil }
             text = "is unhealthy: \(answer)"
             // A slow starter gets the time that an update of production would give it.
-            patience = max(holding.component.healthDeadlineMilliseconds, Self.unhealthyMilliseconds)
+            patience = max(assigned.component.healthDeadlineMilliseconds, Self.unhealthyMilliseconds)
         } else if report.state == .waiting {
             text = "does not start: \(detail)"
             patience = Self.waitingMilliseconds
@@ -188,7 +188,7 @@ struct RunningCopy {
             return nil
         }
         return Trouble(
-            instance: holding.instance, text: "\(holding.instance) \(text)", lastLines: report.lastEnd?.lastLines,
+            instance: assigned.instance, text: "\(assigned.instance) \(text)", lastLines: report.lastEnd?.lastLines,
             patienceMilliseconds: patience)
     }
 }

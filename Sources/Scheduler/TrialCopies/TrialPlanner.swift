@@ -50,7 +50,7 @@ package struct TrialPlanner {
         var clock = TrialClock(now: now)
         var actions: [Action] = []
         let trials = view.readableTrials
-        let room = TrialRoom(view, trials: trials)
+        let room = TrialCapacity(view, trials: trials)
         var mayAdmit = true
         for trial in trials {
             guard var planning = TrialPlanning(trial.id, in: view, clock: clock, hide: hide) else { continue }

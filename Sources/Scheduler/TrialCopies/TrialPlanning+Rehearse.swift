@@ -120,9 +120,9 @@ extension TrialPlanning {
     /// Adds the times of the runs that a revision has brought. They are noted when seen, because a rollback replaces the reports.
     private func timings(of own: RunningCopy, revision: Int) -> [TrialSummary.Timing]? {
         var timings = findings.timings ?? []
-        for holding in own.holdings where holding.notes.introduced == revision {
-            guard let report = holding.runReport, let start = report.startedAt else { continue }
-            let isJob = holding.isJob || report.state == .completed
+        for assigned in own.holdings where assigned.notes.introduced == revision {
+            guard let report = assigned.runReport, let start = report.startedAt else { continue }
+            let isJob = assigned.isJob || report.state == .completed
             var ended: Timestamp?
             if isJob, report.state == .completed || report.state == .failed {
                 ended = report.lastEnd?.time ?? report.since
@@ -131,7 +131,7 @@ extension TrialPlanning {
             }
             guard let ended else { continue }
             let timing = TrialSummary.Timing(
-                component: holding.instance.component, isJob: isJob,
+                component: assigned.instance.component, isJob: isJob,
                 milliseconds: max(0, ended.milliseconds - start.milliseconds))
             if let index = timings.firstIndex(where: { $0.component == timing.component }) {
                 if timing.milliseconds > timings[index].milliseconds || (isJob && !timings[index].isJob) {

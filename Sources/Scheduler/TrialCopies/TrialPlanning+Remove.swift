@@ -2,7 +2,7 @@ import LaunchModel
 
 /// Removes the copies of a trial that has ended, and later its record.
 extension TrialPlanning {
-    mutating func stepAfterEnd(_ result: TrialSummary, in room: TrialRoom) -> Step? {
+    mutating func stepAfterEnd(_ result: TrialSummary, in room: TrialCapacity) -> Step? {
         if let removedAt = trial.removedAt {
             return clock.hasPassed(TrialLimits.recordMilliseconds, since: removedAt) ? deleteRecord() : nil
         }
@@ -19,7 +19,7 @@ extension TrialPlanning {
         return isAnyLeft ? nil : sweep()
     }
 
-    private mutating func isKept(after result: TrialSummary, in room: TrialRoom) -> Bool {
+    private mutating func isKept(after result: TrialSummary, in room: TrialCapacity) -> Bool {
         let hasFailed = result.outcome == .failed || result.problem?.kind == .isolation
         guard trial.keepsFailed == true, hasFailed, trial.copies.contains(where: \.isLaunched) else { return false }
         let own = trial

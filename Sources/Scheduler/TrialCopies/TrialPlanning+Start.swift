@@ -18,14 +18,14 @@ extension TrialPlanning {
     /// The copies whose specification is readable. The assembly's own is the last.
     var runningCopies: [RunningCopy] {
         let node = view.nodes[trial.node ?? ""]?.value
-        let sighting = node?.trials?[trial.id.description] ?? TrialSighting()
+        let observation = node?.trials?[trial.id.description] ?? TrialObservation()
         return trial.copies.compactMap { (copy: Trial.Copy) -> RunningCopy? in
             guard let launched = assembly(of: copy), let specification = launched.specification?.value else {
                 return nil
             }
             return RunningCopy(
                 name: trial.name(of: copy), record: copy, view: launched, specification: specification,
-                sighting: sighting)
+                sighting: observation)
         }
     }
 

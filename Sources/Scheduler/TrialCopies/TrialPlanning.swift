@@ -56,7 +56,7 @@ struct TrialPlanning {
         return assembly
     }
 
-    mutating func next(in room: TrialRoom, mayAdmit: inout Bool) -> Action? {
+    mutating func next(in room: TrialCapacity, mayAdmit: inout Bool) -> Action? {
         if let result = trial.result { return stepAfterEnd(result, in: room).map { Action.commit($0) } }
         if let problem = reasonToStop(in: room) { return .commit(end(with: problem)) }
         if trial.purpose == .preview { return watchPreview().map { Action.commit($0) } ?? startProviders() }
@@ -131,7 +131,7 @@ struct TrialPlanning {
 
     // MARK: Admission
 
-    private mutating func admit(in room: TrialRoom, mayAdmit: inout Bool) -> Step? {
+    private mutating func admit(in room: TrialCapacity, mayAdmit: inout Bool) -> Step? {
         let others = view.readableTrials.filter { $0.id != trial.id && $0.result == nil && $0.purpose != .preview }
         // An order whose answer was lost may be executed after the next one.
         if trial.isWeekly, others.contains(where: { $0.isWorking && $0.isWeekly && $0.assembly == trial.assembly }) {
@@ -166,7 +166,7 @@ struct TrialPlanning {
     // MARK: The end
 
     /// Returns why the copies must go now. It also ends the keeping of failed ones.
-    mutating func reasonToStop(in room: TrialRoom) -> TrialProblem? {
+    mutating func reasonToStop(in room: TrialCapacity) -> TrialProblem? {
         if trial.isCancelled == true { return TrialProblem(.cancelled, "it was cancelled") }
         if original == nil { return TrialProblem(.changed, "\(trial.assembly) was destroyed meanwhile") }
         for copy in trial.copies where copy.isLaunched {

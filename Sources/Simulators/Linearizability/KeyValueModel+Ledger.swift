@@ -6,7 +6,7 @@ extension KeyValueModel {
     /// known by their answers, there was no other. Without this the search would choose an unanswered write here and
     /// find out only at the key's next read, many other choices later.
     struct Ledger: Sendable {
-        private struct Sight {
+        private struct Observation {
             var modRevision: Int64
             var createRevision: Int64
             var version: Int64
@@ -18,13 +18,13 @@ extension KeyValueModel {
             var through: Int64
         }
 
-        private var sights: [[Sight]]
+        private var observations: [[Observation]]
         private var puts: [[Int64]]
         /// Disjoint and in order.
         private var closed: [[Span]]
 
         init(keys: Int) {
-            sights = Array(repeating: [], count: keys)
+            observations = Array(repeating: [], count: keys)
             puts = Array(repeating: [], count: keys)
             closed = Array(repeating: [], count: keys)
         }
@@ -40,8 +40,8 @@ extension KeyValueModel {
         }
 
         mutating func add(_ found: Found, seenAt revision: Int64) {
-            sights[found.key].append(
-                Sight(
+            observations[found.key].append(
+                Observation(
                     modRevision: found.modRevision, createRevision: found.createRevision, version: found.version,
                     seenAt: max(revision, found.modRevision)))
         }
@@ -61,44 +61,44 @@ extension KeyValueModel {
 
         /// To be called when all is added.
         mutating func close() {
-            for key in sights.indices {
+            for key in observations.indices {
                 puts[key].sort()
                 let known = puts[key]
                 var spans: [Span] = []
-                var last: Sight?
+                var last: Observation?
                 var counted = 0
-                for sight in merged(sights[key]) {
-                    if sight.seenAt > sight.modRevision {
-                        spans.append(Span(after: sight.modRevision, through: sight.seenAt))
+                for observation in merged(observations[key]) {
+                    if observation.seenAt > observation.modRevision {
+                        spans.append(Span(after: observation.modRevision, through: observation.seenAt))
                     }
                     let before = counted
-                    while counted < known.count, known[counted] <= sight.modRevision { counted += 1 }
-                    if let last, last.createRevision == sight.createRevision,
-                        sight.version - last.version == Int64(counted - before)
+                    while counted < known.count, known[counted] <= observation.modRevision { counted += 1 }
+                    if let last, last.createRevision == observation.createRevision,
+                        observation.version - last.version == Int64(counted - before)
                     {
-                        spans.append(Span(after: last.modRevision, through: sight.modRevision))
+                        spans.append(Span(after: last.modRevision, through: observation.modRevision))
                     }
-                    last = sight
+                    last = observation
                 }
                 closed[key] = disjoint(spans)
             }
         }
 
         /// One for each record, the first of each life among them.
-        private func merged(_ sights: [Sight]) -> [Sight] {
-            var all = sights
-            for sight in sights where sight.createRevision < sight.modRevision {
-                var first = sight
-                first.modRevision = sight.createRevision
-                first.seenAt = sight.createRevision
+        private func merged(_ observations: [Observation]) -> [Observation] {
+            var all = observations
+            for observation in observations where observation.createRevision < observation.modRevision {
+                var first = observation
+                first.modRevision = observation.createRevision
+                first.seenAt = observation.createRevision
                 first.version = 1
                 all.append(first)
             }
             all.sort { $0.modRevision != $1.modRevision ? $0.modRevision < $1.modRevision : $0.seenAt < $1.seenAt }
-            var merged: [Sight] = []
-            for sight in all {
-                if merged.last?.modRevision == sight.modRevision { merged.removeLast() }
-                merged.append(sight)
+            var merged: [Observation] = []
+            for observation in all {
+                if merged.last?.modRevision == observation.modRevision { merged.removeLast() }
+                merged.append(observation)
             }
             return merged
         }

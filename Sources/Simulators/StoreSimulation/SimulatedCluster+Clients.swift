@@ -40,8 +40,8 @@ extension SimulatedCluster {
             clients[number].pending = nil
         }
         guard clientsBeginAnew else { return }
-        if let trial, trial.isIdle, number != SicknessTrial.keeper {
-            return agenda.schedule(.clientTimer(address), at: now + SicknessTrial.attemptTime)
+        if let trial, trial.isIdle, number != SicknessPeriod.keeper {
+            return agenda.schedule(.clientTimer(address), at: now + SicknessPeriod.attemptTime)
         }
         if let request = trialRequest(of: number) {
             return ask(number, request, flaw: nil, attemptsLeft: 0, patience: trial?.patience)

@@ -132,10 +132,10 @@ extension SimulatedCluster {
             let flapping = links { $0 == place || $1 == place }
             var time = now
             while time < end {
-                let mended = time + 1 + random.below(swarm.electionTimeout)
+                let repaired = time + 1 + random.below(swarm.electionTimeout)
                 agenda.schedule(.cut(flapping), at: time)
-                agenda.schedule(.mend(flapping), at: mended)
-                time = mended + 1 + random.below(swarm.electionTimeout)
+                agenda.schedule(.repair(flapping), at: repaired)
+                time = repaired + 1 + random.below(swarm.electionTimeout)
             }
         }
     }

@@ -1,5 +1,5 @@
 /// The record of a period in which a healed cluster has one sick member, or all disks are slow.
-struct SicknessTrial {
+struct SicknessPeriod {
     /// This client renews a lease, and the next one writes.
     static let keeper = 1
     static let writer = 2
@@ -63,7 +63,7 @@ extension SimulatedCluster {
         guard failure == nil, isWhole, !allowed.isEmpty else { return }
         let places = oracle.configuration.voters.compactMap(place)
         let seconds = max(4, (6 * swarm.electionTimeout + 999_999) / 1_000_000)
-        trial = SicknessTrial(leaseSeconds: seconds, places: places, renewedAt: now, wroteAt: now)
+        trial = SicknessPeriod(leaseSeconds: seconds, places: places, renewedAt: now, wroteAt: now)
         defer { trial = nil }
         advance(until: now + 20_000_000) { trial?.lease != nil }
         // The members' verdicts on the earlier faults fade.
@@ -108,13 +108,13 @@ extension SimulatedCluster {
     private func survivesSlowDisks(_ leader: MemberLife) {
         census.count(.slowClustersOutlasted)
         trial?.places.removeAll { $0 == leader.place }
-        advance(until: now + 2 * SicknessTrial.attemptTime) { false }
+        advance(until: now + 2 * SicknessPeriod.attemptTime) { false }
         // Members checkpoint only leases of minutes. Here the renewal of a short one may wait for such a write.
         let delay = swarm.tick + random.below((swarm.leaseCheckpointInterval == nil ? 4 : 1) * swarm.electionTimeout)
         let end = now + 10 * swarm.electionTimeout + 12 * delay + 2_000_000
         for place in ids.indices { disks[place].crawl = (delay, end) }
         // A write may wait for several syncs in a row.
-        trial?.patience = SicknessTrial.attemptTime + 5 * delay
+        trial?.patience = SicknessPeriod.attemptTime + 5 * delay
         // The members must also be able to elect a leader with such disks.
         if random.chance(perMille: 500) { crash(leader.place, &random, longestDown: 1_000) }
         // A member that restarts, or that needs a snapshot, is sick while it catches up.
@@ -149,17 +149,17 @@ extension SimulatedCluster {
 
     /// Returns the next request of one of the trial's clients, and has it ask a healthy member; nil for other clients.
     func trialRequest(of number: Int) -> ClientRequest? {
-        guard let trial, number == SicknessTrial.keeper || number == SicknessTrial.writer else { return nil }
+        guard let trial, number == SicknessPeriod.keeper || number == SicknessPeriod.writer else { return nil }
         clients[number].member = random.pick(trial.places)
         // No client has this lease, so the write passes the log and changes nothing.
-        if number == SicknessTrial.writer { return .write(.leaseRevoke(LeaseRevokeCommand(id: 9))) }
+        if number == SicknessPeriod.writer { return .write(.leaseRevoke(LeaseRevokeCommand(id: 9))) }
         if let lease = trial.lease { return .read(.renewLease(lease), isSerializable: false) }
         return .write(.leaseGrant(LeaseGrantCommand(id: clients[number].memory.newLease(), ttl: trial.leaseSeconds)))
     }
 
     func recordInTrial(_ reply: ClientReply, to request: ClientRequest, of number: Int) throws {
         guard let lease = trial?.lease else {
-            if number == SicknessTrial.keeper, case .write(.leaseGrant(let grant)) = request,
+            if number == SicknessPeriod.keeper, case .write(.leaseGrant(let grant)) = request,
                 grant.ttl == trial?.leaseSeconds, case .written(.success) = reply.content
             {
                 trial?.lease = grant.id

@@ -15,7 +15,7 @@ enum SimulatedEvent {
     /// By its position in the schedule.
     case strike(Int)
     case cut([Link])
-    case mend([Link])
+    case repair([Link])
     case crash(place: Int, life: Int, Ambush)
     case crashAll
     case pause(place: Int, life: Int, until: Int64)
@@ -75,7 +75,7 @@ final class SimulatedCluster {
     /// No more than a majority is healed, and nobody tends to the rest.
     var isBareQuorum = false
     /// Set while the healed cluster is judged under a sick member.
-    var trial: SicknessTrial?
+    var trial: SicknessPeriod?
     private var second: Int64 = 0
     private var eventsInSecond = 0
     private(set) var failure: String?
@@ -241,8 +241,8 @@ final class SimulatedCluster {
             if !isCalm { strike(schedule.strikes[position]) }
         case .cut(let links):
             if !isCalm { network.cut(links) }
-        case .mend(let links):
-            if !isCalm { network.mend(links) }
+        case .repair(let links):
+            if !isCalm { network.repair(links) }
         case .crash(let place, let number, let ambush):
             if !isCalm, lives[place]?.number == number { spring(ambush, at: place) }
         case .crashAll:

@@ -69,7 +69,7 @@ struct SimulatedNetwork {
     mutating func lose(perMille: Int, at place: Int, until end: Int64) { lossyLinks[place] = (perMille, end) }
 
     mutating func cut(_ links: [Link]) { for link in links { cuts[link.from * places + link.to] += 1 } }
-    mutating func mend(_ links: [Link]) { for link in links { cuts[link.from * places + link.to] -= 1 } }
+    mutating func repair(_ links: [Link]) { for link in links { cuts[link.from * places + link.to] -= 1 } }
 
     /// The faults are over, and all links whole.
     mutating func calm() {

@@ -3,12 +3,12 @@
 //   Scenario ──▶ People ──▶ Operations ──┐                      ┌──▶ StoreCluster: the store's own simulation
 //      │         Engine, Caretaker ──────┼──▶ Network ──────────┤
 //      │         Agent ──────────────────┘                      └──▶ the agents' ports
-//      └──▶ faults    └──▶ ScriptedEquipment ──▶ ScriptedRun
+//      └──▶ faults    └──▶ ScriptedServices ──▶ ScriptedRun
 //
 //   committed keys, runs, volumes ──▶ Checks
 //
 // The programs are the shipped ones. They meet the simulation in three places: `CVirtualOS` for time and threads,
-// `RPCClient.simulatedNetwork` for all calls, and `NodeEquipment` for an agent's machine. docs/internals/platform-simulator.md
+// `RPCClient.simulatedNetwork` for all calls, and `NodeServices` for an agent's machine. docs/internals/platform-simulator.md
 // says how to use it.
 
 import ArgumentParser

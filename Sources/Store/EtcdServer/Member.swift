@@ -30,7 +30,7 @@ public final class Member: Sendable {
     private let local: LocalMember
     private let port: MemberPort
     private let backups: Backups?
-    private let loginKeeper: LoginKeeper?
+    private let loginController: LoginController?
     private let v2Expirer: Expirer?
 
     /// Opens the data, joins the peers and listens. The member is ready once the cluster knows it: ``whenReady()``.
@@ -100,8 +100,8 @@ public final class Member: Sendable {
         routers.server.withLockedValue { [server] in $0 = server }
         routers.startSweeping()
         server.serveOwnProcess(at: configuration.ownSocketName)
-        loginKeeper = configuration.trust.flatMap { trust in
-            ownClient.map { LoginKeeper(trust, board: port.access, client: $0, logger: logger) }
+        loginController = configuration.trust.flatMap { trust in
+            ownClient.map { LoginController(trust, board: port.access, client: $0, logger: logger) }
         }
         v2Expirer = v2.map {
             Expirer(of: $0, endpoint: configuration.ownEndpoint, logger: logger) { port.overview.isLeader }
@@ -118,7 +118,7 @@ public final class Member: Sendable {
     /// what was committed before; false if it was stopped before that. A secure cluster then has logins on.
     public func whenReady() async -> Bool {
         guard await local.whenReady() else { return false }
-        return await loginKeeper?.whenDone() ?? true
+        return await loginController?.whenDone() ?? true
     }
 
     /// Waits until the member is removed or fails. A cancelled task gets a failure with `CancellationError`.
@@ -137,7 +137,7 @@ public final class Member: Sendable {
 
     /// Hands leadership over, ends streams and calls, lets what is on its way be written, and closes everything.
     public func stop() async {
-        loginKeeper?.stop()
+        loginController?.stop()
         await v2Expirer?.stop()
         await local.stepDown()
         // A client opens its stream again as soon as it ends, and must know by then that this connection is closing.

@@ -34,9 +34,9 @@ public struct AgentSettings: Hashable, Sendable {
     /// They count only with a container engine.
     public var builder = BuilderFlags()
     /// They count only with the label `door=true`.
-    public var door = DoorFlags()
+    public var door = IngressFlags()
     /// Whether the agent tests the ways of its traffic.
-    package var probesWays = true
+    package var probesPaths = true
 
     public init(
         endpoints: [String]? = nil, dataDirectory: String? = nil,
@@ -93,7 +93,7 @@ public struct AgentSettings: Hashable, Sendable {
                 "agent-keep", .text, "7d",
                 "How long a working directory stays that an update or a scale-down has left, such as 12h or 30d."),
             Flag("agent-guard", .text, "", "The guard's program. Default: gulp-guard beside gulpd."),
-        ] + BuilderFlags.flags + DoorFlags.flags
+        ] + BuilderFlags.flags + IngressFlags.flags
 
     /// `--help` does not list it. It lets a test show that it is the probes that find a fault.
     static let withoutProbes = Flag("agent-without-probes", .boolean, "false", "Test no ways of the traffic.")
@@ -136,8 +136,8 @@ public struct AgentSettings: Hashable, Sendable {
         try readPorts(settings)
         try readKeep(settings)
         builder = try BuilderFlags(settings)
-        door = try DoorFlags(settings)
-        probesWays = settings.given(Self.withoutProbes.name).flatMap { try? GoSyntax.bool($0) } != true
+        door = try IngressFlags(settings)
+        probesPaths = settings.given(Self.withoutProbes.name).flatMap { try? GoSyntax.bool($0) } != true
         if let text = settings.given("agent-lease-ttl") {
             let (seconds, rest) = ((try? GoDuration.nanoseconds(text)) ?? 0).quotientAndRemainder(
                 dividingBy: 1_000_000_000)

@@ -127,7 +127,7 @@ public struct ConsensusMachine: Sendable {
     var ticks = 0
     /// The changes of the members that this leader has not judged yet, oldest first.
     var waitingChanges: [MembershipRequest] = []
-    var contacts = ContactBook()
+    var contacts = FollowerContacts()
     var health: HealthState
     /// The next round is to end in ``ConsensusEffects/confirmedLeadership``.
     private var needsConfirmation = false
@@ -399,7 +399,7 @@ public struct ConsensusMachine: Sendable {
         effects.leadership = status
         // The origins of waiting changes repeat them to the next leader.
         waitingChanges.removeAll()
-        contacts = ContactBook()
+        contacts = FollowerContacts()
         contacts.track(followers, fromTick: ticks)
         restartHealthChecks()
         if !status.isLeader {

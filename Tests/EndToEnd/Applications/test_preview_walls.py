@@ -170,7 +170,7 @@ def test_a_preview_gets_the_registry_logins_only_for_productions_images(scene: P
 
 
 def test_only_a_builder_outside_a_user_namespace_needs_the_permission(scene: PreviewScene) -> None:
-    """The machine decides which of the two cases this is. PreviewWallsTests has both."""
+    """The machine decides which of the two cases this is. PreviewIsolationTests has both."""
     step = "cat /proc/self/uid_map >/ids"
     ids = scene.shell(deploy(scene, "bare", project(scene, step)), "cat /ids").split()
     has_namespace = ids[1] == str(1 << 31)

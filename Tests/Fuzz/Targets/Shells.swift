@@ -11,9 +11,9 @@ extension FuzzTarget {
 
     private static func readAsTranscript(_ bytes: [UInt8]) throws {
         var whole = ShellTranscript()
-        let news: [ShellNews] = whole.add(bytes)
+        let news: [ShellMessage] = whole.add(bytes)
         var piecewise = ShellTranscript()
-        var piecewiseNews: [ShellNews] = []
+        var piecewiseNews: [ShellMessage] = []
         for byte in bytes { piecewiseNews += piecewise.add([byte]) }
         try expect(piecewiseNews == news && piecewise.lines == whole.lines, "the size of the reads does not matter")
         try expect(whole.lines.count <= 201, "a transcript keeps few lines")

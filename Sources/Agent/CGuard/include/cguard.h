@@ -22,7 +22,7 @@ struct cguard_start_failure {
     int32_t error;
 };
 
-/// A child's view of the file system; see Enclosure.swift. Both lists end with NULL.
+/// A child's view of the file system; see MountNamespace.swift. Both lists end with NULL.
 struct cguard_enclosure {
     char *const *hidden;
     char *const *shown;

@@ -37,7 +37,7 @@ struct CommandProcess {
         guard signals >= 0, cguard_become_subreaper() == 0 else { throw GuardError(cannot: "become", "subreaper") }
         _ = cguard_close_on_exec_from(Self.caller)
         let order = try readOrder()
-        let bond = try Bond(order)
+        let bond = try LifetimeLimit(order)
         var specification = order.specification
         // A one-off command may outlive the run, and with it the run's group.
         let ownGroup = order.isOneOff ? specification.controlGroup?.twin(runID: specification.runID) : nil
@@ -89,7 +89,7 @@ struct CommandProcess {
     }
 
     /// Passes input and output on. Returns nil when the command has ended by itself.
-    private mutating func relay(_ pid: pid_t, _ signals: CInt, _ streams: inout CommandStreams, _ bond: Bond)
+    private mutating func relay(_ pid: pid_t, _ signals: CInt, _ streams: inout CommandStreams, _ bond: LifetimeLimit)
         -> Interruption?
     {
         _ = fcntl(Self.caller, F_SETFL, O_NONBLOCK)
@@ -168,7 +168,7 @@ struct CommandProcess {
 }
 
 /// The things that a command must not outlive.
-private struct Bond {
+private struct LifetimeLimit {
     /// A pidfd of the run's guard; -1 for a one-off command.
     let guardDescriptor: CInt
     private let folder: String

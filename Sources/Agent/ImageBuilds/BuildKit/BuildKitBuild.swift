@@ -10,7 +10,7 @@ final class BuildKitBuild {
 
     private let session: BuilderSession
     private let engine: ContainerEngine
-    private let walled: WalledEngine?
+    private let walled: IsolatedEngine?
     private let images: BaseImages
     private let frontends: Frontends
     private let keptFolders: KeptFolders
@@ -27,7 +27,7 @@ final class BuildKitBuild {
     private var missingBase: (any Error)?
 
     init(
-        session: BuilderSession, engine: ContainerEngine, walled: WalledEngine?, images: BaseImages,
+        session: BuilderSession, engine: ContainerEngine, walled: IsolatedEngine?, images: BaseImages,
         frontends: Frontends, keptFolders: KeptFolders, owner: String, log: BuildLog
     ) {
         self.session = session

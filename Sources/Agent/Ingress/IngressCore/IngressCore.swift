@@ -6,7 +6,7 @@
 //          the last Layout ┘                 └──▶ commands: a running HAProxy follows without a reload
 // ```
 //
-// The module is pure. `Door` watches the store and performs what is decided here.
+// The module is pure. `IngressNode` watches the store and performs what is decided here.
 //
 // **Promises.**
 // - No text of a user becomes syntax. Backends are numbered, and hosts, paths, addresses and certificates are checked again

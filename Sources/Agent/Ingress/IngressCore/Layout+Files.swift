@@ -21,7 +21,7 @@ extension Layout {
     ].joined(separator: "|").replacing("-", with: "[-_]")
 
     /// Returns the texts by their names in ``folder``.
-    package func files(_ settings: DoorSettings) -> [String: String] {
+    package func files(_ settings: IngressSettings) -> [String: String] {
         func lines(_ pairs: [String: String]) -> String { pairs.map { "\($0) \($1)\n" }.sorted().joined() }
         // The first certificate is for clients that name no known host, and `!*` keeps it from all others.
         let fallback = page == nil ? "" : "\(PageLayout.certificatePath) !*\n"
@@ -33,7 +33,7 @@ extension Layout {
         return files.merging(page?.files ?? [:]) { own, _ in own }
     }
 
-    private func configuration(_ settings: DoorSettings) -> String {
+    private func configuration(_ settings: IngressSettings) -> String {
         var text = Self.head(user: settings.user) + (hasLog ? RequestLogs.ringSection : "")
         text += frontend("http", bindings: bindings(settings.http, settings), firstRules: challenge)
         let tls = " ssl crt-list \(Self.certificateList)\(page == nil ? " strict-sni" : "") alpn h2,http/1.1"
@@ -84,7 +84,7 @@ extension Layout {
     }
 
     /// IPv6 has a socket of its own, so that a client of IPv4 keeps its usual address in headers and logs.
-    private func bindings(_ address: HostAndPort, _ settings: DoorSettings) -> [String] {
+    private func bindings(_ address: HostAndPort, _ settings: IngressSettings) -> [String] {
         let addsSix = settings.mayAddIPv6 && sixPorts?.contains(address.port) == true
         return ["bind \(address)\(address.host == "::" ? " v4v6" : "")"]
             + (addsSix ? ["bind [::]:\(address.port) v6only"] : [])
@@ -171,7 +171,7 @@ extension Layout {
     /// Returns the rules that send a request to a host, with its path and query. A trusted proxy has the usual ports.
     ///
     /// - Parameter keepsScheme: a request without TLS is not sent to HTTPS.
-    private func redirect(to host: String, keepsScheme: Bool, _ settings: DoorSettings) -> [String] {
+    private func redirect(to host: String, keepsScheme: Bool, _ settings: IngressSettings) -> [String] {
         func rule(_ scheme: String, port: Int? = nil) -> String {
             "http-request redirect code 308 location \(scheme)://\(host)\(port.map { ":\($0)" } ?? "")%[pathq]"
         }

@@ -64,7 +64,7 @@ package struct Layout: Record {
     package init() {}
 
     /// Returns the layout that serves the wishes, and the causes of all that it leaves out.
-    package func following(_ wishes: Wishes, _ findings: Findings, _ settings: DoorSettings) -> (Layout, [Cause]) {
+    package func following(_ wishes: DesiredIngress, _ findings: Findings, _ settings: IngressSettings) -> (Layout, [Cause]) {
         var next = Layout()
         var problems: [Cause] = []
         next.addCertificates(wishes, findings, keeping: certificates, &problems)
@@ -176,7 +176,7 @@ package struct Layout: Record {
 
     /// A host keeps its certificate if the next one is refused.
     private mutating func addCertificates(
-        _ wishes: Wishes, _ findings: Findings, keeping old: [String: String], _ problems: inout [Cause]
+        _ wishes: DesiredIngress, _ findings: Findings, keeping old: [String: String], _ problems: inout [Cause]
     ) {
         for (host, file) in wishes.certificates.sorted(by: { $0.key < $1.key })
         where RouteSpecification.complaint(aboutHostOrWildcard: host) == nil {
@@ -194,7 +194,7 @@ package struct Layout: Record {
     }
 
     private static func servers(
-        of target: PublishedRoutes.Target, _ findings: Findings, _ settings: DoorSettings, _ problems: inout [Cause]
+        of target: PublishedRoutes.Target, _ findings: Findings, _ settings: IngressSettings, _ problems: inout [Cause]
     ) -> [String: Server]? {
         var servers: [String: Server] = [:]
         for server in target.servers {
@@ -228,7 +228,7 @@ private struct ServedRoute {
 
 /// Gives each address to the first route that asks for it, and each host to that route's organisation.
 private struct Claims {
-    let settings: DoorSettings
+    let settings: IngressSettings
     let findings: Findings
     let pageHosts: [String]
     var addresses: Set<String> = []

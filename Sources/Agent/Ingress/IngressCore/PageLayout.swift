@@ -24,13 +24,13 @@ package struct PageLayout: Record {
     static let certificatePath = "\(Layout.folder)/page.pem"
 
     /// Returns nil until the store says who may reach the page.
-    init?(_ wishes: Wishes, _ findings: Findings) {
-        guard let entrance = wishes.hosts.entrance, !wishes.hosts.gateways.isEmpty,
+    init?(_ wishes: DesiredIngress, _ findings: Findings) {
+        guard let publicAddress = wishes.hosts.entrance, !wishes.hosts.gateways.isEmpty,
             let certificate = findings.pageCertificate
         else { return nil }
         self.certificate = certificate
         // A range that cannot be read admits nobody.
-        allowFrom = entrance.allowFrom?.filter(IPNetwork.isPlainRange)
+        allowFrom = publicAddress.allowFrom?.filter(IPNetwork.isPlainRange)
         gateways = wishes.gatewayKeys.sorted { $0.key < $1.key }.compactMap { address, keys in
             guard let parsed = HostAndPort(address), Self.isAddress(parsed.host), parsed.port > 0 else { return nil }
             return Gateway(address: parsed.description, authority: keys.authority, pem: keys.certificate.pem)

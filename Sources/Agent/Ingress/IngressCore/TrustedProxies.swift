@@ -17,7 +17,7 @@ struct TrustedProxies: Record {
     private static let mostInChain = 4
 
     /// Returns nil if there are none.
-    init?(_ settings: DoorChallenge?) {
+    init?(_ settings: IngressChallenge?) {
         ranges = (settings?.trustedProxies ?? []).filter(IPNetwork.isPlainRange)
         speakProxyProtocol = settings?.proxyProtocol == true
         if ranges.isEmpty { return nil }

@@ -14,7 +14,7 @@ package struct MACPrefix: Hashable, Codable, Sendable, CustomStringConvertible {
 
     private init(bits: UInt32) { self.bits = bits }
 
-    package init(_ tag: WallTag) { bits = Self.ofOrganisations << 16 | UInt32(tag.rawValue) }
+    package init(_ tag: IsolationTag) { bits = Self.ofOrganisations << 16 | UInt32(tag.rawValue) }
 
     package init(trial: TrialID) { bits = Self.ofTrials << 16 | UInt32(trial.tag) }
 
@@ -26,8 +26,8 @@ package struct MACPrefix: Hashable, Codable, Sendable, CustomStringConvertible {
     }
 
     /// nil unless it is an organisation's.
-    package var tag: WallTag? {
-        bits >> 16 == Self.ofOrganisations ? WallTag(rawValue: UInt16(truncatingIfNeeded: bits)) : nil
+    package var tag: IsolationTag? {
+        bits >> 16 == Self.ofOrganisations ? IsolationTag(rawValue: UInt16(truncatingIfNeeded: bits)) : nil
     }
 
     /// The whole address with zeros, for a rule that masks the second half.
@@ -35,7 +35,7 @@ package struct MACPrefix: Hashable, Codable, Sendable, CustomStringConvertible {
 
     package func randomAddress() -> String { address(ending: .random(in: 1..<1 << 24)) }
 
-    /// The address of the run that has this ``BridgeSeat/number``. Its one-off commands differ in the last byte.
+    /// The address of the run that has this ``BridgeAttachment/number``. Its one-off commands differ in the last byte.
     package func address(ofSeat number: UInt16) -> String { address(ending: UInt32(number) << 8) }
 
     /// An address that has the first five bytes of a run's, and another for each of 255 numbers.

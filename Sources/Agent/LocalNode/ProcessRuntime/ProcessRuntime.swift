@@ -59,7 +59,7 @@ package final class ProcessRuntime: Runtime {
         specification.userNumber = assemblyUser?.uid
         specification.enclosure = run.limits?.enclosure
         if let hosts = run.hostsFile {
-            specification.enclosure = specification.enclosure ?? Enclosure(hidden: [], shown: [])
+            specification.enclosure = specification.enclosure ?? MountNamespace(hidden: [], shown: [])
             specification.enclosure?.hosts = hosts
         }
         if let limits = component.processLimits {

@@ -13,10 +13,10 @@ struct FilterRules: Hashable {
     var settings: NetworkSettings
     /// nil on a node that reaches no others.
     var place: Place?
-    var residents: [Resident] = []
+    var residents: [LocalInstance] = []
     /// The addresses of the other nodes, of those that send tags, and of the tunnel's peers.
     var nodes: [NodeAddress] = [], taggers: [NodeAddress] = [], peers: [NodeAddress] = []
-    var callers: Set<WalledCaller> = []
+    var callers: Set<IsolatedCaller> = []
 
     /// Matches the first half of a frame's source.
     static let sourcePrefix = "ether saddr & ff:ff:ff:00:00:00"
@@ -42,13 +42,13 @@ struct FilterRules: Hashable {
 
     /// The input of `nft -f` that replaces the rules in one transaction. The sets keep their crossings.
     func script(table: String) -> String {
-        let walls = settings.walls == .off ? nil : WallRules(self)
+        let isolation = settings.walls == .off ? nil : IsolationRules(self)
         let inner = settings.privateNetwork == .off ? [] : place.map { PrivateRules(self, at: $0).chains } ?? []
-        let chains = inner + (walls?.chains ?? [])
+        let chains = inner + (isolation?.chains ?? [])
         return Self.replacing(
-            "inet \(table)", sets: [Self.guardedPorts] + WallRules.sets,
+            "inet \(table)", sets: [Self.guardedPorts] + IsolationRules.sets,
             chains.isEmpty ? [] : chains + [Self.droppingCookies])
-            + Self.replacing("bridge \(table)", sets: WallRules.bridgeSets, walls?.bridgeChains ?? [])
+            + Self.replacing("bridge \(table)", sets: IsolationRules.bridgeSets, isolation?.bridgeChains ?? [])
     }
 
     private static func replacing(_ table: String, sets: [String], _ chains: [FilterChain]) -> String {

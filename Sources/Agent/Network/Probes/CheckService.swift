@@ -4,9 +4,9 @@ import NIOCore
 
 /// Tests a node's ways on request. The gateway has checked that its caller may see them.
 final class CheckService: RPCLoopService {
-    private let ways: Ways
+    private let ways: NetworkProbes
 
-    init(_ ways: Ways) { self.ways = ways }
+    init(_ paths: NetworkProbes) { self.ways = paths }
 
     func handle(_ batch: [RPCEvent]) {
         for case .message(let call, let bytes) in batch {

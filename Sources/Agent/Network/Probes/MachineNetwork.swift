@@ -87,8 +87,8 @@ struct MachineNetwork: Sendable {
     }
 
     /// Returns the settings that would stop other nodes' calls to this one.
-    func barriers(in sight: NodeSight) -> [(hop: Way.Hop, obstacle: Obstacle)] {
-        guard let peer = sight.neighbours.lazy.compactMap({ IPAddress($0.target.host) }).first else { return [] }
+    func barriers(in observation: NodeObservation) -> [(hop: NetworkPath.Hop, obstacle: Obstacle)] {
+        guard let peer = observation.neighbours.lazy.compactMap({ IPAddress($0.target.host) }).first else { return [] }
         func obstacle(toCallAt port: Int, of container: IPAddress?, by passage: Probe.Destination.Passage)
             -> Obstacle?
         {
@@ -99,18 +99,18 @@ struct MachineNetwork: Sendable {
                 isTranslated: container != nil)
             return self.obstacle(among: [packet, packet.answer])
         }
-        let ofRuns = sight.runs.filter { !$0.ports.isEmpty }.prefix(Self.mostRuns).compactMap { run in
+        let ofRuns = observation.runs.filter { !$0.ports.isEmpty }.prefix(Self.mostRuns).compactMap { run in
             run.ports.min { $0.key < $1.key }.flatMap { outer, inner in
                 // A container without names has no known address, so nothing can be said about it.
                 run.origin == nil && outer != inner
                     ? nil : obstacle(toCallAt: inner, of: run.origin?.address, by: .betweenNodes)
             }
         }
-        let found: [(Way.Hop, Obstacle?)] = [
+        let found: [(NetworkPath.Hop, Obstacle?)] = [
             (.route, ofRuns.first),
             (.tunnel, isTunnelled ? self.obstacle(toTunnelWith: peer) : nil),
             (.overlay, self.obstacle(toOverlayFrom: peer)),
-            (.agent, sight.agentPort == 0 ? nil : obstacle(toCallAt: sight.agentPort, of: nil, by: .direct)),
+            (.agent, observation.agentPort == 0 ? nil : obstacle(toCallAt: observation.agentPort, of: nil, by: .direct)),
         ]
         return found.compactMap { hop, obstacle in obstacle.map { (hop: hop, obstacle: $0) } }
     }

@@ -26,7 +26,7 @@ final class NodeExamination: Sendable {
     private let firewall: NodeFirewall?
     private let tests = Mutex(Tests())
 
-    init(_ context: NodeContext, parts: [any AgentPart], engine: ContainerEngine?) {
+    init(_ context: NodeContext, parts: [any AgentService], engine: ContainerEngine?) {
         self.context = context
         // A developer's machine gets no bridge that no application has asked for.
         let usesBridge = geteuid() == 0 && !HostAndPort.isLoopback(context.configuration.advertiseHost)

@@ -9,7 +9,7 @@ import LocalNode
 import Synchronization
 import Waiting
 
-/// Gathers a ``NodeSight`` from the agent's other parts.
+/// Gathers a ``NodeObservation`` from the agent's other parts.
 final class NodeSurvey: Sendable {
     /// Each node tests the agents of the next nodes in the order of their names, so each is tested by as many.
     private static let neighbourCount = 2
@@ -19,67 +19,67 @@ final class NodeSurvey: Sendable {
     private static let patience = Duration.seconds(3)
 
     private let context: NodeContext
-    private let door: Door?
+    private let door: IngressNode?
     private let names: NodeNames?
     private let engine: ContainerEngine?
     private let tunnel: @Sendable () -> NetworkReport?
     /// The facts from a run's files, which stay for as long as it lives.
-    private let knownRuns = Mutex<[RunKey: NodeSight.Run]>([:])
-    private let ring = Mutex<(neighbours: [NodeSight.Neighbour], at: ContinuousClock.Instant?)>(([], nil))
+    private let knownRuns = Mutex<[RunKey: NodeObservation.Run]>([:])
+    private let ring = Mutex<(neighbours: [NodeObservation.Neighbour], at: ContinuousClock.Instant?)>(([], nil))
     private let isRootless = Mutex<Bool?>(nil)
 
     init(
-        _ context: NodeContext, parts: [any AgentPart], engine: ContainerEngine?,
+        _ context: NodeContext, parts: [any AgentService], engine: ContainerEngine?,
         tunnel: @escaping @Sendable () -> NetworkReport?
     ) {
         self.context = context
         self.engine = engine
         self.tunnel = tunnel
-        door = parts.lazy.compactMap { $0 as? Door }.first
+        door = parts.lazy.compactMap { $0 as? IngressNode }.first
         names = parts.lazy.compactMap { $0 as? NodeNames }.first
     }
 
-    var doorRevision: Int64 { door?.sight?.revision ?? 0 }
+    var ingressRevision: Int64 { door?.observation?.revision ?? 0 }
 
     /// Returns the holder of the share that a check of an assembly uses.
     func holder(ofCheckFor assembly: String?) -> String {
-        Self.holder(ofCheckFor: assembly, door: door?.sight, names: names?.state)
+        Self.holder(ofCheckFor: assembly, door: door?.observation, names: names?.state)
     }
 
     /// The admins have a share, and so have all assemblies together of which the node has yet to learn.
-    static func holder(ofCheckFor assembly: String?, door: DoorSight?, names: NameState?) -> String {
+    static func holder(ofCheckFor assembly: String?, door: IngressObservation?, names: NameState?) -> String {
         guard let assembly else { return "the admins" }
         return door?.organisations[assembly] ?? names?.records[assembly]?.organisation ?? "the unknown"
     }
 
     /// - Parameter doubtingRing: a neighbour does not answer.
-    func sight(doubtingRing: Bool, renewingRing: Bool = false) async -> NodeSight {
+    func observation(doubtingRing: Bool, renewingRing: Bool = false) async -> NodeObservation {
         let configuration = context.configuration
         var node = NameRules.Node(name: configuration.nodeName)
         node.closedAddresses = Set(configuration.closedAddresses.compactMap { IPAddress($0) })
         node.isOnLoopback = HostAndPort.isLoopback(configuration.advertiseHost)
-        var sight = NodeSight(node: node)
-        sight.names = names?.state ?? NameState()
-        sight.door = door?.sight
-        sight.failingAtDoor = Set(context.routeTraffic.filter { $0.value.errors > 0 }.keys)
-        sight.tunnel = tunnel().flatMap { $0.settings.privateNetwork == .on ? $0 : nil }
-        sight.silentMirrors = names?.report?.silent ?? []
-        sight.agentPort = configuration.listenPort
+        var observation = NodeObservation(node: node)
+        observation.names = names?.state ?? NameState()
+        observation.door = door?.observation
+        observation.failingAtIngress = Set(context.routeTraffic.filter { $0.value.errors > 0 }.keys)
+        observation.tunnel = tunnel().flatMap { $0.settings.privateNetwork == .on ? $0 : nil }
+        observation.silentMirrors = names?.report?.silent ?? []
+        observation.agentPort = configuration.listenPort
         // A trial copy's ways are closed on purpose. A door tests its way to a preview by its own layout.
         let live = context.liveRuns.filter { $0.key.instance.trial == nil }
-        sight.hasEngine = engine != nil
-        sight.hasContainers = engine != nil && live.contains { $0.kind == .container }
+        observation.hasEngine = engine != nil
+        observation.hasContainers = engine != nil && live.contains { $0.kind == .container }
         if !node.isOnLoopback {
-            sight.address = sight.names.address(ofHost: configuration.advertiseHost)
-            sight.neighbours = await neighbours(of: node, isDoubted: doubtingRing, renews: renewingRing)
+            observation.address = observation.names.address(ofHost: configuration.advertiseHost)
+            observation.neighbours = await neighbours(of: node, isDoubted: doubtingRing, renews: renewingRing)
         }
-        if !node.isOnLoopback || !sight.names.members.isEmpty {
-            sight.runs = (try? await DispatchQueue.global().result { self.describe(live.filter(\.isReady)) }) ?? []
+        if !node.isOnLoopback || !observation.names.members.isEmpty {
+            observation.runs = (try? await DispatchQueue.global().result { self.describe(live.filter(\.isReady)) }) ?? []
         }
-        if sight.address != nil, sight.runs.contains(where: { $0.origin != nil }) {
-            sight.reservesPorts = (try? await within(Self.patience) { try await self.isRootsPodman() }) == true
+        if observation.address != nil, observation.runs.contains(where: { $0.origin != nil }) {
+            observation.reservesPorts = (try? await within(Self.patience) { try await self.isRootsPodman() }) == true
         }
-        return sight
+        return observation
     }
 
     private func isRootsPodman() async throws -> Bool {
@@ -93,9 +93,9 @@ final class NodeSurvey: Sendable {
     // MARK: Runs
 
     /// It blocks.
-    private func describe(_ live: [LiveRun]) -> [NodeSight.Run] {
+    private func describe(_ live: [LiveRun]) -> [NodeObservation.Run] {
         let before = knownRuns.withLock { $0 }
-        var known: [RunKey: NodeSight.Run] = [:]
+        var known: [RunKey: NodeObservation.Run] = [:]
         for run in live { known[run.key] = before[run.key] ?? read(run.key) }
         knownRuns.withLock { [known] in $0 = known }
         let members = names?.state.members ?? [:]
@@ -112,11 +112,11 @@ final class NodeSurvey: Sendable {
         }
     }
 
-    private func read(_ key: RunKey) -> NodeSight.Run? {
+    private func read(_ key: RunKey) -> NodeObservation.Run? {
         guard let record = context.data.record(at: context.data.state(of: key.instance)), record.token == key.token,
             let component = record.assignment?.component
         else { return nil }
-        var run = NodeSight.Run(instance: key.instance, token: key.token)
+        var run = NodeObservation.Run(instance: key.instance, token: key.token)
         for (name, number) in record.ports ?? [:] {
             if let declared = component.ports?.first(where: { $0.name == name }) {
                 if declared.isUDP != true { run.ports[number] = declared.inside ?? number }
@@ -136,7 +136,7 @@ final class NodeSurvey: Sendable {
     // MARK: Neighbours
 
     /// The last ones stay while the store does not answer.
-    private func neighbours(of node: NameRules.Node, isDoubted: Bool, renews: Bool) async -> [NodeSight.Neighbour] {
+    private func neighbours(of node: NameRules.Node, isDoubted: Bool, renews: Bool) async -> [NodeObservation.Neighbour] {
         let (known, readAt) = ring.withLock { $0 }
         let interval = isDoubted || known.count < Self.neighbourCount ? Self.shortRingInterval : Self.ringInterval
         if !renews, let readAt, .now - readAt < interval { return known }
@@ -145,7 +145,7 @@ final class NodeSurvey: Sendable {
         return found
     }
 
-    private func readNeighbours(of node: NameRules.Node) async throws -> [NodeSight.Neighbour] {
+    private func readNeighbours(of node: NameRules.Node) async throws -> [NodeObservation.Neighbour] {
         let (all, own) = (KeyRange.prefix(Keys.nodes), Array(Keys.node(node.name).utf8))
         var options = GetOptions()
         options.limit = Int64(Self.neighbourCount)
@@ -165,7 +165,7 @@ final class NodeSurvey: Sendable {
                 guard let place = HostAndPort(address), !place.host.contains(":"),
                     let host = IPAddress(place.host) ?? IPAddress(resolving: place.host), node.mayCall(host)
                 else { return nil }
-                return NodeSight.Neighbour(
+                return NodeObservation.Neighbour(
                     name: name, agentAddress: address, target: HostAndPort(host: "\(host)", port: place.port))
             }
         }

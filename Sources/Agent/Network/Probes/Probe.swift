@@ -28,7 +28,7 @@ struct Probe: Hashable, Sendable {
         /// addresses.
         case filter(listeningAt: [String])
         /// Another part of the agent has tested it.
-        case known(WayResult.Failure?, detail: String? = nil)
+        case known(PathResult.Failure?, detail: String? = nil)
         case engine, store
     }
 
@@ -56,7 +56,7 @@ struct Probe: Hashable, Sendable {
         var passage = Passage.direct
     }
 
-    var way: Way
+    var way: NetworkPath
     var method: Method
     /// nil for the node's own network.
     var origin: Origin?
@@ -65,8 +65,8 @@ struct Probe: Hashable, Sendable {
     /// Says what the outcome of its calls means for the way.
     ///
     /// - Parameter hasResolved: whether a resolver has ever answered a container of this node.
-    func result(of failure: WayResult.Failure?, obstacle: WayObstacle?, hasResolved: Bool) -> WayResult {
-        let state: WayResult.State =
+    func result(of failure: PathResult.Failure?, obstacle: PathObstacle?, hasResolved: Bool) -> PathResult {
+        let state: PathResult.State =
             switch (way.hop, failure) {
             case (_, nil): .ok
             // A reset has come all the way back. Whether a component listens is for its health check to say.
@@ -78,6 +78,6 @@ struct Probe: Hashable, Sendable {
             case (.resolver, _) where obstacle == nil && !hasResolved: .unknown
             default: .broken
             }
-        return state == .ok ? WayResult(way, .ok) : WayResult(way, state, failure: failure, obstacle: obstacle)
+        return state == .ok ? PathResult(way, .ok) : PathResult(way, state, failure: failure, obstacle: obstacle)
     }
 }

@@ -8,7 +8,7 @@ import NIOCore
 enum ProbeCalls {
     enum Outcome: Equatable {
         case answered
-        case failed(WayResult.Failure)
+        case failed(PathResult.Failure)
         /// The node could not make the call, which says nothing about the way.
         case untested
     }

@@ -7,4 +7,4 @@ protocol CopyIsolating {
     func check(_ component: ComponentSpecification) throws(AgentError)
 }
 
-extension TrialWalls: CopyIsolating {}
+extension TrialIsolation: CopyIsolating {}

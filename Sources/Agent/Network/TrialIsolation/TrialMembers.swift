@@ -103,15 +103,15 @@ struct TrialMembers: Record {
     }
 
     /// Notes that another program has taken the walls from all members.
-    mutating func noteLossOfWalls() {
+    mutating func noteLossOfIsolation() {
         for instance in Array(all.keys) { all[instance]?.hasLostWalls = true }
     }
 
     private static func firstFiveBytes(of macAddress: String) -> String { String(macAddress.dropLast(3)) }
 
     /// Returns the observations for the node's record, by the trials' ids. A trial without any is left out.
-    func sightings(restoreFaults: [InstanceID: TrialSighting.RestoreFault]) -> [String: TrialSighting] {
-        var found: [String: TrialSighting] = [:]
+    func sightings(restoreFaults: [InstanceID: TrialObservation.RestoreFault]) -> [String: TrialObservation] {
+        var found: [String: TrialObservation] = [:]
         for trial in Set(restoreFaults.keys.compactMap(\.trial)).union(trials) {
             var refused: [InstanceID] = []
             var checked: [InstanceID] = []
@@ -119,14 +119,14 @@ struct TrialMembers: Record {
                 if all[member.networkOwner ?? instance]?.wasRefused == true { refused.append(instance) }
                 if member.hasImageCheck { checked.append(instance) }
             }
-            var faults: [String: TrialSighting.RestoreFault] = [:]
+            var faults: [String: TrialObservation.RestoreFault] = [:]
             for (instance, fault) in restoreFaults where instance.trial == trial { faults["\(instance)"] = fault }
-            var sighting = TrialSighting()
-            sighting.refusedCallers = refused.isEmpty ? nil : refused.sorted()
-            sighting.imageChecks = checked.isEmpty ? nil : checked.sorted()
-            sighting.restoreFaults = faults.isEmpty ? nil : faults
-            if members(of: trial).values.contains(where: \.hasLostWalls) { sighting.hasLostWalls = true }
-            if sighting != TrialSighting() { found["\(trial)"] = sighting }
+            var observation = TrialObservation()
+            observation.refusedCallers = refused.isEmpty ? nil : refused.sorted()
+            observation.imageChecks = checked.isEmpty ? nil : checked.sorted()
+            observation.restoreFaults = faults.isEmpty ? nil : faults
+            if members(of: trial).values.contains(where: \.hasLostWalls) { observation.hasLostWalls = true }
+            if observation != TrialObservation() { found["\(trial)"] = observation }
         }
         return found
     }

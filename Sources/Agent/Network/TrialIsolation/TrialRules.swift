@@ -84,7 +84,7 @@ struct TrialRules {
     /// A component calls from a node's address too, and would pass the door's password by. Where the organisations' walls
     /// give its connections a tag, at the priorities -160 and -150, it can be told from a door.
     private var chainsAgainstComponents: [FilterChain] {
-        let refusal = "ct mark & \(WalledCaller.tagFlag) != 0 goto refuse"
+        let refusal = "ct mark & \(IsolatedCaller.tagFlag) != 0 goto refuse"
         let all: [FilterChain] = [
             FilterChain(
                 "previews_in", hook: "filter hook prerouting priority -155", rulesFromNodes(toPreviews: refusal)),
@@ -128,7 +128,7 @@ struct TrialRules {
             if member.hasInternet == true { withInternet.append(source) }
             let endpoints: [String] = member.store.map { "\($0.address) . \($0.port)" }
             toStore += rule(over: endpoints) {
-                "\(Circle.source) == \(source) ip daddr . tcp dport \($0) goto allowed_call"
+                "\(AccessGroup.source) == \(source) ip daddr . tcp dport \($0) goto allowed_call"
             }
         }
         var all = ["ip ttl set 64", "ct direction reply ct mark & \(Self.bit) != 0 accept", "ct direction reply drop"]
@@ -137,7 +137,7 @@ struct TrialRules {
         all += rule(over: servicePorts.map { "\($0)" }) { "fib daddr type local tcp dport \($0) goto allowed_call" }
         all += toStore
         for rest in members.bounds?.rules(verdict: "goto allowed_call") ?? [] {
-            all += rule(over: withInternet) { "\(Circle.source) \($0) \(rest)" }
+            all += rule(over: withInternet) { "\(AccessGroup.source) \($0) \(rest)" }
         }
         return all + ["goto refused_call"]
     }

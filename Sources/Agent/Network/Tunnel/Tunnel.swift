@@ -27,7 +27,7 @@ struct Tunnel {
             throw error
         }
         try await Self.route(plan, hasInterface: true)
-        try await Self.checkWay(plan)
+        try await Self.checkPath(plan)
         let dump = try await NetworkTool.wg("show", Self.name, "dump")
         return handshakes.answering(in: String(decoding: dump, as: UTF8.self), at: .now)
     }
@@ -67,7 +67,7 @@ struct Tunnel {
         try await setRules(plan.rules, family)
     }
 
-    private static func checkWay(_ plan: TunnelPlan) async throws(AgentError) {
+    private static func checkPath(_ plan: TunnelPlan) async throws(AgentError) {
         guard plan.carriesTraffic, let peer = plan.peers.first?.address else { return }
         let way = try await NetworkTool.ip("--json", "route", "get", "\(peer)", "from", "\(plan.own)")
         guard way.listed(as: NetworkTool.Device.self).first?.dev != name else { return }

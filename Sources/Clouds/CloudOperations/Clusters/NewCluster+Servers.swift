@@ -11,7 +11,7 @@ extension NewCluster {
     package func advertise(_ handover: ServerHandover) async throws {
         if try await entrance() == nil {
             if let bucket = handover.bucket { try await use(bucket) }
-            var entrance = Entrance(addresses: [], isLasting: false)
+            var entrance = PublicAddress(addresses: [], isLasting: false)
             entrance.servers = [:]
             let settings = try await settings(
                 of: handover.order, by: handover.caller, isRestore: handover.bucket != nil)
@@ -23,8 +23,8 @@ extension NewCluster {
         try await LaunchStore(client: client).advertise(handover.server.publicAddress, of: handover.server.name)
     }
 
-    func entrance() async throws -> Entrance? {
-        try await client.get(.key(HostKeys.entrance)).first.map { try Entrance(json: $0.value) }
+    func entrance() async throws -> PublicAddress? {
+        try await client.get(.key(HostKeys.entrance)).first.map { try PublicAddress(json: $0.value) }
     }
 
     /// Describes the nodes that are alive.

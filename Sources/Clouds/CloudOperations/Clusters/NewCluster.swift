@@ -101,7 +101,7 @@ package struct NewCluster: Sendable {
         report.addresses = entrance?.addresses
         if entrance?.servers != nil {
             report.tunnelProblems = try await LaunchStore(client: client).network().tunnelProblems
-            let further = try await LaunchStore(client: client).inventory(Inventory.doorRanges).outerIPv6Addresses
+            let further = try await LaunchStore(client: client).inventory(Inventory.ingressRanges).outerIPv6Addresses
             report.ipv6Addresses = further.isEmpty ? nil : further
         }
         return report

@@ -37,7 +37,7 @@ package struct SealedEntry: Codable, Sendable {
 }
 
 /// The certificates of a secure cluster's authority. They are no secret.
-package struct AuthorityNews: Codable, Sendable {
+package struct AuthorityCertificates: Codable, Sendable {
     /// The fingerprint of the one that signs.
     package var fingerprint: String
     package var certificates: [String]

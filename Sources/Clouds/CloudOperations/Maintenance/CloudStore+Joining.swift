@@ -35,7 +35,7 @@ extension CloudStore {
             )
         }
         // The URL is made later, so it lasts at least as long as this says.
-        let expiresAt = Timestamp(milliseconds: Timestamp.now.milliseconds + StoreErrand.briefSeconds * 1_000)
+        let expiresAt = Timestamp(milliseconds: Timestamp.now.milliseconds + StoreTask.briefSeconds * 1_000)
         do {
             let line = try await boot.joinLine(for: name, at: address, asVoter: asVoter, by: client) { [self] in
                 try await self.joinURL(by: asVoter ? .briefVoterURL : .briefWorkerURL)
@@ -47,8 +47,8 @@ extension CloudStore {
         }
     }
 
-    private func joinURL(by errand: StoreErrand) async throws -> JoinURL {
-        let words = try await run(errand).output.split(whereSeparator: \.isWhitespace)
+    private func joinURL(by task: StoreTask) async throws -> JoinURL {
+        let words = try await run(task).output.split(whereSeparator: \.isWhitespace)
         for word in words {
             if let url = try? JoinURL(String(word)) { return url }
         }

@@ -6,8 +6,8 @@ import LaunchModel
 import Operations
 
 extension CloudStore {
-    package func offsite() async throws -> OffsiteNews {
-        var news = OffsiteNews(status: try await client.get(.key(OffsiteStatus.key)).first.map { try decode($0) })
+    package func offsite() async throws -> OffsiteReport {
+        var news = OffsiteReport(status: try await client.get(.key(OffsiteStatus.key)).first.map { try decode($0) })
         var waiting: Set<VolumeRecord.ID> = []
         let inventory = try await store.inventory([Keys.agents, Keys.volumes, Keys.reports].map { .prefix($0) })
         for (slot, stored) in inventory.assignments {
@@ -24,7 +24,7 @@ extension CloudStore {
         return news
     }
 
-    package func setOffsite(_ order: OffsiteOrder) async throws -> OffsiteNews {
+    package func setOffsite(_ order: OffsiteOrder) async throws -> OffsiteReport {
         let given = BucketAccess(
             to: order.to, region: order.region, accessKey: order.accessKey, secretKey: order.secretKey)
         if let (field, fix) = given.mistake { throw OperationError.field(field, fix) }
@@ -61,17 +61,17 @@ extension CloudStore {
         } catch let error as OffsiteError { throw OperationError(.refused, "\(given.to) cannot be used: \(error)") }
     }
 
-    package func backUpOffsite() async throws -> OffsiteNews {
-        OffsiteNews(status: try await changeStatus { $0.asked += 1 })
+    package func backUpOffsite() async throws -> OffsiteReport {
+        OffsiteReport(status: try await changeStatus { $0.asked += 1 })
     }
 
-    package func setAutomaticBackups(_ isOn: Bool) async throws -> OffsiteNews {
+    package func setAutomaticBackups(_ isOn: Bool) async throws -> OffsiteReport {
         try await changeStatus { $0.isAutomatic = isOn }
         return try await offsiteWithNewBackups()
     }
 
     /// The engine may not have passed the new backups on to the nodes yet.
-    private func offsiteWithNewBackups() async throws -> OffsiteNews {
+    private func offsiteWithNewBackups() async throws -> OffsiteReport {
         // The answer may have the only print of the recovery key. It names the volumes that have got no backup.
         let added = Set(((try? await store.addBackupsWithoutRestarts()) ?? []).map(\.description))
         var news = try await offsite()
@@ -80,13 +80,13 @@ extension CloudStore {
         return news
     }
 
-    package func drillOffsite() async throws -> OffsiteNews {
+    package func drillOffsite() async throws -> OffsiteReport {
         try await store.requireAgents(with: .trialCopies, for: "a drill")
         let status = try await changeStatus { $0.drillsAsked = ($0.drillsAsked ?? 0) + 1 }
-        return OffsiteNews(status: status)
+        return OffsiteReport(status: status)
     }
 
-    package func setDrills(_ schedule: DrillSchedule) async throws -> OffsiteNews {
+    package func setDrills(_ schedule: DrillSchedule) async throws -> OffsiteReport {
         if let seconds = schedule.everySeconds, seconds < 60 || seconds > 365 * 86_400 {
             throw OperationError.field("everySeconds", "give from a minute to a year")
         }
@@ -106,7 +106,7 @@ extension CloudStore {
         throw OperationError(.refused, "the cluster has no bucket; megam offsite set gives it one")
     }
 
-    package func endOffsite() async throws -> OffsiteNews {
+    package func endOffsite() async throws -> OffsiteReport {
         let users = try await store.inventory([.prefix(Keys.agents)]).assignments.filter {
             $0.value.value.component.fieldInBucket != nil
         }

@@ -8,10 +8,10 @@ import NIOCore
 import Operations
 import Trust
 
-extension CloudStore: UpkeepAccess {
-    package func rollout() async throws -> RolloutNews {
-        let last: Rollout? = try await client.get(.key(Keys.rollout)).first.map { try decode($0) }
-        var news = RolloutNews(last)
+extension CloudStore: MaintenanceAccess {
+    package func rollout() async throws -> MaintenanceStatus {
+        let last: RollingMaintenance? = try await client.get(.key(Keys.rollout)).first.map { try decode($0) }
+        var news = MaintenanceStatus(last)
         news.releaseKey = try await knownReleaseKey()
         return news
     }
@@ -22,7 +22,7 @@ extension CloudStore: UpkeepAccess {
         return key.fingerprint
     }
 
-    package func upgrade(_ order: UpgradeOrder) async throws -> RolloutNews {
+    package func upgrade(_ order: UpgradeOrder) async throws -> MaintenanceStatus {
         let allowsUntrusted = order.allowUntrusted == true
         if let fix = ClusterOrder.complaint(aboutReleaseKey: order.releaseKey, allowsUntrusted: allowsUntrusted) {
             throw OperationError.field("releaseKey", fix)
@@ -106,7 +106,7 @@ extension CloudStore: UpkeepAccess {
         return (packages, signed)
     }
 
-    package func reboot(_ order: RebootOrder) async throws -> RolloutNews {
+    package func reboot(_ order: RebootOrder) async throws -> MaintenanceStatus {
         guard [order.nodes?.isEmpty == false, order.all == true, order.waiting == true].count(where: \.self) == 1 else {
             throw OperationError.field("nodes", "name some, or give one of all and waiting")
         }
@@ -123,7 +123,7 @@ extension CloudStore: UpkeepAccess {
         }
         guard !chosen.isEmpty else {
             // The record of the last rollout stays.
-            var news = RolloutNews(nil)
+            var news = MaintenanceStatus(nil)
             news.message = "no machine waits for a reboot"
             return news
         }
@@ -131,14 +131,14 @@ extension CloudStore: UpkeepAccess {
         return try await begin { $0.reboots = chosen.map(\.record.name) }
     }
 
-    package func cancelRollout() async throws -> RolloutNews {
+    package func cancelRollout() async throws -> MaintenanceStatus {
         while let stored = try await client.get(.key(Keys.rollout)).first {
-            var rollout: Rollout = try decode(stored)
-            guard rollout.state == .running else { return RolloutNews(rollout) }
+            var rollout: RollingMaintenance = try decode(stored)
+            guard rollout.state == .running else { return MaintenanceStatus(rollout) }
             rollout.isCancelled = true
-            if try await replaceRollout(stored, by: rollout) { return RolloutNews(rollout) }
+            if try await replaceRollout(stored, by: rollout) { return MaintenanceStatus(rollout) }
         }
-        return RolloutNews(nil)
+        return MaintenanceStatus(nil)
     }
 
     private static func requirePackaged(_ nodes: [NodeList.Node]) throws {
@@ -154,15 +154,15 @@ extension CloudStore: UpkeepAccess {
     ///
     /// - Parameter writes: commit in the new rollout's transaction, or alone if the order joins. A refusal skips them.
     private func begin(
-        alsoWriting writes: [Transaction.Operation] = [], _ describe: (inout Rollout) -> Void
-    ) async throws -> RolloutNews {
+        alsoWriting writes: [Transaction.Operation] = [], _ describe: (inout RollingMaintenance) -> Void
+    ) async throws -> MaintenanceStatus {
         try await store.requireEngine(with: .upkeep, for: "this")
-        var rollout = Rollout(
+        var rollout = RollingMaintenance(
             id: String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16), since: .now, by: store.caller)
         describe(&rollout)
         while true {
             let stored = try await client.get(.key(Keys.rollout)).first
-            let former = stored.flatMap { try? Rollout(json: $0.value) }
+            let former = stored.flatMap { try? RollingMaintenance(json: $0.value) }
             if let former, former.state == .running {
                 if former.id == rollout.id
                     || (former.packages?.version == rollout.packages?.version
@@ -170,7 +170,7 @@ extension CloudStore: UpkeepAccess {
                 {
                     try Self.requireSameFiles(rollout.packages, as: former.packages)
                     if !writes.isEmpty { _ = try await client.change(Transaction().then(writes), mayRepeat: true) }
-                    return RolloutNews(former)
+                    return MaintenanceStatus(former)
                 }
                 throw OperationError(
                     .refused, "the cluster is busy (\(former.sentence)); wait, or run megam upgrade --cancel",
@@ -180,7 +180,7 @@ extension CloudStore: UpkeepAccess {
             rollout.stated =
                 rollout.packages == nil && (former?.packages == nil || former?.state == .done) ? former?.stated : nil
             guard try await replaceRollout(stored, by: rollout, alsoWriting: writes) else { continue }
-            var news = RolloutNews(rollout)
+            var news = MaintenanceStatus(rollout)
             news.warnings = await store.engineWarning().map { [$0] } ?? []
             return news
         }
@@ -198,14 +198,14 @@ extension CloudStore: UpkeepAccess {
     }
 
     private func replaceRollout(
-        _ stored: KeyValue?, by rollout: Rollout, alsoWriting writes: [Transaction.Operation] = []
+        _ stored: KeyValue?, by rollout: RollingMaintenance, alsoWriting writes: [Transaction.Operation] = []
     ) async throws -> Bool {
         let write = Transaction.if(.modRevision(.key(Keys.rollout), .equal, stored?.modRevision ?? 0))
         let change = write.then(.put(Keys.rollout, rollout.json)).then(writes)
         return try await client.change(change, mayRepeat: true).succeeded
     }
 
-    package func run(_ errand: StoreErrand) async throws -> StoreErrand.Answer {
+    package func run(_ task: StoreTask) async throws -> StoreTask.Answer {
         let list = try await store.nodes()
         guard let node = list.nodes.first(where: { $0.up && $0.storeRole == .voter && $0.record.system != nil })?.record
         else {
@@ -215,8 +215,8 @@ extension CloudStore: UpkeepAccess {
             let agent = try await client.connect(
                 toAgentOf: node.name, at: EtcdEndpoint(node.agentAddress), mustBeVoter: true, timeout: .seconds(5))
             defer { Task { await agent.close() } }
-            return try await StoreErrand.Answer(
-                json: agent.unary(path: StoreErrand.method, message: errand.json, timeout: .minutes(10)))
+            return try await StoreTask.Answer(
+                json: agent.unary(path: StoreTask.method, message: task.json, timeout: .minutes(10)))
         } catch let error as RPCError {
             throw OperationError(.refused, "\(node.name): \(error.message)")
         }

@@ -20,7 +20,7 @@ package struct ServerBuilder: Sendable {
 
     package private(set) var record: ClusterRecord
     /// The number of the store's voters before servers were added.
-    package private(set) var takenSeats = 0
+    package private(set) var takenSlots = 0
     private let shell: SecureShell
     /// nil until it is needed, because it hashes the files.
     private var source: PackageSource?
@@ -105,8 +105,8 @@ package struct ServerBuilder: Sendable {
     /// this call has made the cluster ready.
     ///
     /// - Parameter examine: checks the installed cluster through a voter.
-    package mutating func create(examine: (RemoteShell, [DoorSighting]) async -> Void) async throws -> (
-        visit: GatewayVisitor.Visit, doors: [DoorSighting], recoveryKey: String?
+    package mutating func create(examine: (RemoteShell, [WebPortObservation]) async -> Void) async throws -> (
+        visit: GatewayVisitor.Visit, doors: [WebPortObservation], recoveryKey: String?
     ) {
         if record.step == .installing, let first = servers.first {
             let (packages, record, entry) = (try await packages(), record, try entry())
@@ -126,7 +126,7 @@ package struct ServerBuilder: Sendable {
             try advance(to: .loggingIn)
         }
         // All that takes time comes before the key, which a repeated command would not print.
-        let doors = await lookAtDoors(of: servers)
+        let doors = await checkIngressNodes(of: servers)
         await examine(RemoteShell(target, shell), doors)
         let visit = try await logIn(at: target, mayRepeat: doors.contains { $0.answer == .accepted })
         guard record.step != .ready else { return (visit, doors, nil) }
@@ -137,11 +137,11 @@ package struct ServerBuilder: Sendable {
     }
 
     /// Tries the web ports of servers that have just joined.
-    package func lookAtDoors(of servers: [Server]) async -> [DoorSighting] {
+    package func checkIngressNodes(of servers: [Server]) async -> [WebPortObservation] {
         for server in servers where server.publicAddress != nil && server.hasLeft != true {
             shell.onNews(server.name, .step("trying its ports for visitors from this computer"))
         }
-        var check = DoorCheck(shell: shell, jump: record.jump)
+        var check = IngressCheck(shell: shell, jump: record.jump)
         check.patienceSeconds = 60
         return await check.look(at: servers)
     }
@@ -156,7 +156,7 @@ package struct ServerBuilder: Sendable {
         let voter = try await RemoteShell(voter(), shell)
         let roster = try await voter.roster()
         record.follow(roster)
-        takenSeats = roster.takenSeats
+        takenSlots = roster.takenSlots
         let (facts, complaints) = await describe(destinations, at: addresses)
         // Only the mark shows that a destination still leads to the installation that the record means.
         let begun = facts.filter { $0.clusterMark == record.serverMark }.compactMap { facts in
@@ -237,7 +237,7 @@ package struct ServerBuilder: Sendable {
         guard !new.isEmpty else { return }
         var roster = try await patiently { () throws(BuildProblem) in try await voter.roster() }
         // The store takes further voters only when told so. It must not shrink because some are down.
-        if case let seats = ClusterOrder.seats(among: roster.liveVoters), seats > roster.wantedSeats {
+        if case let seats = ClusterOrder.seats(among: roster.liveVoters), seats > roster.wantedSlots {
             try await voter.run("add a seat", "gulpctl member voters \(seats)")
         }
         try await poll(every: .seconds(1), atMost: Self.handOverLimit) {

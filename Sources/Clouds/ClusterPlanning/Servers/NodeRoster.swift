@@ -17,7 +17,7 @@ package struct NodeRoster: Record {
     struct Security: Record { var admitted: [String: String] }
 
     /// The place in the store of a server that may vote.
-    package enum Seat: Hashable, Sendable {
+    package enum VoterSlot: Hashable, Sendable {
         case taken
         /// A seat is free, and the leader has not filled it yet.
         case coming
@@ -35,10 +35,10 @@ package struct NodeRoster: Record {
     package init() {}
 
     /// The number of voters that the store's leader keeps.
-    package var wantedSeats: Int { store?.wanted ?? 0 }
+    package var wantedSlots: Int { store?.wanted ?? 0 }
     /// The number of voters that the store has.
-    package var takenSeats: Int { store?.voters.count ?? 0 }
-    var hasFreeSeat: Bool { takenSeats < wantedSeats }
+    package var takenSlots: Int { store?.voters.count ?? 0 }
+    var hasFreeVoterSlot: Bool { takenSlots < wantedSlots }
     /// The number of running nodes that may vote.
     package var liveVoters: Int { nodes.count { $0.up && mayVote($0.record.name) } }
     /// The names that a new node cannot have.
@@ -52,15 +52,15 @@ package struct NodeRoster: Record {
     /// False for a node that was forgotten or retired, or has never joined.
     package func knows(_ name: String) -> Bool { node(name) != nil || security?.admitted[name] != nil }
 
-    package func seat(of name: String) -> Seat {
+    package func seat(of name: String) -> VoterSlot {
         let voters = store?.voters ?? []
         if voters.contains(name) { return .taken }
-        if hasFreeSeat { return .coming }
-        return voters.first { !isUp($0) }.map(Seat.heldBy) ?? .spare(seats: voters.count)
+        if hasFreeVoterSlot { return .coming }
+        return voters.first { !isUp($0) }.map(VoterSlot.heldBy) ?? .spare(seats: voters.count)
     }
 }
 
-extension NodeRoster.Seat {
+extension NodeRoster.VoterSlot {
     /// Says why the server does not vote, and what would change that; nil if it votes.
     package var warning: String? {
         switch self {

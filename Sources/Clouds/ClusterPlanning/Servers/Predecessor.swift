@@ -40,10 +40,10 @@ package struct Predecessor: Hashable, Sendable {
         }
         let hasVoted = recorded?.isVoter == true && recorded?.hasJoined == true
         // Release 0.4 leaves a forgotten voter its seat.
-        let hasSeat = roster.hasFreeSeat || roster.seat(of: name) == .taken
+        let hasVoterSlot = roster.hasFreeVoterSlot || roster.seat(of: name) == .taken
         // An interrupted command has put the server's own entry in the former node's place.
         let hasInherited = recorded?.inheritsVote == true && recorded?.hasJoined == false
-        leavesVotersPlace = roster.mayVote(name) || hasInherited || (hasVoted && hasSeat)
+        leavesVotersPlace = roster.mayVote(name) || hasInherited || (hasVoted && hasVoterSlot)
     }
 
     /// Tells a person how to put a server in the place of a node that the cluster still has.

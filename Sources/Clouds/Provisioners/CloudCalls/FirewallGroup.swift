@@ -15,7 +15,7 @@ package struct FirewallGroup: Sendable {
     }
 
     /// The IPv4 ranges that reach the doors. They have no host bits, so they equal those that a cloud lists.
-    package struct DoorRanges: Sendable {
+    package struct IngressRanges: Sendable {
         /// From `routes-from`.
         let routes: [String]
         /// These also reach the page's port, or a narrow `routes-from` would lock the admins out.
@@ -42,7 +42,7 @@ package struct FirewallGroup: Sendable {
     /// Returns the group of the public doors. Its name is the same for any ports and ranges.
     ///
     /// A creation only adds these rules. ``Provisioner/setDoorPorts(_:)`` also deletes the group's other ones.
-    package static func doors(of owner: CloudOwner, ports: [Int], from ranges: DoorRanges) -> FirewallGroup {
+    package static func doors(of owner: CloudOwner, ports: [Int], from ranges: IngressRanges) -> FirewallGroup {
         let rules = Set(ports).sorted().flatMap { port in
             (ranges.routes + (port == pagePort ? ranges.admins : [])).map { Rule.tcp(port: port, from: $0) }
         }
@@ -55,7 +55,7 @@ package struct FirewallGroup: Sendable {
     }
 
     /// Reads the settings `routes-from` and `allow-from`.
-    package static func doorRanges(in settings: DriverSettings) throws(CloudError) -> DoorRanges {
+    package static func ingressRanges(in settings: DriverSettings) throws(CloudError) -> IngressRanges {
         guard settings["security-groups"] == nil || settings["routes-from"] == nil else {
             throw CloudError(
                 .setting, "routes-from", detail: "the driver changes no rule of your security-groups",
@@ -63,11 +63,11 @@ package struct FirewallGroup: Sendable {
         }
         let routes = try networks("routes-from", in: settings)
         guard settings["routes-from"] != nil, settings["allow-from"] != nil else {
-            return DoorRanges(routes: routes, admins: [])
+            return IngressRanges(routes: routes, admins: [])
         }
         // An allow-from that admits everybody must not undo routes-from.
         let admins = try networks("allow-from", in: settings).filter { $0 != everybody && !routes.contains($0) }
-        return DoorRanges(routes: routes, admins: admins)
+        return IngressRanges(routes: routes, admins: admins)
     }
 
     /// Reads a setting's ranges, and clears their host bits.

@@ -41,7 +41,7 @@ package enum CommandCloud: ProvisionerKind {
             }
             return number
         }
-        let habits = try CloudHabits(
+        let habits = try CloudTiming(
             listingDelaySeconds: number("listing-delay-seconds", 60, least: 0), pollSeconds: number("poll-seconds", 5),
             burst: number("burst", 5), changesPerMinute: number("changes-per-minute", 60))
         var driver = CommandProvisioner(

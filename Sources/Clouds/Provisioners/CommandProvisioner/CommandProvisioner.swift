@@ -19,14 +19,14 @@ struct CommandProvisioner: Provisioner {
     ]
 
     var process: ChildProcess
-    let habits: CloudHabits
+    let habits: CloudTiming
     private let settings: [String: String]
     private let credentials: CloudCredentials
     private let owner: CloudOwner
     private let abilities = KnownAbilities()
 
     init(
-        program: String, habits: CloudHabits, settings: [String: String], credentials: CloudCredentials,
+        program: String, habits: CloudTiming, settings: [String: String], credentials: CloudCredentials,
         owner: CloudOwner, environment: [String: String]
     ) {
         process = ChildProcess(program, environment: environment.filter { Self.passedVariables.contains($0.key) })

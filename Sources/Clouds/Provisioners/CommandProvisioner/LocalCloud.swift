@@ -29,7 +29,7 @@ package enum LocalCloud: ProvisionerKind {
     package static func provisioner(
         settings: [String: String], credentials: CloudCredentials, owner: CloudOwner, environment: [String: String]
     ) throws(CloudError) -> any Provisioner {
-        let habits = CloudHabits(listingDelaySeconds: 0, pollSeconds: 1, burst: 4, changesPerMinute: 60)
+        let habits = CloudTiming(listingDelaySeconds: 0, pollSeconds: 1, burst: 4, changesPerMinute: 60)
         var driver = CommandProvisioner(
             program: program, habits: habits, settings: settings, credentials: credentials, owner: owner,
             environment: environment)

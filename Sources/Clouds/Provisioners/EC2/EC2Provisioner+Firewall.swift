@@ -10,11 +10,11 @@ extension EC2Provisioner {
         await knownGroups.forget()
         let vpc = try await subnets()[0].vpc
         let groups = try await ourGroups().filter { $0["vpcId"] == vpc }
-        let doors = FirewallGroup.doors(of: owner, ports: ports, from: doorRanges)
-        if let group = groups.first(where: { $0["groupName"] == doors.name }) {
-            try await setRules(doors.rules, of: group)
+        let ingressNodes = FirewallGroup.doors(of: owner, ports: ports, from: ingressRanges)
+        if let group = groups.first(where: { $0["groupName"] == ingressNodes.name }) {
+            try await setRules(ingressNodes.rules, of: group)
         } else if !ports.isEmpty {
-            _ = try await provide(doors, in: vpc)
+            _ = try await provide(ingressNodes, in: vpc)
         }
         // EC2 lists a range without its host bits.
         let sshRanges = try FirewallGroup.networks("allow-from", in: settings)
@@ -36,7 +36,7 @@ extension EC2Provisioner {
     func groups(for request: MachineRequest, in vpc: String) async throws(CloudError) -> [String] {
         guard usersGroups.isEmpty else { return usersGroups }
         var groups = FirewallGroup.all(of: owner, publicPorts: request.publicPorts, from: sourceRanges)
-        if let ports = request.doorPorts { groups.append(.doors(of: owner, ports: ports, from: doorRanges)) }
+        if let ports = request.doorPorts { groups.append(.doors(of: owner, ports: ports, from: ingressRanges)) }
         var ids: [String] = []
         for group in groups {
             let key = "\(group.name) \(group.rules)"

@@ -10,7 +10,7 @@ struct EC2Provisioner: Provisioner {
     private static let poolTag = "megam-pool"
 
     /// RunInstances has the smallest of the buckets: 5 calls, refilled by 2 a second.
-    let habits = CloudHabits(listingDelaySeconds: 300, pollSeconds: 5, burst: 5, changesPerMinute: 120)
+    let habits = CloudTiming(listingDelaySeconds: 300, pollSeconds: 5, burst: 5, changesPerMinute: 120)
 
     let settings: DriverSettings
     let session: AWSSession
@@ -21,7 +21,7 @@ struct EC2Provisioner: Provisioner {
     let subnetIDs: [String]
     let usersGroups: [String]
     let sourceRanges: [String]
-    let doorRanges: FirewallGroup.DoorRanges
+    let ingressRanges: FirewallGroup.IngressRanges
     let knownSubnets: Lookups<[Subnet]>
     let knownGroups: Lookups<String>
     let knownImages: Lookups<XMLTree>
@@ -44,7 +44,7 @@ struct EC2Provisioner: Provisioner {
         subnetIDs = settings.list("subnets")
         usersGroups = settings.list("security-groups")
         sourceRanges = try FirewallGroup.sourceRanges(in: settings)
-        doorRanges = try FirewallGroup.doorRanges(in: settings)
+        ingressRanges = try FirewallGroup.ingressRanges(in: settings)
         encryptsDisks = try settings.flag("encrypt-disks") ?? true
         hasPublicAddresses = try settings.flag("public-addresses")
         knownSubnets = Lookups(link: link)

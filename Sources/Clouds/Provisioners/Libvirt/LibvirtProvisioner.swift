@@ -12,7 +12,7 @@ struct LibvirtProvisioner: Provisioner {
     /// An incomplete domain of this age counts as failed.
     private static let creationMilliseconds: Int64 = 300_000
 
-    let habits = CloudHabits(listingDelaySeconds: 0, pollSeconds: 5, burst: 3, changesPerMinute: 30)
+    let habits = CloudTiming(listingDelaySeconds: 0, pollSeconds: 5, burst: 3, changesPerMinute: 30)
     var now: @Sendable () -> Timestamp = { .now }
     private let virsh: Virsh
     private let owner: String

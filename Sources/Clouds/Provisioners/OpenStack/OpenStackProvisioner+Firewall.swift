@@ -14,11 +14,11 @@ extension OpenStackProvisioner {
             guard listed.allSatisfy({ IngressRule($0).firstPort == Int64(Self.sshPort) }) else { continue }
             try await add(sourceRanges.map { .tcp(port: Self.sshPort, from: $0) }, to: group.id, deletingOthers: true)
         }
-        let doors = FirewallGroup.doors(of: owner, ports: ports, from: doorRanges)
+        let ingressNodes = FirewallGroup.doors(of: owner, ports: ports, from: ingressRanges)
         // Two makers may have raced, so doors may be in several groups of this name.
-        var ids = groups.filter { $0.name == doors.name }.map(\.id)
-        if ids.isEmpty, !ports.isEmpty { ids = [try await provideGroup(named: doors.name)] }
-        for id in ids { try await add(doors.rules, to: id, deletingOthers: true) }
+        var ids = groups.filter { $0.name == ingressNodes.name }.map(\.id)
+        if ids.isEmpty, !ports.isEmpty { ids = [try await provideGroup(named: ingressNodes.name)] }
+        for id in ids { try await add(ingressNodes.rules, to: id, deletingOthers: true) }
     }
 
     /// Returns the ids of a machine's security groups, and makes those that are missing.
@@ -35,9 +35,9 @@ extension OpenStackProvisioner {
             ids.append(id)
         }
         guard let ports = request.doorPorts else { return ids }
-        let doors = FirewallGroup.doors(of: owner, ports: ports, from: doorRanges)
-        let id = try await knownGroups.value(for: doors.name) { try await provideGroup(named: doors.name) }
-        do { try await add(doors.rules, to: id) } catch {
+        let ingressNodes = FirewallGroup.doors(of: owner, ports: ports, from: ingressRanges)
+        let id = try await knownGroups.value(for: ingressNodes.name) { try await provideGroup(named: ingressNodes.name) }
+        do { try await add(ingressNodes.rules, to: id) } catch {
             await knownGroups.forget()
             throw error.beforeAnyServer
         }

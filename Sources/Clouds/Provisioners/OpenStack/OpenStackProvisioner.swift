@@ -5,13 +5,13 @@ import LaunchRecords
 /// The servers of one cluster in one project and region.
 struct OpenStackProvisioner: Provisioner {
     /// OpenStack publishes no rate limits, so these are cautious.
-    let habits = CloudHabits(listingDelaySeconds: 120, pollSeconds: 5, burst: 10, changesPerMinute: 60)
+    let habits = CloudTiming(listingDelaySeconds: 120, pollSeconds: 5, burst: 10, changesPerMinute: 60)
 
     let client: OpenStackClient
     let owner: CloudOwner
     let settings: DriverSettings
     let sourceRanges: [String]
-    let doorRanges: FirewallGroup.DoorRanges
+    let ingressRanges: FirewallGroup.IngressRanges
     let spreadsVoters: Bool
     let knownLists: Lookups<[JSONTree]>
     let knownNetworks: Lookups<Networks>
@@ -25,7 +25,7 @@ struct OpenStackProvisioner: Provisioner {
         self.owner = owner
         self.settings = settings
         sourceRanges = try FirewallGroup.sourceRanges(in: settings)
-        doorRanges = try FirewallGroup.doorRanges(in: settings)
+        ingressRanges = try FirewallGroup.ingressRanges(in: settings)
         spreadsVoters = try settings.flag("anti-affinity") ?? true
         knownLists = Lookups(link: link)
         knownNetworks = Lookups(link: link)

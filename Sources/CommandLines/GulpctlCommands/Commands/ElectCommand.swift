@@ -36,7 +36,7 @@ enum ElectCommand {
         _ name: [UInt8], _ proposal: [UInt8], _ connection: any EtcdConnection, _ format: any OutputFormat,
         _ console: any Console
     ) async throws {
-        let tenure = try await Tenure(connection, seconds: 60)
+        let tenure = try await LeasedHold(connection, seconds: 60)
         let result: Result<Void, any Error>
         do {
             let leadership = try await tenure.taking {

@@ -26,7 +26,7 @@ enum LockCommand {
         }
         let command = Array(invocation.flags.arguments.dropFirst())
         let (format, connection) = try invocation.open()
-        let tenure = try await Tenure(connection, seconds: invocation.flags.int("ttl"))
+        let tenure = try await LeasedHold(connection, seconds: invocation.flags.int("ttl"))
         let result: Result<Void, any Error>
         do {
             let lock = try await tenure.taking { try await tenure.client.lock(name, under: tenure.keeper) }
@@ -61,7 +61,7 @@ enum LockCommand {
     }
 
     private static func hold(
-        _ lock: Lock, _ tenure: Tenure, _ connection: any EtcdConnection, _ format: any OutputFormat,
+        _ lock: Lock, _ tenure: LeasedHold, _ connection: any EtcdConnection, _ format: any OutputFormat,
         _ console: any Console
     ) async throws {
         var request = Etcdserverpb_RangeRequest()

@@ -168,7 +168,7 @@ extension Session {
         guard let file = environment.setting("MEGAM_CACERT") ?? (try? LoginFile(environment)?.read())?.cacert,
             let trusted = try? String(contentsOfFile: file, encoding: .utf8),
             let start = invitation.link.firstIndex(of: "#"),
-            let news: AuthorityNews = try? await gateway.get(["authority"]),
+            let news: AuthorityCertificates = try? await gateway.get(["authority"]),
             news.certificate(with: news.fingerprint).map({ trusted.contains($0) }) == true
         else { return }
         let command = "megam login '\(gateway.address)/\(invitation.link[start...])' --authority \(news.fingerprint)"

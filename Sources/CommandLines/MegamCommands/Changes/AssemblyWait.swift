@@ -68,7 +68,7 @@ struct AssemblyWait: Sendable {
 
     private func showPreparations() async {
         switch goal {
-        case .running, .settled: await PreparationNews.show(of: name, in: session)
+        case .running, .settled: await PreparationProblems.show(of: name, in: session)
         case .stopped, .gone: break
         }
     }

@@ -59,7 +59,7 @@ private actor RequestWait {
                     return false
                 }
             }
-            group.addTask { [session] in await PreparationNews.show(of: name, in: session) }
+            group.addTask { [session] in await PreparationProblems.show(of: name, in: session) }
             defer { group.cancelAll() }
             return try await session.cluster.end(of: request)
         }

@@ -45,8 +45,8 @@ extension Session {
                 warn(["not all ways to \(name) were tested on \(check.partlyTested.joined(separator: ", "))"])
             }
             if !check.guarded.isEmpty {
-                let doors = check.guarded.joined(separator: ", ")
-                warn(["the firewall on \(doors) may keep visitors of \(name) out, and none was seen; run megam doctor"])
+                let ingressNodes = check.guarded.joined(separator: ", ")
+                warn(["the firewall on \(ingressNodes) may keep visitors of \(name) out, and none was seen; run megam doctor"])
             }
             return true
         }

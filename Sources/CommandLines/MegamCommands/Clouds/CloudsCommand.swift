@@ -17,7 +17,7 @@ struct CloudsCommand: ParsableCommand {
         @OptionGroup var place: CloudPlace
         @OptionGroup var global: GlobalOptions
 
-        func run(on desk: CloudDesk) async throws {
+        func run(on desk: CloudCommandContext) async throws {
             let rows = try await desk.clouds.clouds()
             try desk.print(rows) {
                 var table = Table("NAME", "KIND", "ACCOUNT", "CREDENTIALS", "POOLS", "MACHINES", "SETTINGS")
@@ -53,7 +53,7 @@ struct CloudsCommand: ParsableCommand {
         @OptionGroup var place: CloudPlace
         @OptionGroup var global: GlobalOptions
 
-        func run(on desk: CloudDesk) async throws {
+        func run(on desk: CloudCommandContext) async throws {
             var definition = try given()
             if try await !keepsRole(definition, on: desk) {
                 definition = try definition.discovered(as: name, in: desk.environment)
@@ -62,7 +62,7 @@ struct CloudsCommand: ParsableCommand {
         }
 
         /// A change of a setting must not replace a cluster's role by the key that this shell happens to have.
-        private func keepsRole(_ definition: CloudDefinition, on desk: CloudDesk) async throws -> Bool {
+        private func keepsRole(_ definition: CloudDefinition, on desk: CloudCommandContext) async throws -> Bool {
             guard definition.kind == .ec2, desk.clouds is any CloudAccess,
                 let former = try await desk.clouds.clouds().first(where: { $0.cloud.name == name })
             else { return false }
@@ -112,7 +112,7 @@ struct CloudsCommand: ParsableCommand {
         @OptionGroup var place: CloudPlace
         @OptionGroup var global: GlobalOptions
 
-        func run(on desk: CloudDesk) async throws {
+        func run(on desk: CloudCommandContext) async throws {
             try desk.report(await desk.clouds.checkCloud(name), "\(name) accepts the credentials")
         }
     }
@@ -125,7 +125,7 @@ struct CloudsCommand: ParsableCommand {
         @OptionGroup var place: CloudPlace
         @OptionGroup var global: GlobalOptions
 
-        func run(on desk: CloudDesk) async throws {
+        func run(on desk: CloudCommandContext) async throws {
             try desk.print(await desk.clouds.removeCloud(name, skipsCloud: force)) { "removed \(name)\n" }
         }
     }
@@ -138,7 +138,7 @@ struct CloudsCommand: ParsableCommand {
 
         func isForThisMachine(_ environment: [String: String]) async throws -> Bool { true }
 
-        func run(on desk: CloudDesk) async throws {
+        func run(on desk: CloudCommandContext) async throws {
             let kinds = Cloud.Kind.allCases.map { CloudKindSummary($0) }
             try desk.print(kinds) {
                 var table = Table("KIND", "SETTING", "MEANING")

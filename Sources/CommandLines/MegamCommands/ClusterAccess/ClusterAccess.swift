@@ -127,7 +127,7 @@ public struct ReplayOutcome: Decodable, Sendable {
     public let gaps: [String]
 
     /// Runs the replay.
-    public init(_ trial: PolicyTrial, _ recording: Recording, warnings: [String] = []) throws {
+    public init(_ trial: PolicyReplay, _ recording: Recording, warnings: [String] = []) throws {
         (replayed, gaps) = (try trial.replay(recording), recording.gaps)
         self.warnings = warnings + trial.warnings(about: recording)
     }

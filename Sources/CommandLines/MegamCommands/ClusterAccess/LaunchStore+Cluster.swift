@@ -147,7 +147,7 @@ extension LaunchStore: Cluster {
         async throws -> ReplayOutcome
     {
         let assembly = try await assembly(name)
-        let trial = try PolicyTrial(assembly.specification, proposed: proposed, file: file, only: only)
+        let trial = try PolicyReplay(assembly.specification, proposed: proposed, file: file, only: only)
         var recording = try await recording(
             subjects: trial.subjects, metrics: trial.metrics, lastMilliseconds: lastMilliseconds)
         let warnings = await AnalyticsClient(store: client).addPast(

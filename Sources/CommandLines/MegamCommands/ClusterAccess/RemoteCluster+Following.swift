@@ -61,7 +61,7 @@ extension RemoteCluster {
                 body.since = since
                 try await gateway.events(["logs", "stream"], body: body) { name, json in
                     if name == "end" { throw Finished() }
-                    let news: LogNews = try gateway.decode(json)
+                    let news: LogUpdate = try gateway.decode(json)
                     try await receive(news)
                     progress.add(news)
                     hasAdvanced = true

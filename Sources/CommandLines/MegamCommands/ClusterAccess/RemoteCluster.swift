@@ -57,11 +57,11 @@ struct RemoteCluster: Cluster {
     }
 
     func engineWarning() async -> String? {
-        try? await (gateway.get(["engine"]) as EngineNews).warning
+        try? await (gateway.get(["engine"]) as EngineLeadership).warning
     }
 
     func hasLeadingEngine() async throws -> Bool {
-        try await (gateway.get(["engine"]) as EngineNews).leader != nil
+        try await (gateway.get(["engine"]) as EngineLeadership).leader != nil
     }
 
     func requests() async throws -> [TrackedRequest] { try await gateway.list(["requests"]) }
@@ -81,7 +81,7 @@ struct RemoteCluster: Cluster {
     func replay(_ name: String, proposed: [UInt8]?, file: String, only: String?, lastMilliseconds: Int64) async throws
         -> ReplayOutcome
     {
-        let body = TrialOrder(
+        let body = PolicyReplayRequest(
             base64: proposed.map { Data($0).base64EncodedString() }, fileName: proposed == nil ? nil : file,
             policy: only, since: "\(lastMilliseconds)ms")
         return try await gateway.send(.post, ["assemblies", name, "policy-test"], body: body, mayRepeat: true)

@@ -15,7 +15,7 @@ struct ClusterRestorer {
     let command: ClustersCommand.Restore
     let laptop: LaptopCreator
 
-    private var desk: ClusterDesk { laptop.desk }
+    private var desk: ClusterCommandContext { laptop.desk }
 
     func restore(_ order: ClusterOrder) async throws {
         try await laptop.locking(order.name) {
@@ -141,7 +141,7 @@ struct ClusterRestorer {
                 continue
             }
             // The cloud may have given a former address to somebody else's cluster.
-            let news: AuthorityNews? = try? await gateway.get(["authority"])
+            let news: AuthorityCertificates? = try? await gateway.get(["authority"])
             guard own.contains(host) || news?.certificates.contains(where: { label.authority.contains($0) }) == true
             else { continue }
             throw CommandFailure(

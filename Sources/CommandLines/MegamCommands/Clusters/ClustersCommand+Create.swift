@@ -12,10 +12,10 @@ extension ClustersCommand {
             "create", "Create a secure cluster, and print a link that logs in. Repeat it after an interruption.")
 
         @Argument(help: "The cluster.") var name: String
-        @OptionGroup var wishes: Wishes
+        @OptionGroup var wishes: ClusterFlags
         @OptionGroup var options: Options
 
-        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+        func run(_ creator: any ClusterCreator, _ desk: ClusterCommandContext) async throws {
             guard let servers = try wishes.servers() else {
                 return try await creator.create(wishes.order(named: name, desk), mayCopyCredentials: wishes.yes)
             }
@@ -24,7 +24,7 @@ extension ClustersCommand {
     }
 
     /// The flags that say what a new or a restored cluster is.
-    struct Wishes: ParsableArguments {
+    struct ClusterFlags: ParsableArguments {
         @Option(help: "A cloud of megam clouds, or a kind such as local or ec2.") var cloud: String?
         @Option(help: "In place of a cloud: your own servers with commas between, each as [USER@]HOST[:PORT].") var ssh:
             String?
@@ -98,7 +98,7 @@ extension ClustersCommand {
             return order
         }
 
-        func order(named name: String, _ desk: ClusterDesk) throws -> ClusterOrder {
+        func order(named name: String, _ desk: ClusterCommandContext) throws -> ClusterOrder {
             var order = try unchecked(named: name)
             if let (field, fix) = order.mistake {
                 let flag =

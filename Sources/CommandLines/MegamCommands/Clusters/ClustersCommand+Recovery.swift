@@ -16,7 +16,7 @@ extension ClustersCommand {
         @Option(help: "A cloud of megam clouds, or a kind such as local or ec2.") var cloud: String
         @OptionGroup var options: Options
 
-        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+        func run(_ creator: any ClusterCreator, _ desk: ClusterCommandContext) async throws {
             let clusters = try await creator.onThisComputer.clusters(in: cloud)
             var table = Table("NAME", "ID", "ADDRESS", "MACHINES")
             for cluster in clusters {
@@ -34,7 +34,7 @@ extension ClustersCommand {
         var address: String?
         @OptionGroup var options: Options
 
-        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+        func run(_ creator: any ClusterCreator, _ desk: ClusterCommandContext) async throws {
             let laptop = try creator.onThisComputer
             let (gateway, key) = try await wayIn(desk)
             guard var record = try await (gateway.get(["recovery"]) as SealedEntry).opened(by: key) else {
@@ -53,7 +53,7 @@ extension ClustersCommand {
             try await desk.welcome(to: finder.entry, desk.visit(by: finder), replacingLogin: true)
         }
 
-        private func wayIn(_ desk: ClusterDesk) async throws -> (GatewayClient, SecretKey) {
+        private func wayIn(_ desk: ClusterCommandContext) async throws -> (GatewayClient, SecretKey) {
             if let address {
                 let url = try GatewayAddress(
                     address.contains("://") ? address : ClusterRecord.url(of: address), from: "megam clusters recover")
@@ -79,10 +79,10 @@ extension ClustersCommand {
         var backup: Int?
         @Flag(help: "Do not ask before the lost cluster's voters are deleted, with their disks.") var deleteOldVoters =
             false
-        @OptionGroup var wishes: Wishes
+        @OptionGroup var wishes: ClusterFlags
         @OptionGroup var options: Options
 
-        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+        func run(_ creator: any ClusterCreator, _ desk: ClusterCommandContext) async throws {
             var laptop = try creator.onThisComputer
             laptop.mayCopyCredentials = wishes.yes
             try await ClusterRestorer(command: self, laptop: laptop).restore(wishes.order(named: name, desk))
@@ -125,7 +125,7 @@ extension LaptopCreator {
     }
 }
 
-extension ClusterDesk {
+extension ClusterCommandContext {
     func askForRecoveryKey() throws -> SecretKey {
         try SecretKey(
             checking: environment.setting("MEGAM_RECOVERY_KEY") ?? console.ask("Recovery key", isSecret: true))

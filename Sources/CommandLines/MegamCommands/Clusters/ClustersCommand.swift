@@ -9,12 +9,12 @@ import LaunchModel
 /// A command about whole clusters. It needs no store, and a gateway only with `--platform`.
 protocol ClustersSubcommand: ParsableCommand {
     var options: ClustersCommand.Options { get }
-    func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws
+    func run(_ creator: any ClusterCreator, _ desk: ClusterCommandContext) async throws
 }
 
 extension ClustersSubcommand {
     func run(_ environment: [String: String], _ console: any Console) async throws {
-        let desk = try ClusterDesk(options, environment, console)
+        let desk = try ClusterCommandContext(options, environment, console)
         try await run(options.platform ? PlatformCreator(options.global, desk) : LaptopCreator(desk: desk), desk)
     }
 }
@@ -43,7 +43,7 @@ struct ClustersCommand: ParsableCommand {
 
         @OptionGroup var options: Options
 
-        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+        func run(_ creator: any ClusterCreator, _ desk: ClusterCommandContext) async throws {
             let clusters = try await creator.list()
             var table = Table("NAME", "CLOUD", "STATE", "MACHINES", "AGE", "URL")
             for cluster in clusters {
@@ -64,7 +64,7 @@ struct ClustersCommand: ParsableCommand {
         @Argument(help: "The cluster.") var name: String
         @OptionGroup var options: Options
 
-        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+        func run(_ creator: any ClusterCreator, _ desk: ClusterCommandContext) async throws {
             let finder = try await desk.finder(for: name, of: creator)
             try await desk.welcome(to: finder.entry, desk.visit(by: finder), replacingLogin: true)
             // A cluster that 0.3 has created gets its record here, so that another computer can recover it.
@@ -84,7 +84,7 @@ struct ClustersCommand: ParsableCommand {
         @Argument(parsing: .postTerminator, help: "A command in place of the shell, after --.") var words: [String] = []
         @OptionGroup var options: Options
 
-        func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+        func run(_ creator: any ClusterCreator, _ desk: ClusterCommandContext) async throws {
             let target = try await desk.finder(for: name, of: creator).target(machine)
             if !target.isVerified {
                 desk.console.complain(
@@ -118,7 +118,7 @@ struct ClustersCommand: ParsableCommand {
             String?
         @OptionGroup var options: Options
 
-        func run(_ given: any ClusterCreator, _ desk: ClusterDesk) async throws {
+        func run(_ given: any ClusterCreator, _ desk: ClusterCommandContext) async throws {
             if !options.platform, !forget, cloud == nil, try desk.files.read(name)?.servers != nil {
                 return try await ServerCreator(given.onThisComputer).destroy(
                     name, isConfirmed: yes, deletesData: deleteData)

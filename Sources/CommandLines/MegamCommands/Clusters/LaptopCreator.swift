@@ -10,7 +10,7 @@ struct LaptopCreator: ClusterCreator {
     /// `make deb` puts the packages here.
     private static let builtPackages = ".build/packages"
 
-    let desk: ClusterDesk
+    let desk: ClusterCommandContext
     var mayCopyCredentials = false
     /// The record of a cluster that was found in its cloud. It is saved only when its destruction is ordered.
     var found: ClusterRecord?

@@ -7,9 +7,9 @@ import Waiting
 /// Orders clusters from a platform, and follows the work of its engine.
 struct PlatformCreator: ClusterCreator {
     private let gateway: GatewayClient
-    private let desk: ClusterDesk
+    private let desk: ClusterCommandContext
 
-    init(_ options: GlobalOptions, _ desk: ClusterDesk) throws {
+    init(_ options: GlobalOptions, _ desk: ClusterCommandContext) throws {
         guard case .gateway(let gateway) = try Destination(options, desk.environment) else {
             throw CommandFailure(
                 .usage, "--platform needs a gateway; run megam login URL, and leave out --endpoints and MEGAM_ENDPOINTS"

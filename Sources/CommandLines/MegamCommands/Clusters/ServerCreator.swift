@@ -41,7 +41,7 @@ struct ServerCreator {
 
     let laptop: LaptopCreator
     private let progress: StepPrinter
-    private var desk: ClusterDesk { laptop.desk }
+    private var desk: ClusterCommandContext { laptop.desk }
 
     init(_ laptop: LaptopCreator) {
         self.laptop = laptop
@@ -144,8 +144,8 @@ struct ServerCreator {
                     choice.destinations, at: choice.addresses, asVoters: asVoters, replacing: replaced)
             }
             let voters = builder.record.servers?.count { $0.isVoter && $0.hasLeft != true }
-            if voters == 2, !added.contains(where: \.isVoter) { warnOfTwoVoters(seats: builder.takenSeats) }
-            for warning in DoorSighting.warnings(about: await builder.lookAtDoors(of: added)) {
+            if voters == 2, !added.contains(where: \.isVoter) { warnOfTwoVoters(seats: builder.takenSlots) }
+            for warning in WebPortObservation.warnings(about: await builder.checkIngressNodes(of: added)) {
                 desk.console.complain(printable("warning: \(warning)"))
             }
             lines = await examine(added, of: builder)
@@ -164,14 +164,14 @@ struct ServerCreator {
         } catch {
             found = (Checkup(unasked: error), nil)
         }
-        let doors = found.facts?.check?.doors ?? []
+        let ingressNodes = found.facts?.check?.doors ?? []
         var lines: [String] = []
         for server in added {
             let own = found.checkup.about(server.name)
             for remark in own.remarks { desk.console.complain(printable(remark)) }
             var line = "\(server.name) has joined \(builder.record.name), and \(own.readiness)"
             if let address = server.publicAddress {
-                let further = doors.filter { $0.node == server.name && $0.address != address }.map(\.address)
+                let further = ingressNodes.filter { $0.node == server.name && $0.address != address }.map(\.address)
                 line += "; add \(([address] + further).joined(separator: " and ")) to DNS"
             }
             lines.append(line)

@@ -20,7 +20,7 @@ struct Welcome: Encodable {
     private let page: String?
     var recoveryKey: String?
     /// The web ports of a cluster of servers, as this computer has found them.
-    var doors: [DoorSighting]?
+    var doors: [WebPortObservation]?
     /// nil unless this computer has just built the cluster.
     var checkup: Checkup?
     private let hasAcme: Bool
@@ -54,7 +54,7 @@ struct Welcome: Encodable {
     func lines(loginCommand: String) -> [String] {
         var login =
             isLoggedIn ? "megam is logged in to it." : "megam keeps its login; `\(loginCommand)` switches to it."
-        let closed = DoorSighting.warnings(about: doors ?? [])
+        let closed = WebPortObservation.warnings(about: doors ?? [])
         if isOutOfReach, !closed.isEmpty {
             login = "megam cannot reach \(url) yet. Fix this, and run `\(loginCommand)`:"
         } else if isOutOfReach, doors?.isEmpty == false {

@@ -180,7 +180,7 @@ struct DeployOptions: ParsableArguments {
         }
         if let name, let note { remember(name, unless: ownName ?? folderName, in: note, session) }
         if detach {
-            await session.announce("\(stored.title) is stored; \(stored.waysOn)\n")
+            await session.announce("\(stored.title) is stored; \(stored.pathsOn)\n")
             return session.conclude(stored)
         }
         let ended = try await session.awaitEnd(

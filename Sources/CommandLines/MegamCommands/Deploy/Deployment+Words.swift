@@ -13,7 +13,7 @@ extension Deployment {
     }
 
     /// Names the commands for a deployment that has not ended.
-    var waysOn: String {
+    var pathsOn: String {
         "megam deployments show \(arguments) -f follows it, and megam deployments cancel \(arguments) ends it"
     }
 

@@ -14,7 +14,7 @@ extension Session {
         of deployment: Deployment, limit: Duration?, spent: Duration = .zero, hasShownPlan: Bool = false,
         shownWarnings: [String] = []
     ) async throws -> Deployment {
-        let goesOn = "\(deployment.title) goes on; \(deployment.waysOn)"
+        let goesOn = "\(deployment.title) goes on; \(deployment.pathsOn)"
         let note = InterruptNote("\nmegam: \(goesOn)\n")
         defer { note.withdraw() }
         inform(deployment.title)

@@ -69,7 +69,7 @@ extension Session {
         do { return try await cluster.show(name) } catch let error where error.isNotFound {
             guard let open = try? await cluster.deployments(of: name, organisation: nil).last(where: { !$0.hasEnded })
             else { throw error }
-            throw CommandFailure(.failed, "\(name) is not launched yet; \(open.title) is under way, and \(open.waysOn)")
+            throw CommandFailure(.failed, "\(name) is not launched yet; \(open.title) is under way, and \(open.pathsOn)")
         }
     }
 

@@ -11,7 +11,7 @@ import Operations
 ///   this computer's resolver and connections ──▶ OutsideView ────┘
 /// ```
 ///
-/// `Judgement` decides without I/O. `ReadinessCheck` does the same for `clusters create` and `nodes add`.
+/// `CheckupRules` decides without I/O. `ReadinessCheck` does the same for `clusters create` and `nodes add`.
 /// docs/decisions/monitoring.md has the reasons.
 struct DoctorCommand: StoreCommand {
     /// The file of `--save`. It has only chosen fields, so a new field of a record cannot bring a secret into it.
@@ -36,7 +36,7 @@ struct DoctorCommand: StoreCommand {
         let gatewayHost = session.gateway.flatMap { URL(string: $0.address.description)?.host }
         let isLocal = session.isStoreLocal || gatewayHost.map { HostAndPort.isLoopback($0) } == true
         await view.look(at: facts, isLocal: isLocal, environment: session.environment)
-        let checkup = Judgement(facts: facts, view: view).checkup
+        let checkup = CheckupRules(facts: facts, view: view).checkup
         // A reader that closes the output must not change the exit code, or cost the report.
         session.tell { try session.print(checkup) { checkup.table } }
         if let save { try write(checkup, facts, to: save) }

@@ -15,7 +15,7 @@ struct OutsideView: Sendable {
     /// The addresses of each name. One is missing if no name server has answered in time.
     var addresses: [String: [String]] = [:]
     /// The connections that were tried, each under its door's own address.
-    var doors: [DoorSighting] = []
+    var doors: [WebPortObservation] = []
     var handshakes: [Handshake] = []
     /// The doors' addresses that the caller tries and explains itself.
     var skipped: Set<String> = []
@@ -42,19 +42,19 @@ extension OutsideView {
     /// - Parameter isLocal: the cluster runs on this computer, so an address of loopback means the same to both.
     mutating func look(at facts: CheckupFacts, isLocal: Bool, environment: [String: String]) async {
         usesProxy = ["https_proxy", "HTTPS_PROXY"].contains { environment.setting($0) != nil } && !isLocal
-        let ofDoors = facts.domain.addresses.filter { !IPNetwork.isAddress($0) }
-        addresses = await Self.resolve(Array((ofDoors + facts.hosts).prefix(Self.mostNames)))
-        var calls: [(sighting: DoorSighting, ip: String)] = []
-        var httpsCalls: [(sighting: DoorSighting, ip: String)] = []
-        for door in facts.check?.doors ?? [] where !skipped.contains(door.address) {
-            let all = ips(of: door.address)
+        let ofIngress = facts.domain.addresses.filter { !IPNetwork.isAddress($0) }
+        addresses = await Self.resolve(Array((ofIngress + facts.hosts).prefix(Self.mostNames)))
+        var calls: [(sighting: WebPortObservation, ip: String)] = []
+        var httpsCalls: [(sighting: WebPortObservation, ip: String)] = []
+        for ingress in facts.check?.doors ?? [] where !skipped.contains(ingress.address) {
+            let all = ips(of: ingress.address)
             guard let ip = all.first(where: { !$0.contains(":") }) ?? all.first,
                 Self.mayCall(ip, isLocal: isLocal)
             else { continue }
-            for port in door.ports where (1...65_535).contains(port) {
-                let sighting = DoorSighting(server: door.node ?? "", address: door.address, port: port, answer: .silent)
-                calls.append((sighting, ip))
-                if door.servesHTTPS(at: port) { httpsCalls.append((sighting, ip)) }
+            for port in ingress.ports where (1...65_535).contains(port) {
+                let observation = WebPortObservation(server: ingress.node ?? "", address: ingress.address, port: port, answer: .silent)
+                calls.append((observation, ip))
+                if ingress.servesHTTPS(at: port) { httpsCalls.append((observation, ip)) }
             }
         }
         doors = await Self.knock(Array(calls.prefix(Self.mostConnections)))
@@ -81,27 +81,27 @@ extension OutsideView {
     /// Returns the IP addresses of a host name, or the address itself.
     func ips(of host: String) -> [String] { IPNetwork.isAddress(host) ? [host] : addresses[host] ?? [] }
 
-    private static func knock(_ calls: [(sighting: DoorSighting, ip: String)]) async -> [DoorSighting] {
-        await withTaskGroup(of: DoorSighting.self) { group in
+    private static func knock(_ calls: [(sighting: WebPortObservation, ip: String)]) async -> [WebPortObservation] {
+        await withTaskGroup(of: WebPortObservation.self) { group in
             for call in calls {
                 group.addTask {
                     var sighting = call.sighting
-                    sighting.answer = await DoorCheck.knock(at: call.ip, port: sighting.port)
+                    sighting.answer = await IngressCheck.knock(at: call.ip, port: sighting.port)
                     return sighting
                 }
             }
-            var sightings: [DoorSighting] = []
-            for await sighting in group { sightings.append(sighting) }
-            return sightings
+            var observations: [WebPortObservation] = []
+            for await sighting in group { observations.append(sighting) }
+            return observations
         }
     }
 
-    private static func shakeHands(for hosts: [String], with doors: [(sighting: DoorSighting, ip: String)]) async
+    private static func shakeHands(for hosts: [String], with ingressNodes: [(sighting: WebPortObservation, ip: String)]) async
         -> [Handshake]
     {
-        guard !hosts.isEmpty, !doors.isEmpty, let client = try? TLSClient() else { return [] }
+        guard !hosts.isEmpty, !ingressNodes.isEmpty, let client = try? TLSClient() else { return [] }
         // With many hosts, one door for each comes before the others.
-        let pairs = doors.lazy.flatMap { door in hosts.lazy.map { (door: door, host: $0) } }.prefix(mostConnections)
+        let pairs = ingressNodes.lazy.flatMap { ingress in hosts.lazy.map { (door: ingress, host: $0) } }.prefix(mostConnections)
         var made: [Handshake] = []
         // A door limits the connections of one caller.
         await withTaskGroup(of: Handshake.self) { group in

@@ -9,7 +9,7 @@ struct ReadinessCheck {
     /// New nodes need a moment for their tunnels and their first probes.
     private static let patience = Duration.seconds(45)
 
-    let desk: ClusterDesk
+    let desk: ClusterCommandContext
     /// The nodes that are new; nil for all.
     var nodes: [String]?
     /// The doors' addresses that the caller has tried itself.
@@ -36,7 +36,7 @@ struct ReadinessCheck {
         }
         guard let facts = latest else { return (Checkup(unasked: failure), nil) }
         await view.look(at: facts, isLocal: false, environment: desk.environment)
-        return (Judgement(facts: facts, view: view).checkup, facts)
+        return (CheckupRules(facts: facts, view: view).checkup, facts)
     }
 }
 

@@ -33,7 +33,7 @@ struct SourceWait {
         let deployment = try await session.cluster.progress(of: id, fromLine: 0, after: nil).deployment
         if let commit = deployment.source.commit { session.inform("commit \(commit.summary)") }
         if detaches {
-            await session.announce("\(deployment.title) is stored; \(deployment.waysOn)\n")
+            await session.announce("\(deployment.title) is stored; \(deployment.pathsOn)\n")
             if deployment.hasEnded, let failure = deployment.failure {
                 session.warn([failure.text])
                 sayThatItGoesOn(stored)

@@ -66,7 +66,7 @@ struct CommandTopic: Sendable {
             Row("Let the cluster make and delete VMs", CloudsCommand.self, PoolsCommand.self, MachinesCommand.self),
             Row(
                 "Upgrade machines or BuildKit; maintain the store", UpgradeCommand.self, BuilderCommand.self,
-                ErrandCommands.self)),
+                VoterCommands.self)),
         CommandTopic(
             "Access",
             Row("Choose the cluster that commands go to", LoginCommand.self, LogoutCommand.self, WhoamiCommand.self),

@@ -74,7 +74,7 @@ struct StatusCommand: StoreCommand {
         let address =
             status.addresses.prefix(mostRows).joined(separator: ", ") + (status.domain.map { " (*.\($0))" } ?? "")
         var addressLines = [status.addresses.isEmpty ? "none, because no node is a door" : address]
-        if let notice = Words.untestedOutside(ofDoorsAt: status.addresses) { addressLines.append(notice) }
+        if let notice = Words.untestedOutside(ofIngressAt: status.addresses) { addressLines.append(notice) }
         return [
             ("cluster", ["\(status.nodesUp) of \(Words.count(status.nodes, "node")) up, \(assemblies)"]),
             (

@@ -32,7 +32,7 @@ extension LossForecast {
             "\($0.address) of \($0.assembly) "
                 + ($0.staysDark ? "stays dark" : "is dark until its instances have moved")
         }
-        let doorLines =
+        let ingressLines =
             (keepsDoor ? [] : ["no door is left"])
             + deadAddresses.map { "\($0) is in DNS, and leads nowhere until you take it out" }
         let data =
@@ -51,7 +51,7 @@ extension LossForecast {
                 stranded.map { "\($0.instance)\($0.getsMachine ? ", until a new machine has joined" : ""): \($0.text)" }
             ),
             ("buys", machines.map { "\(Words.count($0.count, "machine")) of size \($0.size) for the pool \($0.pool)" }),
-            ("routes", lines(doorLines + routeLines, else: "none goes dark")),
+            ("routes", lines(ingressLines + routeLines, else: "none goes dark")),
             (
                 "data",
                 lines(data, else: "none is lost")

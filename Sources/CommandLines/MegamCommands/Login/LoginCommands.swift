@@ -99,7 +99,7 @@ struct LoginCommand: LoginChange {
     }
 
     private func fetchAuthority(_ fingerprint: String, at address: GatewayAddress) async throws -> String {
-        let news: AuthorityNews = try await GatewayClient(unverified: address, timeout: global.timeout).get([
+        let news: AuthorityCertificates = try await GatewayClient(unverified: address, timeout: global.timeout).get([
             "authority"
         ])
         if let certificate = news.certificate(with: fingerprint.lowercased()) { return certificate }

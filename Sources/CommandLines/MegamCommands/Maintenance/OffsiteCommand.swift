@@ -116,9 +116,9 @@ struct OffsiteCommand: ParsableCommand {
         /// The other changes wait only with this flag, so people will give it here too.
         @Flag(help: .hidden) var wait = false
 
-        func finish(_ first: OffsiteNews, _ session: Session) async throws {
+        func finish(_ first: OffsiteReport, _ session: Session) async throws {
             let asked = first.status?.asked ?? 0
-            let ended = try await within(waitTimeout) { () async throws -> OffsiteNews in
+            let ended = try await within(waitTimeout) { () async throws -> OffsiteReport in
                 try await pollForValue(every: .seconds(1)) {
                     let news = try await session.upkeep.offsite()
                     return news.status?.answered ?? asked >= asked ? news : nil
@@ -149,7 +149,7 @@ struct OffsiteCommand: ParsableCommand {
 }
 
 extension Session {
-    fileprivate func show(_ news: OffsiteNews) throws {
+    fileprivate func show(_ news: OffsiteReport) throws {
         try print(news) {
             guard let status = news.status else {
                 return "the cluster has no backups off site; megam offsite set gives it a bucket\n"

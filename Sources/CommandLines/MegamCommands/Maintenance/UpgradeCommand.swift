@@ -23,7 +23,7 @@ struct UpgradeCommand: StoreCommand {
     @OptionGroup var trustFlags: TrustFlags
     @Flag(help: "Accept packages that raise a stored format. Only a restore then leads back.") var raiseFormats = false
     @Flag(help: "End the upgrade or the round of reboots after the machine that is at work.") var cancel = false
-    @OptionGroup var following: RolloutFollowing
+    @OptionGroup var following: MaintenanceFollower
     @OptionGroup var global: GlobalOptions
 
     func validate() throws {
@@ -113,7 +113,7 @@ struct UpgradeCommand: StoreCommand {
     }
 
     /// A gateway of 0.4 fetches the sums itself, and may have got others. An upgrade's first step installs nothing.
-    private func cancelUnlessSigned(_ news: RolloutNews, files: [PackageFile], _ session: Session) async throws {
+    private func cancelUnlessSigned(_ news: MaintenanceStatus, files: [PackageFile], _ session: Session) async throws {
         let ordered: [PackageSet.File] = news.rollout?.packages?.files ?? []
         for file in ordered where !files.contains(where: { $0.name == file.name && $0.sha256 == file.sha256 }) {
             _ = try await session.upkeep.cancelRollout()
@@ -145,7 +145,7 @@ struct NodesRebootCommand: StoreCommand {
     @Argument(help: "The nodes.") var names: [String] = []
     @Flag(help: "All nodes that are up.") var all = false
     @Flag(help: "The nodes that megam nodes shows as waiting for a reboot.") var waiting = false
-    @OptionGroup var following: RolloutFollowing
+    @OptionGroup var following: MaintenanceFollower
     @OptionGroup var global: GlobalOptions
 
     func validate() throws {
@@ -166,7 +166,7 @@ struct NodesRebootCommand: StoreCommand {
 }
 
 /// Follows a rollout to its end.
-struct RolloutFollowing: ParsableArguments {
+struct MaintenanceFollower: ParsableArguments {
     /// The machine with the cluster's address, or its only gateway, may be at work.
     private static let longestOutage = Duration.seconds(900)
 
@@ -174,7 +174,7 @@ struct RolloutFollowing: ParsableArguments {
     /// The other changes wait only with this flag, so people will give it here too.
     @Flag(help: .hidden) var wait = false
 
-    func follow(_ first: RolloutNews, _ session: Session) async throws {
+    func follow(_ first: MaintenanceStatus, _ session: Session) async throws {
         session.warn(first.warnings)
         var (news, told, heardAt) = (first, "", ContinuousClock.now)
         /// Returns whether there is more to wait for.

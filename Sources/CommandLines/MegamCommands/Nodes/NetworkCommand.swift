@@ -9,7 +9,7 @@ extension NetworkSettings.Mode: ExpressibleByArgument {}
 struct NetworkCommand: ParsableCommand {
     static let configuration = command(
         "network", "Show or switch the private network (WireGuard), and network isolation between organisations.",
-        [Show.self, Private.self, Walls.self])
+        [Show.self, Private.self, IsolationCommand.self])
 
     struct Show: StoreCommand {
         static let configuration = command("show", "Show both, with their problems and what isolation blocks.")
@@ -67,7 +67,7 @@ struct NetworkCommand: ParsableCommand {
         }
     }
 
-    struct Walls: StoreCommand {
+    struct IsolationCommand: StoreCommand {
         static let configuration = command(
             "walls", "Network isolation: organisations reach each other only through routes. Begin with a preview.")
 

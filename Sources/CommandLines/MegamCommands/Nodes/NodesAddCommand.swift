@@ -20,7 +20,7 @@ struct NodesAddCommand: ClustersSubcommand {
     @OptionGroup var trustFlags: TrustFlags
     @OptionGroup var options: ClustersCommand.Options
 
-    func run(_ creator: any ClusterCreator, _ desk: ClusterDesk) async throws {
+    func run(_ creator: any ClusterCreator, _ desk: ClusterCommandContext) async throws {
         let choice = try ServerCreator.Choice(servers, addresses: address, field: "the servers")
         guard replace == nil || choice.destinations.count == 1 else {
             throw CommandFailure(.usage, "--replace: give only the one server that takes the node's place")

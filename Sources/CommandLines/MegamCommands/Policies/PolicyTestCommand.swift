@@ -57,7 +57,7 @@ struct PolicyTestCommand: StoreCommand {
                 name, proposed: proposed, file: shown, only: policy, lastMilliseconds: since?.milliseconds ?? 86_400_000
             )
         }
-        let trial = try await PolicyTrial(
+        let trial = try await PolicyReplay(
             cluster.specification(of: name), proposed: proposed, file: shown, only: policy)
         return try ReplayOutcome(trial, Self.recording(in: from))
     }

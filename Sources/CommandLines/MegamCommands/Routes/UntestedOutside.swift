@@ -3,7 +3,7 @@ import LaunchModel
 
 extension Words {
     /// Returns the notice that no probe sees a provider's firewall; nil if the doors are only on loopback.
-    static func untestedOutside(ofDoorsAt addresses: [String]) -> String? {
+    static func untestedOutside(ofIngressAt addresses: [String]) -> String? {
         guard addresses.contains(where: { !HostAndPort.isLoopback($0) }) else { return nil }
         return "no probe comes from outside, so a provider's firewall opens no incident; "
             + "megam doctor tries the ports from this computer"
@@ -14,7 +14,7 @@ extension Session {
     /// Follows a new address, which would otherwise pass for reachable. A limited key cannot ask for the doors.
     func noteUntestedOutside() async {
         guard let addresses = try? await routing.domain().addresses,
-            let notice = Words.untestedOutside(ofDoorsAt: addresses)
+            let notice = Words.untestedOutside(ofIngressAt: addresses)
         else { return }
         inform("note: \(notice)")
     }

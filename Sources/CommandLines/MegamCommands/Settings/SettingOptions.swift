@@ -63,7 +63,7 @@ extension Session {
         }
         guard let deployment = changed.deployment else { return conclude(changed) }
         if detaches {
-            await announce("\(deployment.title) is stored; \(deployment.waysOn)\n")
+            await announce("\(deployment.title) is stored; \(deployment.pathsOn)\n")
             return conclude(changed)
         }
         let ended = try await awaitEnd(of: deployment, limit: nil, hasShownPlan: true)

@@ -153,8 +153,8 @@ struct BackupsDrillCommand: StoreCommand {
             return session.conclude(first)
         }
         let asked: Int = first.status?.drillsAsked ?? 0
-        let ended: OffsiteNews? = try await within(waitTimeout) { () async throws -> OffsiteNews in
-            try await pollForValue(every: Self.pollInterval) { () async throws -> OffsiteNews? in
+        let ended: OffsiteReport? = try await within(waitTimeout) { () async throws -> OffsiteReport in
+            try await pollForValue(every: Self.pollInterval) { () async throws -> OffsiteReport? in
                 let news = try await session.upkeep.offsite()
                 guard let status = news.status else { return news }
                 return (status.drillsAnswered ?? 0) >= asked ? news : nil

@@ -27,7 +27,7 @@ package struct GitCall: Record {
     /// It has a fault, or the fields for the kind of work.
     package struct Answer: Record {
         package var fault: GitFault?
-        package var sighting: GitSighting?
+        package var sighting: GitObservation?
         package var fetched: Fetched?
         package var forge: ForgeAnswer?
         package var privateKey: String?

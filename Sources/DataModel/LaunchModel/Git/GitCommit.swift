@@ -44,7 +44,7 @@ public enum GitChoice: Record {
 }
 
 /// The result of one look at a repository. It has either a head or a fault.
-public struct GitSighting: Record {
+public struct GitObservation: Record {
     public var head: GitCommit?
     public var fault: GitFault?
     /// The host's lines for `known_hosts`, if SSH had none. They are learned also if the login is refused.

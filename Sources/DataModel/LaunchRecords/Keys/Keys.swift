@@ -150,15 +150,15 @@ public enum Keys {
     public static func routes(_ assembly: String) -> String { KeyKind.routes.key(assembly) }
     /// Prefix of the doors' reports.
     public static let doors = KeyKind.door.key()
-    /// ``DoorStatus``, under the lease of the door's agent.
+    /// ``IngressStatus``, under the lease of the door's agent.
     public static func door(_ node: String) -> String { KeyKind.door.key(node) }
     /// Prefix of one door's certificates. It is under the door's own prefix, so no other worker can read or open them.
     public static func doorCertificates(_ node: String) -> String { KeyKind.doorCertificate.key(node) }
-    /// ``DoorCertificate``.
+    /// ``IngressCertificate``.
     public static func doorCertificate(_ node: String, _ host: String) -> String {
         KeyKind.doorCertificate.key(node, host)
     }
-    /// ``Rollout``.
+    /// ``RollingMaintenance``.
     package static let rollout = KeyKind.rollout.key()
     /// ``OldestRelease``; absent while every release can open the gateways' database.
     package static let oldestRelease = KeyKind.oldestRelease.key()
@@ -168,6 +168,6 @@ public enum Keys {
     package static func builder(of architecture: String) -> String { KeyKind.builder.key(architecture) }
     /// ``MaintenanceOrder``.
     package static func maintenance(_ node: String) -> String { KeyKind.maintenance.key(node) }
-    /// ``DoorChallenge``; absent until an admin has set up ACME.
+    /// ``IngressChallenge``; absent until an admin has set up ACME.
     public static func doorChallenge(_ node: String) -> String { KeyKind.doorChallenge.key(node) }
 }

@@ -48,7 +48,7 @@ public struct PublishedRoutes: Record {
 }
 
 /// A door's report on what it serves.
-public struct DoorStatus: Record {
+public struct IngressStatus: Record {
     /// The door serves the keys under ``Keys/routes`` as they were at this revision, and has saved them.
     public var revision: Int64
     /// Whether its HAProxy runs. The engine does not wait for a door that serves nothing.

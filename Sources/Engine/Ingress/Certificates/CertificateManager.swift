@@ -25,9 +25,9 @@ package actor CertificateManager {
     private let dns = DNSWatch()
     private var situation = Situation()
     /// The chains and keys of the outcomes, by their ids. They stay here until the store has them.
-    private var issued: [String: DoorCertificate] = [:]
-    private var copies = DoorCopies(mayExist: false)
-    private var tasks: [Errand: (settings: Timestamp, task: Task<Void, Never>)] = [:]
+    private var issued: [String: IngressCertificate] = [:]
+    private var copies = IngressNodeRecords(mayExist: false)
+    private var tasks: [AcmeTask: (settings: Timestamp, task: Task<Void, Never>)] = [:]
     /// The last change that the state has; nil until the state is read.
     private var seen: Int64?
     /// The last transaction of this manager. A plan on an earlier state would repeat it.
@@ -114,7 +114,7 @@ package actor CertificateManager {
         }
         // After a failure nothing is known about the copies, so they are read again.
         let known = copies
-        copies = DoorCopies(mayExist: true)
+        copies = IngressNodeRecords(mayExist: true)
         copies = try await known.updated(from: state, survey: survey, by: leading)
         return .after(survey.doors == .catchingUp ? .milliseconds(250) : .seconds(1))
     }
@@ -122,10 +122,10 @@ package actor CertificateManager {
     /// Only a cluster with an entrance knows where its names should lead, so no other asks DNS.
     private func checkDNS() async {
         // Behind a balancer the names lead to addresses that the cluster does not know.
-        let entrance = situation.state.isBehindProxies ? [] : situation.state.entrance?.addresses ?? []
+        let publicAddress = situation.state.isBehindProxies ? [] : situation.state.entrance?.addresses ?? []
         // A private zone may answer with the doors' inner addresses.
         let found = await dns.check(
-            entrance.isEmpty ? [] : Set(situation.wanted.keys), against: entrance + doorAddresses)
+            publicAddress.isEmpty ? [] : Set(situation.wanted.keys), against: publicAddress + doorAddresses)
         if exchange(&situation.pointing, with: found) != found { isPlanned = false }
     }
 
@@ -156,7 +156,7 @@ package actor CertificateManager {
         guard let settings = before.state.settings, let key = writer.accountKey else { return plan.isEmpty }
         let account = plan.account ?? before.state.account
         let external = before.state.secrets[HostKeys.externalKey].flatMap { try? SecretText(json: $0) }
-        let runner = ErrandRunner(
+        let runner = AcmeTaskRunner(
             settings: settings, key: key, account: account?.url, externalKey: external?.text, environment: environment)
         for errand in plan.errands {
             let task = Task {
@@ -168,10 +168,10 @@ package actor CertificateManager {
         return plan.isEmpty
     }
 
-    private func end(_ errand: Errand, _ result: ErrandRunner.Result) {
-        tasks[errand] = nil
-        situation.outcomes[errand] = result.outcome
-        let subject = if case .order(let host) = errand { host } else { "the ACME account" }
+    private func end(_ task: AcmeTask, _ result: AcmeTaskRunner.Result) {
+        tasks[task] = nil
+        situation.outcomes[task] = result.outcome
+        let subject = if case .order(let host) = task { host } else { "the ACME account" }
         switch result.outcome {
         case .registered(let url, _): logger.info("registered the ACME account", metadata: ["url": "\(url)"])
         case .issued(let facts):

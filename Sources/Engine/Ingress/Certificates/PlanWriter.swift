@@ -12,7 +12,7 @@ struct PlanWriter {
 
     private let state: HostState
     /// The chains and keys that the store does not have yet, by their ids.
-    private var issued: [String: DoorCertificate]
+    private var issued: [String: IngressCertificate]
     private var authority: Authority?
     private var operations: [Transaction.Operation] = []
     /// Nil unless ACME is set up.
@@ -20,7 +20,7 @@ struct PlanWriter {
 
     var thumbprint: String? { accountKey?.publicKey.thumbprint }
 
-    init(_ state: HostState, issued: [String: DoorCertificate]) throws {
+    init(_ state: HostState, issued: [String: IngressCertificate]) throws {
         self.state = state
         self.issued = issued
         guard state.settings != nil else { return }
@@ -44,7 +44,7 @@ struct PlanWriter {
         else { return nil }
         var facts = CertificateFacts(.authority, of: leaf)
         facts.origin = authority.key.publicKey.id
-        issued[facts.id] = DoorCertificate(chain: leaf.pem, key: key.pem)
+        issued[facts.id] = IngressCertificate(chain: leaf.pem, key: key.pem)
         return facts
     }
 

@@ -8,12 +8,12 @@ import Scheduler
 struct RouteSurvey {
     private(set) var hosts: [String: WantedHost]
     /// The revision that created the record of each door, lost ones too. In a secure cluster only the authority's labels count.
-    private(set) var doorNodes: [String: Int64] = [:]
+    private(set) var ingressNodes: [String: Int64] = [:]
     /// The doors that are workers.
     private(set) var workers: Set<String> = []
     /// The addresses of the doors' nodes.
     private(set) var addresses: [String] = []
-    let doors: Situation.Doors
+    let doors: Situation.IngressNodes
     /// It frees the addresses that assemblies no longer hold; nil if there are none.
     private(set) var trimming: Transaction?
 
@@ -47,12 +47,12 @@ struct RouteSurvey {
 
         for (name, stored) in view.nodes where view.admissions.admits(name) {
             guard let record = stored.value, view.admissions.checked(record, of: name).isDoor else { continue }
-            doorNodes[name] = stored.createRevision
+            ingressNodes[name] = stored.createRevision
             addresses.append(record.address)
             if let ipv6 = record.doorIPv6, !ipv6.contains("/") { addresses.append(ipv6) }
             if view.admissions.roles?[name] != .voter { workers.insert(name) }
         }
-        let serving = doorNodes.keys.compactMap { view.doors[$0]?.value }.filter(\.isServing)
+        let serving = ingressNodes.keys.compactMap { view.doors[$0]?.value }.filter(\.isServing)
         let isReady = serving.allSatisfy { $0.thumbprint == state.account?.thumbprint }
         doors = serving.isEmpty ? .down : isReady ? .ready : .catchingUp
     }

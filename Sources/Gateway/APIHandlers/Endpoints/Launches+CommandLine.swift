@@ -25,7 +25,7 @@ extension Launches {
             ).resumable(),
             .events(
                 posting: "/v2/logs/stream", "Reads or follows a log, byte for byte.", body: LogOrder.self,
-                of: LogNews.self, handler: readLog
+                of: LogUpdate.self, handler: readLog
             )
             .described("A complete stream has the last event `end`. `after` takes a broken one up again."),
             .json(
@@ -87,7 +87,7 @@ extension Launches {
                     return
                 }
                 batch.hideSecrets(snapshot.redaction(of: name))
-                try await send(ServerEvent(LogNews.lines(batch)))
+                try await send(ServerEvent(LogUpdate.lines(batch)))
             }
             // A gateway that stops must not say that the log has ended.
             try Task.checkCancellation()
@@ -96,7 +96,7 @@ extension Launches {
     }
 }
 
-extension LogNews: CustomSchema {
+extension LogUpdate: CustomSchema {
     public static var schema: JSONSchema { .of(Document.self) }
     public static var placeholder: Self { .notice("") }
 }

@@ -27,9 +27,9 @@ extension Launches {
         -> Recording
     {
         let places = viewed.snapshot.places(of: viewed.assembly.name)
-        let doors = viewed.assembly.specification.routes.isEmpty ? [:] : viewed.snapshot.inventory.doorAgents
+        let ingressNodes = viewed.assembly.specification.routes.isEmpty ? [:] : viewed.snapshot.inventory.ingressAgents
         let recording = await Recording(
-            asking: places.liveAgents.merging(doors) { own, _ in own }, doors: Set(doors.keys), as: client,
+            asking: places.liveAgents.merging(ingressNodes) { own, _ in own }, doors: Set(ingressNodes.keys), as: client,
             subjects: subjects, metrics: metrics, lastMilliseconds: span)
         return viewed.snapshot.inventory.checked(recording).keeping { _, sample in sample.token > viewed.assembly.launch
         }
@@ -63,7 +63,7 @@ extension Launches {
             let (snapshot, scope) = (try await snapshot(), call.caller.scope)
             recording = try await recordings.answer(to: "\(span)") {
                 let all = await Recording(
-                    asking: snapshot.inventory.liveAgents, doors: Set(snapshot.inventory.doorAgents.keys),
+                    asking: snapshot.inventory.liveAgents, doors: Set(snapshot.inventory.ingressAgents.keys),
                     as: self.client, subjects: [], lastMilliseconds: span)
                 return snapshot.inventory.checked(all)
             }.keeping { name, sample in
@@ -81,5 +81,5 @@ extension Inventory {
         nodes.filter { presences[$0.key] != nil }.mapValues(\.value.agentAddress)
     }
 
-    fileprivate var doorAgents: [String: String] { liveAgents.filter { nodes[$0.key]?.value.isDoor == true } }
+    fileprivate var ingressAgents: [String: String] { liveAgents.filter { nodes[$0.key]?.value.isDoor == true } }
 }

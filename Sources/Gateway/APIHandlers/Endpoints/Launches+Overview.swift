@@ -24,7 +24,7 @@ extension Launches {
             ),
             Route.json(.get, "/v2/engine", "Names the leading engine, or warns that no fit one leads.") { _ in
                 let inventory = try await self.snapshot().inventory
-                return EngineNews(leader: inventory.engineLeader?.valueText, warning: inventory.engineWarning)
+                return EngineLeadership(leader: inventory.engineLeader?.valueText, warning: inventory.engineWarning)
             },
         ]
     }

@@ -21,7 +21,7 @@ extension Launches {
         var text, base64, fileName: String?
     }
 
-    private struct TrialResult: Codable {
+    private struct PolicyReplayResult: Codable {
         var from, until: Timestamp
         var decisions: [Steering.Decision]
         var warnings, gaps: [String]
@@ -50,7 +50,7 @@ extension Launches {
             ).conditional(),
             .json(
                 .post, "/v2/assemblies/{name}/policy-test", "Replays policies on past feedback.", parameters: [name],
-                body: TrialOrder.self, handler: replay
+                body: PolicyReplayRequest.self, handler: replay
             ).sharing(Replays.shares).unaudited().limitingBody(to: 16 << 20),
         ]
     }
@@ -118,7 +118,7 @@ extension Launches {
         try await change(call) { try await $0.removePolicies(of: $1, [call[Self.policy]]) }
     }
 
-    private func replay(_ call: Call, _ order: TrialOrder) async throws -> TrialResult {
+    private func replay(_ call: Call, _ order: PolicyReplayRequest) async throws -> PolicyReplayResult {
         let viewed = try await assemblySnapshot(call)
         var proposed: [UInt8]?
         if order.text != nil || order.base64 != nil {
@@ -130,7 +130,7 @@ extension Launches {
         let (specification, redaction) = try Self.replayed(viewed, for: call.caller)
         return try await explaining(hiding: redaction) {
             let trial = try await ReadingThreads.run { [specification, proposed] in
-                try PolicyTrial(
+                try PolicyReplay(
                     specification, proposed: proposed, file: order.fileName ?? Self.usualFileName, only: order.policy)
             }
             var recording =
@@ -147,7 +147,7 @@ extension Launches {
             }
             let (replayed, lacks) = try await Replays.run(trial, on: recording)
             return try redaction.hide(
-                in: TrialResult(
+                in: PolicyReplayResult(
                     from: replayed.from, until: replayed.until, decisions: replayed.decisions,
                     warnings: warnings + lacks, gaps: recording.gaps))
         }

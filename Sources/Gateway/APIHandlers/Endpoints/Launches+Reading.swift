@@ -135,7 +135,7 @@ extension Launches {
         }
     }
 
-    private func previewRollback(_ call: Call) async throws -> RollbackPreview {
+    private func previewRollback(_ call: Call) async throws -> RollbackPlan {
         let viewed = try await assemblySnapshot(call)
         call.setVersion(viewed.version)
         let history = viewed.snapshot.inventory.history(of: viewed.assembly)
@@ -143,8 +143,8 @@ extension Launches {
         return try viewed.redaction.hide(in: preview)
     }
 
-    private func preview(_ call: Call) async throws -> DestroyPreview {
+    private func preview(_ call: Call) async throws -> DestroyPlan {
         let grant = try await grant(.viewer, on: call[Parameters.name], to: call.caller)
-        return DestroyPreview(of: grant.name, withVolumes: call[Parameters.volumes], in: grant.snapshot)
+        return DestroyPlan(of: grant.name, withVolumes: call[Parameters.volumes], in: grant.snapshot)
     }
 }

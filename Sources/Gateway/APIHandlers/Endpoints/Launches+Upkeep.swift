@@ -8,7 +8,7 @@ extension Launches {
     private struct RecoveryKey: Codable { var recoveryKey: String }
 
     private static let errand = Parameter.path(
-        "errand", "One of \(StoreErrand.allCases.map(\.rawValue).joined(separator: ", ")).", example: "reclaim")
+        "errand", "One of \(StoreTask.allCases.map(\.rawValue).joined(separator: ", ")).", example: "reclaim")
 
     var upkeepRoutes: [Route] {
         [
@@ -48,11 +48,11 @@ extension Launches {
                 try await explaining { try await self.sealedEntry() }
             },
             .json(.get, "/v2/authority", "Shows the certificates of the cluster's authority.", access: .anyone) { _ in
-                try await explaining { try await AuthorityNews(reading: self.client) }
+                try await explaining { try await AuthorityCertificates(reading: self.client) }
             },
             .json(
                 .post, "/v2/errands/{errand}", "Has a voter run a command of gulpctl.", access: .admin,
-                parameters: [Self.errand], handler: runErrand),
+                parameters: [Self.errand], handler: runTask),
         ]
     }
 
@@ -75,7 +75,7 @@ extension Launches {
         try await entries.answer(to: "entry") { [client] in try await SealedEntry(reading: client) }
     }
 
-    private func upgrade(_ call: Call, _ order: UpgradeOrder) async throws -> RolloutNews {
+    private func upgrade(_ call: Call, _ order: UpgradeOrder) async throws -> MaintenanceStatus {
         let formerKey: String? = try await withClouds(call) { try await $0.rollout() }.releaseKey
         let news = try await withClouds(call) { try await $0.upgrade(order) }
         var detail = "to \(news.rollout?.packages?.version ?? "")"
@@ -89,31 +89,31 @@ extension Launches {
         return news
     }
 
-    private func reboot(_ call: Call, _ order: RebootOrder) async throws -> RolloutNews {
+    private func reboot(_ call: Call, _ order: RebootOrder) async throws -> MaintenanceStatus {
         let news = try await withClouds(call) { try await $0.reboot(order) }
         call.audit(detail: news.rollout?.reboots.prefix(20).joined(separator: " "))
         return news
     }
 
-    private func setOffsite(_ call: Call, _ order: OffsiteOrder) async throws -> OffsiteNews {
+    private func setOffsite(_ call: Call, _ order: OffsiteOrder) async throws -> OffsiteReport {
         let news = try await withClouds(call) { try await $0.setOffsite(order) }
         call.audit(detail: news.status?.to)
         return news
     }
 
-    private func setDrills(_ call: Call, _ schedule: DrillSchedule) async throws -> OffsiteNews {
+    private func setDrills(_ call: Call, _ schedule: DrillSchedule) async throws -> OffsiteReport {
         let news = try await withClouds(call) { try await $0.setDrills(schedule) }
         call.audit(detail: schedule.everySeconds.map { "every \($0)s" } ?? "off")
         return news
     }
 
-    private func runErrand(_ call: Call) async throws -> StoreErrand.Answer {
-        guard let errand = StoreErrand(rawValue: call[Self.errand]) else {
+    private func runTask(_ call: Call) async throws -> StoreTask.Answer {
+        guard let task = StoreTask(rawValue: call[Self.errand]) else {
             throw Problem.missing(
-                .path, nil, "the errands are \(StoreErrand.allCases.map(\.rawValue).joined(separator: ", "))")
+                .path, nil, "the errands are \(StoreTask.allCases.map(\.rawValue).joined(separator: ", "))")
         }
-        call.audit(subject: errand.rawValue)
-        return try await withClouds(call) { try await $0.run(errand) }
+        call.audit(subject: task.rawValue)
+        return try await withClouds(call) { try await $0.run(task) }
     }
 }
 

@@ -42,10 +42,10 @@ public struct ClusterSnapshot: Sendable {
     /// The secrets of the last destroyed launch of each name. Requests, events and queues outlast a launch.
     private(set) var departed: [String: (launch: Int64, secrets: Set<String>)] = [:]
     private(set) var storedSecrets = SecretIndex()
-    private(set) var incidents = IncidentBook()
-    private(set) var drills = DrillBook()
+    private(set) var incidents = IncidentView()
+    private(set) var drills = DrillResults()
     private(set) var offsite: OffsiteStatus?
-    private(set) var activityBook = ActivityBook()
+    private(set) var activityBook = ActivityIndex()
     /// For results that depend only on that book, on revisions and on secrets.
     private(set) var activityMemo = Memo(capacity: 1_024)
     /// Counts the replacements of that memo.
@@ -120,7 +120,7 @@ public struct ClusterSnapshot: Sendable {
             entries[name] = kv.map { Entry(launch: $0.createRevision) }
         default: break
         }
-        let (formerWays, formerlySettled) = (ways(in: parsed), settledRevision(in: parsed))
+        let (formerPaths, formerlySettled) = (ways(in: parsed), settledRevision(in: parsed))
         records.remove(key)
         if let kv { records.add([kv]) }
         // A damaged record must not hand the assembly to `default`. No organisation has the empty name.
@@ -140,7 +140,7 @@ public struct ClusterSnapshot: Sendable {
         }
         if settledRevision(in: parsed) != formerlySettled { forgetActivities() }
         // A broken way may concern the assemblies of any node.
-        let concernsAll = ways(in: parsed) != formerWays || (formerWays != nil && parsed.isPresence)
+        let concernsAll = ways(in: parsed) != formerPaths || (formerPaths != nil && parsed.isPresence)
         forgetResults(of: concernsAll ? Array(entries.keys) : assemblies(concernedBy: parsed))
         return records.complaints.popLast()
     }
@@ -150,7 +150,7 @@ public struct ClusterSnapshot: Sendable {
     }
 
     /// Returns the report on broken ways of the node that a key is about.
-    private func ways(in key: StoreKey) -> WayReport? {
+    private func ways(in key: StoreKey) -> PathReport? {
         switch key {
         case .node(let node), .alive(let node): records.nodes[node]?.value.ways
         default: nil

@@ -17,13 +17,13 @@ struct LoginRules: Sendable {
     var sponsors = Sponsors()
 
     /// Whether a login of this way needs no code, and its session no second factor.
-    func exempts(_ way: LoginWay?) -> Bool {
+    func exempts(_ way: LoginMethod?) -> Bool {
         if way == .machine { return true }
         return way == .provider && provider?.settings.checksSecondFactor == true
     }
 
     /// Whether a session may only set up a second factor.
-    func lacksSecondFactor(_ person: Person, after way: LoginWay?) -> Bool {
+    func lacksSecondFactor(_ person: Person, after way: LoginMethod?) -> Bool {
         policy.requiresSecondFactor(of: person) && person.hasSecondFactor != true && !exempts(way)
     }
 }

@@ -65,7 +65,7 @@ extension Accounts {
     /// An upgrade that fails puts a machine back to its former release, whose gateway must still work then.
     private func requireNoUpgrade() async throws {
         let stored: [UInt8]? = try await store?.get(.key(Keys.rollout)).first?.value
-        guard let stored, let rollout = try? Rollout(json: stored) else { return }
+        guard let stored, let rollout = try? RollingMaintenance(json: stored) else { return }
         guard rollout.state == .running, rollout.packages != nil else { return }
         throw Problem.conflict(
             "an upgrade is under way, and older gateways would stop working; try again when it is done",

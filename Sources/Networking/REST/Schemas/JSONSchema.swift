@@ -61,14 +61,30 @@ public struct TypeReference: Hashable, Sendable {
         }.joined(separator: "Of")
     }
 
-    /// Generated clients name their classes after the schemas, so a renamed type keeps the name that 0.2 gave it.
+    /// Generated clients name their classes after the schemas, so a renamed type keeps the name under which it was released.
     private static let releasedNames: [String: String] = [
         "TimelineEntry": "Moment", "ClusterProblem": "Trouble", "InstanceMove": "LaunchesDestination",
         "TopLines": "LaunchesTop", "StartOrder": "LaunchesStartOrder", "RollbackOrder": "LaunchesRollbackOrder",
         "ScaleOrder": "LaunchesScaleOrder", "LogOrder": "LaunchesLogOrder", "PolicyOrder": "LaunchesPolicyOrder",
-        "TrialOrder": "LaunchesTrialOrder", "DeletionOrder": "LaunchesDeletionOrder",
+        "PolicyReplayRequest": "LaunchesTrialOrder", "DeletionOrder": "LaunchesDeletionOrder",
         "MessageChoice": "LaunchesMessageChoice", "RetirementOrder": "LaunchesRetirementOrder",
-        "NodePage": "LaunchesNodePage", "EngineNews": "LaunchesEngineNews", "NextFile": "LaunchesNextFile",
+        "NodePage": "LaunchesNodePage", "EngineLeadership": "LaunchesEngineNews", "NextFile": "LaunchesNextFile",
+        "IngressNode": "Door",
+        "NetworkPath": "Way",
+        "PathObstacle": "WayObstacle",
+        "PathReport": "WayReport",
+        "PathResult": "WayResult",
+        "TrialObservation": "TrialSighting",
+        "StoreTask": "StoreErrand",
+        "PolicyReplayResult": "TrialResult",
+        "MaintenanceStatus": "RolloutNews",
+        "RollingMaintenance": "Rollout",
+        "RollbackPlan": "RollbackPreview",
+        "DestroyPlan": "DestroyPreview",
+        "AuthorityCertificates": "AuthorityNews",
+        "OffsiteReport": "OffsiteNews",
+        "LogUpdate": "LogNews",
+        "UnservedRoute": "DarkRoute",
     ]
 }
 

@@ -78,9 +78,9 @@ extension Excerpt {
         var head: GitCommit?
         if GitCommit.isID(context.ref) { head = GitCommit(id: context.ref, ref: "") }
         for choice in context.choices where head == nil {
-            let sighting = try await git.look(at: url, for: choice, login: login)
-            if let fault = sighting.fault, fault.kind != .noRef { throw fault }
-            head = sighting.head
+            let observation = try await git.look(at: url, for: choice, login: login)
+            if let fault = observation.fault, fault.kind != .noRef { throw fault }
+            head = observation.head
         }
         guard let head else {
             let name: String = context.ref.isEmpty ? "default branch" : "branch or tag \(context.ref)"

@@ -96,10 +96,10 @@ extension LaunchStore {
             }
         }
         let choice = draft.source.choice
-        let sighting = try await git.look(at: draft.url, for: choice, login: draft.login)
-        if draft.login.knownHosts == nil { draft.login.knownHosts = sighting.knownHosts }
-        if choice == .defaultBranch { draft.source.branch = sighting.head?.shortRef }
-        guard let fault = sighting.fault else { return nil }
+        let observation = try await git.look(at: draft.url, for: choice, login: draft.login)
+        if draft.login.knownHosts == nil { draft.login.knownHosts = observation.knownHosts }
+        if choice == .defaultBranch { draft.source.branch = observation.head?.shortRef }
+        guard let fault = observation.fault else { return nil }
         guard fault.kind == .denied, draft.url.scheme == .ssh, draft.login.knownHosts != nil else {
             throw draft.refusal(for: fault)
         }

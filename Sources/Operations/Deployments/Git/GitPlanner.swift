@@ -43,11 +43,11 @@ struct GitPlanner: Sendable {
     }
 
     /// Takes over the result of the last look. A lasting fault costs no writes.
-    mutating func note(_ sighting: GitSighting) {
-        let isNews = facts.status.lookedOrder != source.order || !Self.isSame(facts.status.fault, as: sighting.fault)
-        status.fault = isNews ? sighting.fault : facts.status.fault
+    mutating func note(_ observation: GitObservation) {
+        let isNews = facts.status.lookedOrder != source.order || !Self.isSame(facts.status.fault, as: observation.fault)
+        status.fault = isNews ? observation.fault : facts.status.fault
         status.lookedOrder = source.order
-        if let head = sighting.head, head.id == status.head?.commit.id { status.head?.commit.ref = head.ref }
+        if let head = observation.head, head.id == status.head?.commit.id { status.head?.commit.ref = head.ref }
     }
 
     mutating func note(forgeFault fault: GitFault?) {

@@ -37,7 +37,7 @@ package struct GitRounds {
     /// The digest of production's head, read with the previews' own file.
     private var baseline: (commit: String, file: String, digest: String?)?
     private var lastLook: Look?
-    private var sighting = GitSighting()
+    private var sighting = GitObservation()
     private var listing: PullListing?
     private var looksUntilRoom = 0
     /// By the number of the pull request; 0 stands for production.
@@ -76,10 +76,10 @@ package struct GitRounds {
         try await followStanding(&plan)
         var hasDeployed = false
         if let head = sighting.head, plan.needsReading(head) {
-            let setback = try await deploy(head, pull: nil, &plan)
-            hasDeployed = setback == nil
-            if !hasDeployed { sighting = GitSighting() }
-            if case .fault(let fault)? = setback { sighting.fault = fault }
+            let deploymentFailure = try await deploy(head, pull: nil, &plan)
+            hasDeployed = deploymentFailure == nil
+            if !hasDeployed { sighting = GitObservation() }
+            if case .fault(let fault)? = deploymentFailure { sighting.fault = fault }
         }
         plan.note(sighting)
         try await save(&plan)
@@ -124,11 +124,11 @@ package struct GitRounds {
         try await save(&plan)
         for key in plan.previewsToRemove { try await world.removePreview(key, after: plan.facts) }
         if let listing, faults[.previews] == nil, let next = plan.nextPreview(in: listing, isFull: looksUntilRoom > 0) {
-            guard let setback = try await deploy(next.head, pull: next.number, &plan) else {
+            guard let deploymentFailure = try await deploy(next.head, pull: next.number, &plan) else {
                 try await save(&plan)
                 return true
             }
-            if case .fault(let fault) = setback {
+            if case .fault(let fault) = deploymentFailure {
                 faults[.previews] = fault
             } else {
                 looksUntilRoom = Self.looksWhenFull
@@ -184,11 +184,11 @@ package struct GitRounds {
     }
 
     /// Gives a commit its deployment, which may be an earlier one or have failed already. Returns nil if it has one now.
-    private mutating func deploy(_ commit: GitCommit, pull: Int?, _ plan: inout GitPlanner) async throws -> GitSetback?
+    private mutating func deploy(_ commit: GitCommit, pull: Int?, _ plan: inout GitPlanner) async throws -> GitDeploymentFailure?
     {
         let ofPreviews: String? = pull == nil ? nil : plan.facts.settings?.rules.file
         var known = commit
-        let setback: GitSetback
+        let deploymentFailure: GitDeploymentFailure
         do {
             var reading = try await world.read(commit, file: ofPreviews ?? plan.source.file, after: plan.facts)
             reading.commit.branch = commit.branch
@@ -203,15 +203,15 @@ package struct GitRounds {
             return nil
         } catch {
             try Task.checkCancellation()
-            setback = counting(try GitSetback(error), of: commit, pull: pull)
+            deploymentFailure = counting(try GitDeploymentFailure(error), of: commit, pull: pull)
         }
-        guard case .broken(let reason, let log) = setback else { return setback }
+        guard case .broken(let reason, let log) = deploymentFailure else { return deploymentFailure }
         do {
             try await submit(GitReading(known, .failure(reason, log: log)), pull: pull, &plan)
             failedFetches[pull ?? 0] = nil
             return nil
         } catch {
-            let further = try GitSetback(error)
+            let further = try GitDeploymentFailure(error)
             guard case .broken(let refusal, _) = further else { return further }
             let cause = GitFault.Cause(.deploymentRefused, of: commit.id)
             return .fault(GitFault(.busy, refusal.text.printable(limit: 300), cause: cause))
@@ -225,12 +225,12 @@ package struct GitRounds {
     }
 
     /// Turns a fault that keeps coming back into a failure of the commit.
-    private mutating func counting(_ setback: GitSetback, of commit: GitCommit, pull: Int?) -> GitSetback {
-        guard case .fault(let fault) = setback, fault.kind != .busy else { return setback }
+    private mutating func counting(_ deploymentFailure: GitDeploymentFailure, of commit: GitCommit, pull: Int?) -> GitDeploymentFailure {
+        guard case .fault(let fault) = deploymentFailure, fault.kind != .busy else { return deploymentFailure }
         var count = 1
         if let last = failedFetches[pull ?? 0], last.commit == commit.id { count += last.count }
         failedFetches[pull ?? 0] = (commit: commit.id, count: count)
-        return count < Self.mostFetches ? setback : .broken(Deployment.Reason(.other, fault.text), log: [])
+        return count < Self.mostFetches ? deploymentFailure : .broken(Deployment.Reason(.other, fault.text), log: [])
     }
 
     private func supersedeDeployments(_ plan: GitPlanner) async throws {

@@ -72,7 +72,7 @@ package protocol GitWorld {
     /// Says whether the head, whose deployment has ended well, runs, is stored, or is not live any more.
     func standingOfHead(after facts: GitFacts) async throws -> GitStatus.Report.Verdict
 
-    func look(after facts: GitFacts) async throws -> GitSighting
+    func look(after facts: GitFacts) async throws -> GitObservation
     /// Fetches a commit and reads the project's file. Throws `GitFault` if the fetch fails.
     func read(_ commit: GitCommit, file: String?, after facts: GitFacts) async throws -> GitReading
     /// Stores a deployment, unless one has this token.

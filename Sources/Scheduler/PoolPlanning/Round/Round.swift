@@ -23,7 +23,7 @@ struct Round {
     var memory: PoolPlanner
     let records: CloudView
     let cluster: ClusterFacts
-    let seats: ClusterFacts.Seats?
+    let seats: ClusterFacts.VoterSlots?
     let forecast: MachineForecast?
     let wall: Timestamp
     let now: Int64
@@ -38,7 +38,7 @@ struct Round {
     private(set) var leavingMember: String?
 
     init(
-        _ memory: PoolPlanner, _ records: CloudView, _ cluster: ClusterFacts, seats: ClusterFacts.Seats?,
+        _ memory: PoolPlanner, _ records: CloudView, _ cluster: ClusterFacts, seats: ClusterFacts.VoterSlots?,
         forecast: MachineForecast?, now: Planner.Time
     ) {
         self.memory = memory

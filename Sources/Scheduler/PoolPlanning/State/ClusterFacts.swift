@@ -20,7 +20,7 @@ package struct ClusterFacts: Sendable {
     }
 
     /// The store's voters, by their names.
-    package struct Seats: Sendable {
+    package struct VoterSlots: Sendable {
         /// Learners count too, since they are about to vote.
         package var members: Set<String>
         package var idleProxies: Set<String>
@@ -63,13 +63,13 @@ package struct ClusterFacts: Sendable {
             }
         }
         for (instance, stored) in assembly.assignments {
-            let holdings = assembly.holdings(of: instance)
+            let assignedInstances = assembly.holdings(of: instance)
             for name in stored.keys {
                 // An assignment that cannot be read may run, and may have volumes.
-                let holding = holdings.first { $0.node == name }
+                let assigned = assignedInstances.first { $0.node == name }
                 var node = nodes[name] ?? Node()
-                if holding?.hasEnded != true { node.instance = min(node.instance ?? instance, instance) }
-                if holding?.component.hasVolumes != false {
+                if assigned?.hasEnded != true { node.instance = min(node.instance ?? instance, instance) }
+                if assigned?.component.hasVolumes != false {
                     node.instanceWithVolumes = min(node.instanceWithVolumes ?? instance, instance)
                 }
                 nodes[name] = node

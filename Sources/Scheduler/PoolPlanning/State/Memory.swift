@@ -63,7 +63,7 @@ struct CloudMemory: Sendable {
         private var pausedUntil = Int64.min
         private var failures = 0
 
-        mutating func take(_ habits: CloudHabits, at now: Int64) -> Bool {
+        mutating func take(_ habits: CloudTiming, at now: Int64) -> Bool {
             let interval = 60_000 / Int64(max(1, habits.changesPerMinute)) + 1
             let next = max(fullAt, now) + interval
             guard now >= pausedUntil, next - now <= interval * Int64(min(max(1, habits.burst), 1_000)) else {
@@ -86,7 +86,7 @@ struct CloudMemory: Sendable {
     }
 
     let revision: Int64
-    var habits: CloudHabits?
+    var habits: CloudTiming?
     var listed: [String: [CloudMachine]] = [:]
     /// When the call for `listed` began.
     var listedAt: Int64?

@@ -97,8 +97,8 @@ final class DataCheck {
         restored = []
     }
 
-    private func mayBeDeleted(_ holding: Holding<some Any>) -> Bool {
-        holding.token < deletableBelow[holding.application] ?? 0
+    private func mayBeDeleted(_ assigned: Holding<some Any>) -> Bool {
+        assigned.token < deletableBelow[assigned.application] ?? 0
     }
 
     private func content(of path: String) -> [UInt8] { (try? readSmallFile(path)) ?? [] }

@@ -52,10 +52,10 @@ final class ReleaseCheck {
         if !world.liveRuns.contains(where: { $0.application == .web && $0 !== run && $0.isServing }) {
             world.fail(.safeRelease, "\(run.name) is stopped, and no other instance serves")
         }
-        for door in world.machines {
-            let servers = door.servedRoutes[Application.web.rawValue]?.targets.flatMap(\.servers) ?? []
+        for ingress in world.machines {
+            let servers = ingress.servedRoutes[Application.web.rawValue]?.targets.flatMap(\.servers) ?? []
             guard servers.contains(where: { world.run(behind: $0) === run }) else { continue }
-            world.fail(.safeRelease, "\(run.name) is stopped while the door on \(door.name) sends it requests")
+            world.fail(.safeRelease, "\(run.name) is stopped while the door on \(ingress.name) sends it requests")
         }
     }
 

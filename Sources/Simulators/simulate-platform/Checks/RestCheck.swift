@@ -50,7 +50,7 @@ struct RestCheck {
         if let drained = Machine.names.first(where: { records.has(Keys.drain($0)) }) {
             return unrest("\(drained) is drained")
         }
-        if let rollout: Rollout = records.value(Keys.rollout), rollout.state == .running {
+        if let rollout: RollingMaintenance = records.value(Keys.rollout), rollout.state == .running {
             return unrest(rollout.sentence)
         }
         if let open = records.values(under: Keys.deployments, as: Deployment.self).first(where: { !$0.hasEnded }) {
@@ -124,10 +124,10 @@ struct RestCheck {
         guard application != .files else { return nil }
         let expected = Set(
             (application == .db ? serving.filter { $0 === world.database.primary } : serving).map(\.name))
-        for door in Machine.doors.map(world.machine) {
-            let servers = door.servedRoutes[application.rawValue]?.targets.flatMap(\.servers) ?? []
+        for ingress in Machine.doors.map(world.machine) {
+            let servers = ingress.servedRoutes[application.rawValue]?.targets.flatMap(\.servers) ?? []
             let reached = Set(servers.map { world.run(behind: $0)?.name ?? "nothing" })
-            if reached != expected { return differs("is routed to \(reached.sorted()) by \(door.name)") }
+            if reached != expected { return differs("is routed to \(reached.sorted()) by \(ingress.name)") }
         }
         return nil
     }

@@ -24,7 +24,7 @@ final class ScriptedCloud: Provisioner, SingleThreaded, @unchecked Sendable {
     /// Until then it often does what it is asked, and its answer gets lost.
     var losesAnswersUntil: Microseconds = 0
 
-    let habits = CloudHabits(listingDelaySeconds: 10, pollSeconds: 2, burst: 5, changesPerMinute: 60)
+    let habits = CloudTiming(listingDelaySeconds: 10, pollSeconds: 2, burst: 5, changesPerMinute: 60)
     var liveServers: [Server] { servers.filter { !$0.isDeleted } }
 
     init(in world: World) { self.world = world }

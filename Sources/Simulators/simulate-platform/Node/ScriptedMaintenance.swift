@@ -6,7 +6,7 @@ import Waiting
 @testable import StoreSimulation
 
 /// Carries out the engine's orders to upgrade and to reboot, as apt and systemd would.
-struct ScriptedMaintenance: AgentPart {
+struct ScriptedMaintenance: AgentService {
     private let context: NodeContext
     private let machine: Machine
 

@@ -16,7 +16,7 @@ struct Backup {
 }
 
 /// Stands in for restic and tar. The volumes and their notes are those of the real `VolumeStore`.
-struct ScriptedVolumes: AgentPart, VolumeSeeding {
+struct ScriptedVolumes: AgentService, VolumeSeeding {
     let context: NodeContext
     let machine: Machine
     let emit: @Sendable (Event) -> Void

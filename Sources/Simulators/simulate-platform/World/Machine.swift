@@ -106,13 +106,13 @@ final class Machine: SingleThreaded, @unchecked Sendable {
         agent = world.spawn("agent", on: self) { [self] process, logger in
             let agent = try Agent(configuration, logger: logger)
             lockedDirectory = agent.data
-            try await agent.run { context, emit in ScriptedEquipment(context, of: process, emit: emit) }
+            try await agent.run { context, emit in ScriptedServices(context, of: process, emit: emit) }
         }
     }
 
     private func startEngine() {
         var configuration = EngineConfiguration(name: name, endpoints: world.endpoints)
-        configuration.standsBack = { [name] in try await Caretaker.mustStandBack(name, in: $0) }
+        configuration.standsBack = { [name] in try await ClusterControllers.mustStandBack(name, in: $0) }
         engine = world.spawn("engine", on: self) { [self, configuration] _, logger in
             let pools = try makePoolManager(logger)
             let engine = Engine(configuration: configuration, logger: logger) { [self] leading in
@@ -122,7 +122,7 @@ final class Machine: SingleThreaded, @unchecked Sendable {
                 async let incidents: Void = Notifier(
                     leading, engine: name, after: configuration.incidentAfter, environment: [:], logger: logger
                 ).run()
-                await Caretaker.run(
+                await ClusterControllers.run(
                     leading, engine: name, containerRanges: configuration.containerRanges, logger: logger)
                 _ = await (machines, policies, incidents)
             }

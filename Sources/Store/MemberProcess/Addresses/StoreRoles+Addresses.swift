@@ -26,7 +26,7 @@ extension StoreRoles {
             urls += joinPeerURLs + Self.urls(advertisedPeerURLs, onHostsOf: joinPeerURLs)
             // The service may take seconds to fail, and the other ways must not wait for that.
             survey.suggestedURLs = Array(Set(urls + survey.suggestedURLs.prefix(64)))
-            urls += await sight(atEndpoints: joinClientURLs)?.members.flatMap(\.peerURLs) ?? []
+            urls += await observation(atEndpoints: joinClientURLs)?.members.flatMap(\.peerURLs) ?? []
             urls +=
                 (try? await ClusterSearch.peerURLs(moved: others.map(\.id.hexText), configuration, logger: logger))
                 ?? []

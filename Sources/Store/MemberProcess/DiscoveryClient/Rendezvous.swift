@@ -166,7 +166,7 @@ struct Rendezvous {
         let report = try await PeerTransport.queryCluster(
             Array(peers.prefix(32)), timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton, logger: logger,
             options: configuration.peerOptions())
-        guard try roster.isSeatUnused(of: own, report: report) else {
+        guard try roster.isSlotUnused(of: own, report: report) else {
             return try standBy(roster, because: "\(own.member.name) has been a member before and has no data now")
         }
         if roster.seats != min(size, configuration.discovery.maxVoters) {

@@ -88,7 +88,7 @@ struct Roster: Equatable {
 
     /// Whether a founder without data may take its seat. If it has run before, it has forgotten its votes and must not.
     /// - Parameter report: the answer of a running member, if there was any.
-    func isSeatUnused(of own: Registration, report: ClusterReport?) throws(DiscoveryError) -> Bool {
+    func isSlotUnused(of own: Registration, report: ClusterReport?) throws(DiscoveryError) -> Bool {
         if let known = report?.members.first(where: { $0.id.hexText == own.id }) { return !known.hasStarted }
         if announced.isEmpty { return true }
         guard report == nil else { return false }

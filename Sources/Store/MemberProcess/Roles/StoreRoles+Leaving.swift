@@ -10,7 +10,7 @@ extension StoreRoles {
         guard var note else { throw MemberError.removed }
         // All voters that the note names may be gone by now. A proxy searches on by itself, so an agent need not wait.
         if note.endpoints.isEmpty || configuration.agent == nil,
-            let found = await sight(note.cluster, endpoints: note.endpoints), !found.voterEndpoints.isEmpty
+            let found = await observation(note.cluster, endpoints: note.endpoints), !found.voterEndpoints.isEmpty
         {
             note.endpoints = found.voterEndpoints
         }
@@ -61,7 +61,7 @@ extension StoreRoles {
     /// For a member that cannot start: if a person has removed it and added this machine again, sets its data aside
     /// and returns the note of a proxy, which then joins.
     func rejoining(_ note: ClusterNote?) async throws -> ClusterNote? {
-        guard var note, let found = await sight(note.cluster, endpoints: note.endpoints),
+        guard var note, let found = await observation(note.cluster, endpoints: note.endpoints),
             !found.members.contains(where: { $0.id.rawValue == note.member?.rawValue }),
             found.members.contains(where: { isInvitation(name: $0.name, peerURLs: $0.peerURLs) })
         else { return nil }
@@ -74,7 +74,7 @@ extension StoreRoles {
     /// Sets the data of a member aside if its cluster has no quorum and a new `--join` names a restored one. That is
     /// how a former voter, on which nothing was restored, brings its agent to the new cluster.
     func leavingForRestore(_ note: ClusterNote) async throws -> ClusterNote? {
-        guard note.role != .proxy, let id = note.member, joinText != note.join, let found = try await sightByJoin(),
+        guard note.role != .proxy, let id = note.member, joinText != note.join, let found = try await observeByJoin(),
             found.cluster != note.cluster, ClusterID(found.cluster.rawValue).isRestored, !found.voterEndpoints.isEmpty,
             await !mayHaveQuorum(id, note)
         else { return nil }

@@ -66,7 +66,7 @@ extension StoreRoles {
             // This search makes several connections, and every node of the fleet is here at the same time.
             try await Task.sleep(for: proxy.jitter() * 5)
             guard try await proxy.view().isLeaderless else { return }
-            for found in [try await sightByJoin(), await sightByDiscovery()] {
+            for found in [try await observeByJoin(), await observeByDiscovery()] {
                 proxy.suggest(found?.voterEndpoints ?? [])
             }
             try await Task.sleep(for: .seconds(4))
@@ -112,7 +112,7 @@ extension StoreRoles {
             next.endpoints = successor.endpoints
             logger.warning(
                 "the cluster was restored; this proxy serves the new one", metadata: ["cluster": "\(next.cluster)"])
-        } else if view.isLeaderless, joinText != note.join, let found = try await sightByJoin(),
+        } else if view.isLeaderless, joinText != note.join, let found = try await observeByJoin(),
             found.cluster != note.cluster
                 || found.members.contains(where: { view.cluster.removed.contains($0.id.rawValue) })
         {

@@ -7,7 +7,7 @@ import Waiting
 import struct MemberIdentity.MemberURL
 
 /// A running cluster, as one of its machines describes it.
-struct Sighting {
+struct ObservedCluster {
     var cluster: HexID
     var members: [ClusterReport.Member]
 
@@ -32,7 +32,7 @@ extension StoreRoles {
     func findFirstCluster() async throws -> Role {
         enum Finding {
             case founder(MemberConfiguration)
-            case running(Sighting)
+            case running(ObservedCluster)
         }
         let hasService = configuration.discovery.source != nil
         let finding = try await withThrowingTaskGroup(of: Finding.self) { group in
@@ -40,7 +40,7 @@ extension StoreRoles {
                 group.addTask {
                     if hasService { try await Task.sleep(for: Self.headStartOfDiscovery) }
                     logger.info("waiting for a cluster to answer", metadata: ["join": "\(joinText ?? "")"])
-                    return .running(try await waitForVoters(sightByJoin))
+                    return .running(try await waitForVoters(observeByJoin))
                 }
             }
             if hasService || !joins {
@@ -61,25 +61,25 @@ extension StoreRoles {
         }
     }
 
-    func becomeProxy(of found: Sighting) throws -> Role {
+    func becomeProxy(of found: ObservedCluster) throws -> Role {
         let note = ClusterNote(role: .proxy, cluster: found.cluster, endpoints: found.voterEndpoints, join: joinText)
         try directory.save(note)
         return .proxy(note)
     }
 
-    private func waitForFounders(at urls: [MemberURL]) async throws -> Sighting {
+    private func waitForFounders(at urls: [MemberURL]) async throws -> ObservedCluster {
         let peers = try urls.map { try PeerAddress($0.text) }
         logger.info("the cluster has all its voters; waiting for one of them", metadata: ["peers": "\(peers)"])
-        return try await waitForVoters { try await sight(at: peers) }
+        return try await waitForVoters { try await observation(at: peers) }
     }
 
     /// Waits until a cluster serves clients.
-    private func waitForVoters(_ look: () async throws -> Sighting?) async throws -> Sighting {
+    private func waitForVoters(_ look: () async throws -> ObservedCluster?) async throws -> ObservedCluster {
         try await waitForCluster(until: { !$0.voterEndpoints.isEmpty }, look)
     }
 
-    func waitForCluster(until isUsable: (Sighting) -> Bool, _ look: () async throws -> Sighting?) async throws
-        -> Sighting
+    func waitForCluster(until isUsable: (ObservedCluster) -> Bool, _ look: () async throws -> ObservedCluster?) async throws
+        -> ObservedCluster
     {
         var warnAt: ContinuousClock.Instant? = .now + Self.patienceWithSilence
         return try await pollForValue(every: .milliseconds(500)) {
@@ -98,14 +98,14 @@ extension StoreRoles {
     }
 
     /// Asks the addresses of `--join`, as peers and then as servers of clients.
-    @Sendable func sightByJoin() async throws -> Sighting? {
+    @Sendable func observeByJoin() async throws -> ObservedCluster? {
         // A join URL names client ports.
-        if case .members? = configuration.discovery.joinURL?.base, let found = await sight(atEndpoints: joinClientURLs)
+        if case .members? = configuration.discovery.joinURL?.base, let found = await observation(atEndpoints: joinClientURLs)
         {
             return found
         }
-        if let found = try await sight(at: PeerAddress.usable(joinPeerURLs)) { return found }
-        return await sight(atEndpoints: joinClientURLs)
+        if let found = try await observation(at: PeerAddress.usable(joinPeerURLs)) { return found }
+        return await observation(atEndpoints: joinClientURLs)
     }
 
     /// An address without a scheme gets that of this machine's own URLs, so a secured machine never believes a plain answer.
@@ -120,21 +120,21 @@ extension StoreRoles {
     }
 
     /// Asks the members that the discovery service names.
-    func sightByDiscovery() async -> Sighting? {
-        guard mayVote else { return await sight(atEndpoints: discoveredClientURLs()) }
-        return try? await sight(at: PeerAddress.usable(ClusterSearch.peerURLs(configuration, logger: logger)))
+    func observeByDiscovery() async -> ObservedCluster? {
+        guard mayVote else { return await observation(atEndpoints: discoveredClientURLs()) }
+        return try? await observation(at: PeerAddress.usable(ClusterSearch.peerURLs(configuration, logger: logger)))
     }
 
-    func sight(at peers: [PeerAddress]) async throws -> Sighting? {
+    func observation(at peers: [PeerAddress]) async throws -> ObservedCluster? {
         // The peer ports refuse a worker.
         guard mayVote else { return nil }
         return try await PeerTransport.queryCluster(
             peers, timeout: .seconds(2), group: MultiThreadedEventLoopGroup.singleton, logger: logger,
             options: peerOptions
-        ).map { Sighting(cluster: HexID($0.clusterID), members: $0.members) }
+        ).map { ObservedCluster(cluster: HexID($0.clusterID), members: $0.members) }
     }
 
-    func sight(atEndpoints endpoints: [String]) async -> Sighting? {
+    func observation(atEndpoints endpoints: [String]) async -> ObservedCluster? {
         try? await withClient(of: endpoints) { client in
             let members = try await client.members(isLinearizable: false, timeout: .seconds(2))
             var options = GetOptions()
@@ -142,7 +142,7 @@ extension StoreRoles {
             // Only the header matters. A machine's user may read nothing but /gulp/, and a worker even less.
             let key = configuration.trust == nil ? "/gulp/" : TrustKeys.state
             let header = try await client.get(.key(key), options: options, timeout: .seconds(2)).header
-            return Sighting(
+            return ObservedCluster(
                 cluster: HexID(header.clusterID),
                 members: members.map {
                     ClusterReport.Member(
@@ -153,11 +153,11 @@ extension StoreRoles {
     }
 
     /// Asks every place that the note or the flags name, and returns the first answer of the wanted cluster.
-    func sight(_ cluster: HexID?, endpoints: [String]) async -> Sighting? {
+    func observation(_ cluster: HexID?, endpoints: [String]) async -> ObservedCluster? {
         let listed = configuration.initialCluster.members.filter { $0.name != configuration.name }.flatMap(\.peerURLs)
-        let ways: [() async throws -> Sighting?] = [
-            { await sight(atEndpoints: endpoints) }, { try await sight(at: PeerAddress.usable(listed.map(\.text))) },
-            sightByJoin, sightByDiscovery,
+        let ways: [() async throws -> ObservedCluster?] = [
+            { await observation(atEndpoints: endpoints) }, { try await observation(at: PeerAddress.usable(listed.map(\.text))) },
+            observeByJoin, observeByDiscovery,
         ]
         for look in ways {
             if let found = try? await look(), cluster == nil || found.cluster == cluster { return found }

@@ -24,22 +24,22 @@ extension StoreRoles {
 
     func keepTrust(beside member: Member) async {
         guard let trust = configuration.trust else { return }
-        let store = TrustKeeper.Store(
+        let store = CredentialsController.Store(
             endpoints: [configuration.ownEndpoint], authority: member.authority,
             isCutOff: { member.survey?.reachesLeader == false },
             voters: { member.overview.members.filter { $0.id != member.id }.flatMap(\.clientURLs) })
-        await TrustKeeper(trust, beside: store, in: self).run()
+        await CredentialsController(trust, beside: store, in: self).run()
     }
 
     func keepTrust(beside proxy: ProxyServer, _ note: ClusterNote) async {
         guard let trust = configuration.trust else { return }
         // The proxy follows the members, and spares them a connection.
         let own = configuration.localEndpoints.map(\.url)
-        let store = TrustKeeper.Store(
+        let store = CredentialsController.Store(
             endpoints: own.isEmpty ? note.endpoints : own, authority: nil,
             isCutOff: { (try? await proxy.view().isLeaderless) == true },
             voters: { ((try? await proxy.view().members.flatMap(\.clientURLs)) ?? []) + note.endpoints })
-        await TrustKeeper(trust, beside: store, in: self).run()
+        await CredentialsController(trust, beside: store, in: self).run()
     }
 
     /// Asks the discovery service once where the members serve clients.
@@ -65,8 +65,8 @@ extension StoreRoles {
         }
         while true {
             let found = try await waitForCluster(
-                until: { !$0.voterEndpoints.isEmpty || hasSeat(in: $0) }, { await sight(nil, endpoints: []) })
-            guard hasSeat(in: found) else { return try becomeProxy(of: found) }
+                until: { !$0.voterEndpoints.isEmpty || hasVoterSlot(in: $0) }, { await observation(nil, endpoints: []) })
+            guard hasVoterSlot(in: found) else { return try becomeProxy(of: found) }
             do { return .member(try await startMember(try asFounder(of: found))) } catch MemberError.clusterUnreachable
             {
                 // The first founder has stopped since it answered.
@@ -75,14 +75,14 @@ extension StoreRoles {
     }
 
     /// Whether this machine is a founder that has never started.
-    private func hasSeat(in found: Sighting) -> Bool {
+    private func hasVoterSlot(in found: ObservedCluster) -> Bool {
         let own = Set(configuration.initialAdvertisePeerURLs.map(\.text))
         return found.members.contains {
             mayVote && !$0.hasStarted && $0.name == configuration.name && Set($0.peerURLs) == own
         }
     }
 
-    private func asFounder(of found: Sighting) throws -> MemberConfiguration {
+    private func asFounder(of found: ObservedCluster) throws -> MemberConfiguration {
         let members = try found.members.map { member in
             InitialCluster.Member(
                 name: member.name.isEmpty ? member.id.hexText : member.name,

@@ -42,8 +42,8 @@ enum ApplyEvent: Sendable {
 /// The apply stage: applies committed entries as one write batch, answers reads, feeds the watches and times the
 /// leases. An event loop may run a turn only if ``isLong(_:)`` is false.
 final class ApplyDriver: TurnWorker {
-    let workplace: Workplace<ApplyDriver>
-    let consensus: Workplace<ConsensusDriver>
+    let workplace: StageWorker<ApplyDriver>
+    let consensus: StageWorker<ConsensusDriver>
     let transport: PeerTransport
     let outlet: any LoopOutlet
     let board: StatusBoard

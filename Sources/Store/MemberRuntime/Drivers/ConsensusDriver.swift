@@ -44,9 +44,9 @@ enum ConsensusEvent: Sendable {
 /// The consensus stage: gives events to the machine and hands its effects on. A turn never blocks, so any thread may
 /// run it. The stage's own thread wakes up for the ticks.
 final class ConsensusDriver: TurnWorker, EffectPerformer {
-    private let workplace: Workplace<ConsensusDriver>
-    private let logging: Workplace<LogDriver>
-    private let applying: Workplace<ApplyDriver>
+    private let workplace: StageWorker<ConsensusDriver>
+    private let logging: StageWorker<LogDriver>
+    private let applying: StageWorker<ApplyDriver>
     private let transport: PeerTransport
     private let outlet: any LoopOutlet
     private let board: StatusBoard

@@ -16,12 +16,12 @@ enum LogJob: Sendable {
 /// The log stage: performs the steps of `LogMachine` on the disk. A turn waits for the disk, so it runs on the log
 /// thread, or on an event loop while the member is calm.
 final class LogDriver: TurnWorker {
-    private let workplace: Workplace<LogDriver>
-    private let consensus: Workplace<ConsensusDriver>
-    private let applying: Workplace<ApplyDriver>
+    private let workplace: StageWorker<LogDriver>
+    private let consensus: StageWorker<ConsensusDriver>
+    private let applying: StageWorker<ApplyDriver>
     private let transport: PeerTransport
     private let log: RaftLog
-    private let calm: Calm
+    private let calm: LowLoadDetector
     private let metrics: Metrics
     private let onFilesWanted: @Sendable () -> Void
     private let fail: @Sendable (any Error) -> Void
@@ -36,7 +36,7 @@ final class LogDriver: TurnWorker {
     ///   - onFilesWanted: called when the log has something to prepare on another thread (`RaftLog.prepareFiles`).
     init(
         log: RaftLog, hardState: HardState, id: MemberID, pipeline: Pipeline, transport: PeerTransport,
-        calm: Calm, metrics: Metrics, onFilesWanted: @escaping @Sendable () -> Void = {},
+        calm: LowLoadDetector, metrics: Metrics, onFilesWanted: @escaping @Sendable () -> Void = {},
         fail: @escaping @Sendable (any Error) -> Void
     ) {
         self.onFilesWanted = onFilesWanted

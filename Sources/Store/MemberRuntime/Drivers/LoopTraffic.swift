@@ -12,7 +12,7 @@ struct LoopTraffic: Sendable {
     private let backlog: Backlog
 
     /// - Parameter mailbox: gets an event when the congestion ends.
-    init(_ mailbox: Workplace<ApplyDriver>) {
+    init(_ mailbox: StageWorker<ApplyDriver>) {
         backlog = Backlog(limit: LoopTraffic.congested) { mailbox.enqueue(.trafficEased) }
     }
 

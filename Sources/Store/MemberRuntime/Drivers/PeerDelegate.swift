@@ -8,8 +8,8 @@ import Transport
 /// Hands the transport's messages and reports to the stages. The event loops call it.
 final class PeerDelegate: PeerTransportDelegate {
     private let pipeline: Pipeline
-    private let calm: Calm
-    private var consensus: Workplace<ConsensusDriver> { pipeline.consensus }
+    private let calm: LowLoadDetector
+    private var consensus: StageWorker<ConsensusDriver> { pipeline.consensus }
     private let stateDirectory: StateDirectory
     private let clusterID: ClusterID
     private let members: NIOLockedValueBox<[MemberAttributes]>
@@ -22,7 +22,7 @@ final class PeerDelegate: PeerTransportDelegate {
     let logger: Logger
 
     init(
-        pipeline: Pipeline, calm: Calm, stateDirectory: StateDirectory, clusterID: ClusterID,
+        pipeline: Pipeline, calm: LowLoadDetector, stateDirectory: StateDirectory, clusterID: ClusterID,
         members: [MemberAttributes], roundTrips: RoundTrips, snapshotDurations: DurationHistogram? = nil, logger: Logger
     ) {
         self.pipeline = pipeline

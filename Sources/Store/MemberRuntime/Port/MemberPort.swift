@@ -14,7 +14,7 @@ package final class MemberPort: Sendable {
 
     let board: StatusBoard
     let pipeline: Pipeline
-    let calm = Calm()
+    let calm = LowLoadDetector()
 
     /// Requests wait in the port until a ``LocalMember`` starts with it.
     package init(_ start: Bootstrap, _ configuration: MemberConfiguration, _ authenticator: Authenticator) {

@@ -11,7 +11,7 @@ final class Publisher: Sendable {
         var count: UInt64
     }
     private let member: MemberAttributes
-    private let consensus: Workplace<ConsensusDriver>
+    private let consensus: StageWorker<ConsensusDriver>
     /// All requests of this run have a higher count than this.
     private let firstCount: UInt64
     private let state: Mutex<State>
@@ -19,7 +19,7 @@ final class Publisher: Sendable {
     /// The proposal is repeated at this interval, because a leader may have lost it.
     private static let retryInterval = Duration.seconds(5)
 
-    init(_ member: MemberAttributes, firstCount: UInt64, consensus: Workplace<ConsensusDriver>) {
+    init(_ member: MemberAttributes, firstCount: UInt64, consensus: StageWorker<ConsensusDriver>) {
         self.member = member
         self.consensus = consensus
         self.firstCount = firstCount

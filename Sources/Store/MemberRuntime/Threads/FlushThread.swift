@@ -12,7 +12,7 @@ final class FlushThread: Sendable {
         case finish(StateFiles)
     }
     private let mailbox = Mailbox<Job>()
-    private let consensus: Workplace<ConsensusDriver>
+    private let consensus: StageWorker<ConsensusDriver>
     private let states: StateDirectory?
     private let durations: DurationHistogram?
     private let fail: @Sendable (any Error) -> Void
@@ -21,7 +21,7 @@ final class FlushThread: Sendable {
     private static let quietNanoseconds: Int64 = 2_000_000_000
 
     init(
-        consensus: Workplace<ConsensusDriver>, states: StateDirectory? = nil, durations: DurationHistogram? = nil,
+        consensus: StageWorker<ConsensusDriver>, states: StateDirectory? = nil, durations: DurationHistogram? = nil,
         fail: @escaping @Sendable (any Error) -> Void
     ) {
         self.consensus = consensus

@@ -2,9 +2,9 @@ import Replica
 
 /// The three stages that a write passes: consensus, log and apply. `StageRunner.runInline` runs them all on one thread.
 struct Pipeline: StageRunner, Sendable {
-    let consensus = Workplace<ConsensusDriver>()
-    let log = Workplace<LogDriver>()
-    let apply = Workplace<ApplyDriver>()
+    let consensus = StageWorker<ConsensusDriver>()
+    let log = StageWorker<LogDriver>()
+    let apply = StageWorker<ApplyDriver>()
     /// The apply stage publishes the users, roles and logins here.
     var access = AccessBoard()
 
@@ -32,7 +32,7 @@ struct Pipeline: StageRunner, Sendable {
     }
 }
 
-extension Workplace<ConsensusDriver> {
+extension StageWorker<ConsensusDriver> {
     /// Gives consensus a receipt. The caller runs the turn itself for the frequent ones.
     func report(_ receipt: StageReceipt) {
         switch receipt {

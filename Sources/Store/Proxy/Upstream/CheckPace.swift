@@ -5,7 +5,7 @@ import NIOCore
 /// Each search for another member costs the voters new connections. If the whole cluster is slow, a thousand proxies
 /// that search would slow it further. So the limit for lateness grows with the time that the last check took.
 struct CheckPace {
-    /// The ``HerdPace/spread``. The checks of a large fleet are rarer, so that their sum does not grow with it.
+    /// The ``ReconnectPacing/spread``. The checks of a large fleet are rarer, so that their sum does not grow with it.
     var spread = TimeAmount.zero
     private(set) var lateAfter = TimeAmount.milliseconds(500)
     private var checkedAt = NIODeadline.distantPast

@@ -17,7 +17,7 @@ final class MemberMonitor: MetricsSource {
     let loop: any EventLoop
     private(set) var probe: MemberProbe
     private(set) var pace = CheckPace()
-    private(set) var herd = HerdPace()
+    private(set) var herd = ReconnectPacing()
     private(set) var link: MemberLink?
     var onLinkChanged: () -> Void = {}
     /// Called whenever a quorum has confirmed the list of members.
@@ -30,7 +30,7 @@ final class MemberMonitor: MetricsSource {
     private let logger: Logger
     private let executor: LoopExecutor
     private let ordersReads: Bool
-    private var book: EndpointBook
+    private var book: VoterEndpoints
     private var retired: [MemberLink] = []
     private var linkCount = 0
     private var revisionOfLastLink: Int64 = 0
@@ -63,7 +63,7 @@ final class MemberMonitor: MetricsSource {
         ordersReads = options.ordersReads
         probe = MemberProbe(options, clusterID: cluster.id, loop: loop, logger: logger)
         seen = ProxyView(cluster: cluster)
-        book = EndpointBook(options)
+        book = VoterEndpoints(options)
     }
 
     var view: ProxyView {

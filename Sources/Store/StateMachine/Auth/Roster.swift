@@ -75,12 +75,12 @@ public struct Roster: Sendable {
             let record = try value()
             let former = nodes[node]?.keyID
             let keyID = Self.keyID(in: record)
-            let (wasDoor, isDoor) = (nodes[node]?.isDoor == true, Self.hasDoorLabel(record))
+            let (wasIngressNode, isDoor) = (nodes[node]?.isDoor == true, Self.hasIngressLabel(record))
             self[node].record = record
             nodes[node]?.isDoor = isDoor
             nodes[node]?.keyID = keyID
-            if keyID != former || isDoor != wasDoor { unsettled.insert(node) }
-            if wasDoor, !isDoor { return .loss(of: node) }
+            if keyID != former || isDoor != wasIngressNode { unsettled.insert(node) }
+            if wasIngressNode, !isDoor { return .loss(of: node) }
             return former == nil || former == keyID ? .gain : .loss(of: node)
         case .assignment(let node, let instance, let assembly):
             guard nodes[node]?.assignments[instance]?.createRevision != createRevision else { return .none }
@@ -162,10 +162,10 @@ public struct Roster: Sendable {
         return AuthName(validating: record[(start + keyIDMark.count)...].prefix { $0 != UInt8(ascii: "\"") })
     }
 
-    private static let doorMarks = [#"{"door":"true""#, #","door":"true""#].map { Array($0.utf8) }
+    private static let ingressMarks = [#"{"door":"true""#, #","door":"true""#].map { Array($0.utf8) }
 
     /// Only the labels of a record have keys that somebody chooses, and no string can contain a mark.
-    private static func hasDoorLabel(_ record: [UInt8]) -> Bool {
-        doorMarks.contains { mark in record.indices.contains { record[$0...].starts(with: mark) } }
+    private static func hasIngressLabel(_ record: [UInt8]) -> Bool {
+        ingressMarks.contains { mark in record.indices.contains { record[$0...].starts(with: mark) } }
     }
 }

@@ -4,8 +4,8 @@ import Testing
 
 @Suite struct HabitHintTests {
     @Test func everyHabitIsRefusedWithItsAdvice() {
-        for row in HabitHints.rows {
-            for habit in HabitHints.habits(in: row.habits) {
+        for row in CommandHints.rows {
+            for habit in CommandHints.habits(in: row.habits) {
                 let words: [String] = habit.split(separator: " ").map { String($0) }
                 #expect(complaint(about: words)?.contains(row.advice) == true, "\(habit)")
             }
@@ -13,7 +13,7 @@ import Testing
     }
 
     @Test func theAdviceNamesOnlyCommandsThatExist() {
-        for row in HabitHints.rows {
+        for row in CommandHints.rows {
             let mentions = row.advice.split(separator: "megam ", omittingEmptySubsequences: false).dropFirst()
             #expect(!mentions.isEmpty, "\(row.habits)")
             for mention in mentions {

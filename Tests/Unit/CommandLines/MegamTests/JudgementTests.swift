@@ -15,7 +15,7 @@ private func later(_ seconds: Int64) -> Timestamp { Timestamp(milliseconds: noon
 
 private func soundNode(_ name: String, clockAheadSeconds: Int64 = 0) -> ClusterCheck.Node {
     var node = ClusterCheck.Node(name: name)
-    node.ways = [ClusterCheck.Result(way: Way(.store), state: .ok)]
+    node.ways = [ClusterCheck.Result(way: NetworkPath(.store), state: .ok)]
     node.container = ContainerTest(.passed)
     node.clockAheadMilliseconds = clockAheadSeconds * 1_000
     return node
@@ -27,7 +27,7 @@ private struct Scene {
         domain: DomainStatus(domain: "shop.test", wildcardService: "wild.test", addresses: [four], isLasting: false))
     var view = OutsideView(askedAt: noon, answeredAt: noon)
     var nodes = [soundNode("a")]
-    var doors: [ClusterCheck.Door] = []
+    var doors: [ClusterCheck.IngressNode] = []
 
     init() {
         facts.hasEngine = true
@@ -40,7 +40,7 @@ private struct Scene {
         return all
     }
 
-    var checkup: Checkup { Judgement(facts: allFacts, view: view).checkup }
+    var checkup: Checkup { CheckupRules(facts: allFacts, view: view).checkup }
 
     func results(_ topic: Checkup.Topic) -> [Checkup.Result] {
         checkup.findings.filter { $0.topic == topic }.map(\.result)
@@ -48,9 +48,9 @@ private struct Scene {
 
     func says(_ words: String) -> Bool { checkup.findings.contains { $0.line.contains(words) } }
 
-    mutating func knock(at address: String, _ answer: DoorSighting.Answer) {
-        doors = [ClusterCheck.Door(node: "a", address: address, ports: [443])]
-        view.doors = [DoorSighting(server: "a", address: address, port: 443, answer: answer)]
+    mutating func knock(at address: String, _ answer: WebPortObservation.Answer) {
+        doors = [ClusterCheck.IngressNode(node: "a", address: address, ports: [443])]
+        view.doors = [WebPortObservation(server: "a", address: address, port: 443, answer: answer)]
     }
 
     mutating func judge(_ port: Int, _ state: PortVerdict.State, of instance: InstanceID? = nil) {
@@ -99,7 +99,7 @@ private struct Scene {
         scene.facts.gaps = [
             .init(part: .bucket, status: 403, detail: ""), .init(part: .nodes, status: 404, detail: ""),
         ]
-        let checkup = Judgement(facts: scene.facts, view: scene.view).checkup
+        let checkup = CheckupRules(facts: scene.facts, view: scene.view).checkup
         #expect(checkup.servers == .unknown && checkup.count(.unknown) == 2 && checkup.count(.todo) == 0)
     }
 
@@ -227,12 +227,12 @@ private struct Scene {
 
     @Test func anUntestedWayCountsUnlessASoundServerMayLackIt() {
         var scene = Scene()
-        scene.nodes[0].ways.append(ClusterCheck.Result(way: Way(.resolver), state: .unknown))
+        scene.nodes[0].ways.append(ClusterCheck.Result(way: NetworkPath(.resolver), state: .unknown))
         #expect(scene.checkup.servers == .ok)
         scene.nodes[0].omitted = 1
         #expect(scene.checkup.servers == .unknown)
         scene.nodes[0].omitted = 0
-        scene.nodes[0].ways.append(ClusterCheck.Result(way: Way(.door), state: .unknown))
+        scene.nodes[0].ways.append(ClusterCheck.Result(way: NetworkPath(.door), state: .unknown))
         #expect(scene.checkup.servers == .unknown)
     }
 
@@ -279,10 +279,10 @@ private struct Scene {
     }
 
     @Test func aDoorNamesItsPortOfHTTPSAndOneOfRelease05ListsItFirst() throws {
-        let door = ClusterCheck.Door(node: "a", address: four, ports: [80, 8443], httpsPort: 8443)
-        #expect(door.ports.filter(door.servesHTTPS) == [8443])
+        let ingress = ClusterCheck.IngressNode(node: "a", address: four, ports: [80, 8443], httpsPort: 8443)
+        #expect(ingress.ports.filter(ingress.servesHTTPS) == [8443])
         let json = Data(#"{"address": "203.0.113.1", "ports": [443, 80]}"#.utf8)
-        let old = try JSONDecoder().decode(ClusterCheck.Door.self, from: json)
+        let old = try JSONDecoder().decode(ClusterCheck.IngressNode.self, from: json)
         #expect(old.ports.filter(old.servesHTTPS) == [443])
     }
 

@@ -20,7 +20,7 @@ extension WithStore {
     @Test func theStatusSaysThatNoProbeSeesAProvidersFirewall() async throws {
         try await withStore { store in
             for (address, says) in [("127.0.0.1", false), ("203.0.113.1", true)] {
-                try await store.put(HostKeys.entrance, Entrance(addresses: [address], isLasting: false))
+                try await store.put(HostKeys.entrance, PublicAddress(addresses: [address], isLasting: false))
                 let outcome = await store.megam("status")
                 #expect(outcome.output.contains(address), "\(outcome.errors)")
                 #expect(outcome.output.contains("a provider's firewall opens no incident") == says)

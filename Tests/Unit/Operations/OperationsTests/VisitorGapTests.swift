@@ -4,10 +4,10 @@ import Testing
 @testable import Operations
 
 @Suite struct VisitorGapTests {
-    private let limited = WayResult(
-        Way(.entrance, name: "https", port: 443), .unknown, obstacle: .rule("policy drop", in: "ip filter INPUT"))
+    private let limited = PathResult(
+        NetworkPath(.entrance, name: "https", port: 443), .unknown, obstacle: .rule("policy drop", in: "ip filter INPUT"))
 
-    private func answer(_ ways: [WayResult], omitted: Int = 0) -> NodeAnswer {
+    private func answer(_ ways: [PathResult], omitted: Int = 0) -> NodeAnswer {
         var check = NodeCheck(at: .now)
         check.ways = ways
         check.omitted = omitted
@@ -22,14 +22,14 @@ import Testing
 
     @Test func anOrdinaryLaunchHasNoGap() {
         var unused = limited
-        unused.way = Way(.entrance, name: "http", port: 80)
-        let ways = [WayResult(Way(.port), .unknown), WayResult(limited.way, .unknown), unused]
+        unused.way = NetworkPath(.entrance, name: "http", port: 80)
+        let ways = [PathResult(NetworkPath(.port), .unknown), PathResult(limited.way, .unknown), unused]
         let check = gaps(["vm1": answer(ways), "vm2": answer(ways)])
         #expect(check.partlyTested.isEmpty && check.guarded.isEmpty)
     }
 
     @Test func aWayThatNoDoorHasTestedIsAGap() {
-        let answers = ["vm1": answer([WayResult(Way(.route), .unknown)]), "vm2": answer([], omitted: 1)]
+        let answers = ["vm1": answer([PathResult(NetworkPath(.route), .unknown)]), "vm2": answer([], omitted: 1)]
         #expect(gaps(answers).partlyTested == ["vm1", "vm2"])
         #expect(gaps([:]).partlyTested == ["vm1", "vm2"])
         #expect(gaps(["vm1": answer([])]).partlyTested.isEmpty)

@@ -18,12 +18,12 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
 
     /// Each is `KIND NAME PATIENCE`.
     private func symptoms(at time: Int64 = 0) -> [String] {
-        Symptoms(cluster.store.readAll(), around, IncidentBook(), at: at(time), unit: 20_000) { _ in .utc }.all.values
+        Symptoms(cluster.store.readAll(), around, IncidentView(), at: at(time), unit: 20_000) { _ in .utc }.all.values
             .map { "\($0.finding.kind.rawValue) \($0.finding.name ?? "-") \($0.patience)" }.sorted()
     }
 
     private func adviceAfterRollback() -> [NextStep.Action] {
-        let found = Symptoms(cluster.store.readAll(), around, IncidentBook(), at: at(0), unit: 20_000) { _ in .utc }
+        let found = Symptoms(cluster.store.readAll(), around, IncidentView(), at: at(0), unit: 20_000) { _ in .utc }
         let steps: [NextStep] = found.all.values.first { $0.finding.kind == .rolledBack }?.finding.steps ?? []
         return steps.map { $0.action }
     }
@@ -145,11 +145,11 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
 
     @Test mutating func aFailedBackupEndsOnlyWithABackup() throws {
         _ = try launchDatabase { $0.failure = .init(step: "before", detail: "exit 1") }
-        func found(_ book: IncidentBook) -> [String: Symptom] {
+        func found(_ book: IncidentView) -> [String: Symptom] {
             Symptoms(cluster.store.readAll(), around, book, at: at(0), unit: 20_000) { _ in .utc }.all
         }
-        let (subject, symptom) = try #require(found(IncidentBook()).first)
-        var book = IncidentBook()
+        let (subject, symptom) = try #require(found(IncidentView()).first)
+        var book = IncidentView()
         let incident = Incident(number: 1, subject: subject, finding: symptom.finding, openedAt: at(0))
         book.apply(IncidentKeys.incident(1), incident.json, created: 1, modified: 1)
         // This is the record of a restored volume.
@@ -162,7 +162,7 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
     @Test mutating func lostBackupsAreAnIncidentUntilAPersonHasSeenIt() throws {
         _ = try launchDatabase { $0.loss = BackupLoss(newest: at(0), noticedAt: at(0)) }
         func found(after incident: Incident?) -> [String: Symptom] {
-            var book = IncidentBook()
+            var book = IncidentView()
             book.apply(IncidentKeys.incident(1), incident?.json, created: 1, modified: 1)
             return Symptoms(cluster.store.readAll(), around, book, at: at(0), unit: 20_000) { _ in .utc }.all
         }
@@ -176,7 +176,7 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
     @Test mutating func aLostNodeNamesItsDatabaseBeforeTheEngineHasGivenItUp() throws {
         let node = try launchDatabase { _ in }
         cluster.store.delete([Keys.alive(node)])
-        let found = Symptoms(cluster.store.readAll(), around, IncidentBook(), at: at(0), unit: 1) { _ in nil }
+        let found = Symptoms(cluster.store.readAll(), around, IncidentView(), at: at(0), unit: 1) { _ in nil }
         #expect(found.all["node/\(node)"]?.finding.affected.map(\.assembly) == ["a"])
     }
 
@@ -192,7 +192,7 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         cluster.drain("n4")
         cluster.store.delete([Keys.alive("n4")])
         #expect(symptoms() == ["backup-failed a planned", "node-lost n4 endless"])
-        let found = Symptoms(cluster.store.readAll(), around, IncidentBook(), at: at(0), unit: 1) { _ in nil }
+        let found = Symptoms(cluster.store.readAll(), around, IncidentView(), at: at(0), unit: 1) { _ in nil }
         #expect(found.all.values.allSatisfy { $0.finding.json.count < 2_000 })
     }
 
@@ -262,7 +262,7 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
 
     @Test mutating func aRebootIsPlannedWork() throws {
         let node = try launchDatabase { _ in }
-        var rollout = Rollout(id: "1", since: at(0), by: nil)
+        var rollout = RollingMaintenance(id: "1", since: at(0), by: nil)
         rollout.step = .init(node: node, job: .reboot, phase: .working, awaited: [:])
         cluster.store.put(Keys.rollout, rollout)
         cluster.store.delete([Keys.alive(node)])
@@ -271,7 +271,7 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
 
     @Test mutating func aNodeThatIsBackFromItsRebootExcusesNoCrashLoop() throws {
         let node = try launchDatabase { _ in }
-        var rollout = Rollout(id: "1", since: at(0), by: nil)
+        var rollout = RollingMaintenance(id: "1", since: at(0), by: nil)
         rollout.step = .init(node: node, job: .reboot, phase: .settling, awaited: ["a": 1])
         cluster.store.put(Keys.rollout, rollout)
         let key = try #require(cluster.store.keys(Keys.reports(node)).first)
@@ -291,12 +291,12 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
         around.gateways["1"] = ControllerReport(host: "g", failures: [.init(.sealing, reason: nil)])
         #expect(symptoms() == ["images slow", "names brief", "sealing brief"].map { "controller-failing \($0)" })
         cluster.store.delete([Keys.alive("n1")])
-        let all = Symptoms(cluster.store.readAll(), around, IncidentBook(), at: at(0), unit: 1) { _ in .utc }.all
+        let all = Symptoms(cluster.store.readAll(), around, IncidentView(), at: at(0), unit: 1) { _ in .utc }.all
         #expect(all["controller/names"]?.finding.cause.text == "gulpd on n2, n3 cannot install the names: no")
     }
 
     @Test mutating func aNewLeaderKeepsAControllersIncidentUntilARoundSucceeds() throws {
-        var book = IncidentBook()
+        var book = IncidentView()
         func found() -> [String: Symptom] {
             Symptoms(cluster.store.readAll(), around, book, at: at(0), unit: 20_000) { _ in .utc }.all
         }
@@ -389,7 +389,7 @@ private func at(_ milliseconds: Int64) -> Timestamp { Timestamp(milliseconds: mi
     private struct Desk {
         var store = StandaloneStore()
         var planner = IncidentPlanner(unit: 1_000) { text, _ in text }
-        var book = IncidentBook()
+        var book = IncidentView()
         private var cursor = 0
 
         mutating func plan(_ subjects: [String], at time: Int64) {

@@ -11,9 +11,9 @@ import Testing
         world.run { $0.trial(id)?.runningSince != nil }
         let name = try #require(world.trial(id)?.node)
         var node = try #require(world.cluster.store.value(Keys.node(name), NodeRecord.self))
-        var sighting = TrialSighting()
-        sighting.hasLostWalls = true
-        node.trials = [id.description: sighting]
+        var observation = TrialObservation()
+        observation.hasLostWalls = true
+        node.trials = [id.description: observation]
         world.cluster.store.put(Keys.node(name), node)
         let result = world.awaitResult(of: id)
         #expect(result?.outcome == .checked)

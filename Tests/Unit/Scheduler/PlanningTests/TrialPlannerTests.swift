@@ -171,9 +171,9 @@ private let day: Int64 = 86_400_000
         world.run { $0.trial(id)?.runningSince != nil }
         let key = Keys.node(try #require(world.trial(id)?.node))
         var node = try #require(world.cluster.store.value(key, NodeRecord.self))
-        var sighting = TrialSighting()
-        sighting.imageChecks = [InstanceID(assembly: id.name(ofCopyOf: "shop"), component: "job", index: 0)]
-        node.trials = [id.description: sighting]
+        var observation = TrialObservation()
+        observation.imageChecks = [InstanceID(assembly: id.name(ofCopyOf: "shop"), component: "job", index: 0)]
+        node.trials = [id.description: observation]
         world.cluster.store.put(key, node)
         let problem = world.awaitResult(of: id)?.problem
         #expect(problem?.kind == .noCheck)
@@ -283,7 +283,7 @@ private let day: Int64 = 86_400_000
         world.run { $0.trial(id)?.failingSince != nil }
         let key = Keys.node(try #require(world.trial(id)?.node))
         var node = try #require(world.cluster.store.value(key, NodeRecord.self))
-        var sighting = TrialSighting()
+        var sighting = TrialObservation()
         if refused {
             sighting.refusedCallers = [InstanceID(assembly: id.name(ofCopyOf: "shop"), component: "web", index: 0)]
         }
@@ -291,7 +291,7 @@ private let day: Int64 = 86_400_000
         world.cluster.store.put(key, node)
         world.run(atMost: 2_000)
         let view = world.cluster.store.readAll()
-        let symptoms = Symptoms(view, Surroundings(), IncidentBook(), at: world.now, unit: 20_000) { _ in nil }
+        let symptoms = Symptoms(view, Surroundings(), IncidentView(), at: world.now, unit: 20_000) { _ in nil }
         #expect(!symptoms.all.keys.contains { $0.contains("--trial-") })
 
         let ended = world.awaitResult(of: id)

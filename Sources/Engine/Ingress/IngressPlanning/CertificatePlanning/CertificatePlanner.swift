@@ -45,10 +45,10 @@ package struct CertificatePlanner {
     }
 
     /// Ends an attempt that is no longer running, and returns its outcome.
-    private func settle(_ attempts: inout Attempts, of errand: Errand) -> Outcome? {
-        guard attempts.isUnderWay == true, !situation.running.contains(errand) else { return nil }
-        attempts.end(with: situation.outcomes[errand], at: now)
-        return situation.outcomes[errand]
+    private func settle(_ attempts: inout Attempts, of task: AcmeTask) -> Outcome? {
+        guard attempts.isUnderWay == true, !situation.running.contains(task) else { return nil }
+        attempts.end(with: situation.outcomes[task], at: now)
+        return situation.outcomes[task]
     }
 
     // MARK: The account
@@ -201,13 +201,13 @@ package struct CertificatePlanner {
         var start = attempts.next(isWeeklyLimited: settings.trusted == nil) ?? now
         if let end = budget.endOfWait(for: host, record) { start = max(start, end) }
         wake(at: start)
-        let errand = Errand.order(host: host)
+        let task = AcmeTask.order(host: host)
         let hasTurn = situation.running.count + plan.errands.count < Self.ordersAtOnce
-        if start <= now, situation.doors == .ready, hasTurn, !situation.isBusy(with: errand) {
+        if start <= now, situation.doors == .ready, hasTurn, !situation.isBusy(with: task) {
             attempts.begin(at: now)
             record.attempts = attempts
             budget.count(orderOf: host, record, at: now)
-            plan.errands.append(errand)
+            plan.errands.append(task)
         }
         if attempts.isUnderWay == true { return quiet }
         // The cluster's authority serves a preview meanwhile, and nobody has anything to fix.

@@ -44,12 +44,12 @@ package struct WantedHost: Hashable, Sendable {
 }
 
 /// A call to the ACME service.
-package enum Errand: Hashable, Sendable {
+package enum AcmeTask: Hashable, Sendable {
     case registration
     case order(host: String)
 }
 
-/// The result of an ``Errand``.
+/// The result of an ``AcmeTask``.
 package enum Outcome: Hashable, Sendable {
     case registered(url: String, terms: String?)
     case issued(CertificateFacts)
@@ -59,23 +59,23 @@ package enum Outcome: Hashable, Sendable {
 /// The facts that a plan depends on.
 package struct Situation: Sendable {
     /// Whether the doors answer the account's challenges.
-    package enum Doors: Sendable { case down, catchingUp, ready }
+    package enum IngressNodes: Sendable { case down, catchingUp, ready }
     /// Where DNS leads a name.
     package enum Pointing: Sendable { case here, elsewhere, nowhere }
 
     package var state = HostState()
     package var wanted: [String: WantedHost] = [:]
-    package var doors = Doors.down
+    package var doors = IngressNodes.down
     /// By host. A name is missing while no name server has answered.
     package var pointing: [String: Pointing] = [:]
     /// The errands of this engine that have not ended.
-    package var running: Set<Errand> = []
+    package var running: Set<AcmeTask> = []
     /// The results that may not be in the records yet.
-    package var outcomes: [Errand: Outcome] = [:]
+    package var outcomes: [AcmeTask: Outcome] = [:]
 
     package init() {}
 
-    func isBusy(with errand: Errand) -> Bool { running.contains(errand) || outcomes[errand] != nil }
+    func isBusy(with task: AcmeTask) -> Bool { running.contains(task) || outcomes[task] != nil }
 }
 
 /// The next transaction.
@@ -90,9 +90,9 @@ package struct CertificatePlan: Sendable {
     /// The records that change; nil deletes one.
     package var hosts: [String: HostRecord?] = [:]
     /// They may begin once the records are written.
-    package var errands: [Errand] = []
+    package var errands: [AcmeTask] = []
     /// The outcomes that the records have afterwards, or have no use for.
-    package var recorded: Set<Errand> = []
+    package var recorded: Set<AcmeTask> = []
     /// When time alone will change the plan.
     package var wakeAt: Timestamp?
 

@@ -50,7 +50,7 @@ private struct Changing {
 
 @Suite struct ChangeTests {
     @Test func aRunFollowsTheCountersOfARestoredStore() {
-        func wish(generation: Int, restart: Int) -> [InstanceID: Wish] {
+        func wish(generation: Int, restart: Int) -> [InstanceID: DesiredInstance] {
             var assignment = Assignment(
                 instance: H.instance, launch: 3, generation: generation, run: true, component: H.component())
             assignment.restart = restart

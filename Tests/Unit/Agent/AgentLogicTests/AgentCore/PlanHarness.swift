@@ -33,7 +33,7 @@ struct PlanHarness {
     var report: Report? { plan.reports[Self.instance] }
 
     /// Registered, with these assignments.
-    mutating func register(_ wishes: [InstanceID: Wish], certainFor: Duration = .seconds(8)) -> [Effect] {
+    mutating func register(_ wishes: [InstanceID: DesiredInstance], certainFor: Duration = .seconds(8)) -> [Effect] {
         let events: [Event] = [.registered, .assignments(wishes), .leaseCertain(until: now.boot + certainFor)]
         // And what is reported at once is written.
         return plan.handle(events, now) + plan.handle([.reported(plan.reports.mapValues(\.token))], now)
@@ -48,7 +48,7 @@ struct PlanHarness {
     static func wish(
         token: Int64 = 7, generation: Int = 1, run: Bool = true,
         _ change: (inout ComponentSpecification) -> Void = { _ in }
-    ) -> Wish {
+    ) -> DesiredInstance {
         .assigned(
             token: token,
             Assignment(instance: instance, launch: 3, generation: generation, run: run, component: component(change)))

@@ -9,7 +9,7 @@ import Testing
 @Suite struct ScheduledRunTests {
     private let first = PlanHarness.run(1)
 
-    private func wishes(isFromSnapshot: Bool? = nil) -> [InstanceID: Wish] {
+    private func wishes(isFromSnapshot: Bool? = nil) -> [InstanceID: DesiredInstance] {
         let job = PlanHarness.component { $0.restart.when = .never }
         var assignment = Assignment(instance: PlanHarness.instance, launch: 3, generation: 1, run: true, component: job)
         assignment.scheduled = ScheduledStart(due: Timestamp(milliseconds: 0), store: "1")

@@ -6,7 +6,7 @@ import Testing
 @Suite struct SecureRunTests {
     private typealias H = PlanHarness
 
-    private func wish(user: String? = nil, granted: Permissions? = nil) -> [InstanceID: Wish] {
+    private func wish(user: String? = nil, granted: Permissions? = nil) -> [InstanceID: DesiredInstance] {
         var assignment = Assignment(
             instance: H.instance, launch: 3, generation: 1, run: true, component: H.component { $0.user = user })
         assignment.permissions = granted

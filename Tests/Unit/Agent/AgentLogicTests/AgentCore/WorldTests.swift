@@ -35,7 +35,7 @@ struct World {
     // In the store.
     var storedVolumes: [VolumeRecord.ID: VolumeRecord] = [:]
     var volumeOrders: [Deletion.Subject: Int64] = [:]
-    var assigned: [InstanceID: Wish] = [:]
+    var assigned: [InstanceID: DesiredInstance] = [:]
     var revision: Int64 = 1
     /// When a person last ordered that all of the assembly be deleted.
     var order: Int64?
@@ -130,7 +130,7 @@ struct World {
                 run = chance(50)
             }
         }
-        var wish: Wish = .assigned(
+        var wish: DesiredInstance = .assigned(
             token: token,
             Assignment(
                 instance: instance, launch: token == assigned[instance]?.token ? self.launch(of: instance) : launch,

@@ -373,7 +373,7 @@ private func listed(_ text: String) throws -> Ruleset {
     }
 
     @Test func withoutAListingOurTablesAreLoadedOnlyAfterAChange() {
-        var blind = BlindRestore<Int>()
+        var blind = FallbackReload<Int>()
         let start = ContinuousClock.now
         #expect(blind.isDue(1, at: start))
         blind.noteLoad(2, at: start)

@@ -6,8 +6,8 @@ import Testing
 
 @testable import IngressCore
 
-private let settings: DoorSettings = {
-    var settings = DoorSettings(
+private let settings: IngressSettings = {
+    var settings = IngressSettings(
         http: HostAndPort(host: "0.0.0.0", port: 80), https: HostAndPort(host: "::", port: 443), tcpPorts: [80...6_000])
     settings.closedNetworks = [IPNetwork("169.254.0.0/16")].compactMap(\.self)
     return settings
@@ -17,7 +17,7 @@ private let pem = "-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\
 
 private let login = RoutePassword(user: "admin", hash: "0123456789abcdef:" + String(repeating: "a", count: 64))
 
-extension Wishes {
+extension DesiredIngress {
     fileprivate mutating func change(_ assembly: String, _ index: Int, _ change: (inout RouteSpecification) -> Void) {
         guard var published = routes[assembly] else { return }
         change(&published.targets[0].routes[index])
@@ -40,16 +40,16 @@ extension Wishes {
 }
 
 extension Layout {
-    fileprivate func following(_ wishes: Wishes) -> Layout { following(wishes, Findings(), settings).0 }
+    fileprivate func following(_ wishes: DesiredIngress) -> Layout { following(wishes, Findings(), settings).0 }
 }
 
 @Suite struct LayoutTests {
     @Test func thePageKeepsItsHostsFromRoutesAndAddsNoRuleToTheirRequests() {
-        var wishes = Wishes()
+        var wishes = DesiredIngress()
         wishes.set("a", ["megam.x.test/app", "203.0.113.7", "a.x.test"])
-        var entrance = Entrance(addresses: ["203.0.113.7", "x\ny"], isLasting: true)
-        entrance.allowFrom = ["10.0.0.0/8", "1.1.1.1\0\n0.0.0.0"]
-        wishes.hosts.apply(HostKeys.entrance, entrance.json, at: 1)
+        var publicAddress = PublicAddress(addresses: ["203.0.113.7", "x\ny"], isLasting: true)
+        publicAddress.allowFrom = ["10.0.0.0/8", "1.1.1.1\0\n0.0.0.0"]
+        wishes.hosts.apply(HostKeys.entrance, publicAddress.json, at: 1)
         var findings = Findings()
         findings.pageCertificate = pem
         let plain = Layout().following(wishes, findings, settings).0
@@ -71,7 +71,7 @@ extension Layout {
     }
 
     @Test func aNewRouteAndANewRunNeedNoReloadAndNoBackendIsEverEmpty() {
-        var wishes = Wishes()
+        var wishes = DesiredIngress()
         wishes.set("a", ["a.test/api"])
         let first = Layout().following(wishes)
         #expect(
@@ -87,18 +87,18 @@ extension Layout {
     }
 
     @Test func tcpPortsTheThumbprintAndTooManyBackendsNeedAReload() {
-        var (tcp, acme, many) = (Wishes(), Wishes(), Wishes())
+        var (tcp, acme, many) = (DesiredIngress(), DesiredIngress(), DesiredIngress())
         tcp.set("a", ["5432"])
-        acme.cluster = DoorChallenge(thumbprint: "a-_9")
+        acme.cluster = IngressChallenge(thumbprint: "a-_9")
         for index in 0...Layout.fewestSlots { many.set("a\(index)", ["a\(index).test"]) }
         #expect([tcp, acme, many].allSatisfy { Layout().following($0).needsReload(after: Layout()) })
     }
 
     @Test func ipv6IsServedOnlyWhereTheClusterAndTheMachineAllowIt() {
-        var own = DoorSettings(
+        var own = IngressSettings(
             http: HostAndPort(host: "0.0.0.0", port: 80), https: HostAndPort(host: "0.0.0.0", port: 443),
             tcpPorts: [80...6_000])
-        var (wishes, findings) = (Wishes(), Findings())
+        var (wishes, findings) = (DesiredIngress(), Findings())
         wishes.set("a", ["5432"])
         func layout() -> Layout { Layout().following(wishes, findings, own).0 }
         func bindings() -> [Substring] {
@@ -109,7 +109,7 @@ extension Layout {
         own.mayAddIPv6 = true
         let before = layout()
         #expect(bindings().isEmpty)
-        wishes.cluster = DoorChallenge(thumbprint: "")
+        wishes.cluster = IngressChallenge(thumbprint: "")
         wishes.cluster?.ipv6 = true
         #expect(bindings() == ["[::]:80", "[::]:443", "[::]:5432"] && layout().needsReload(after: before))
         findings.takenSixPorts = [80]
@@ -119,14 +119,14 @@ extension Layout {
     }
 
     @Test func aFreedBackendIsNotTakenByTheSameChange() {
-        var (before, after) = (Wishes(), Wishes())
+        var (before, after) = (DesiredIngress(), DesiredIngress())
         before.set("a", ["a.test"])
         after.set("b", ["b.test"])
         #expect(Layout().following(before).following(after).https == ["b.test/": "h1"])
     }
 
     @Test func whatCannotBeServedIsLeftOutWithItsCause() {
-        var (wishes, findings) = (Wishes(), Findings())
+        var (wishes, findings) = (DesiredIngress(), Findings())
         wishes.set("a", ["a.test", "5000"])
         wishes.set("b", ["a.test", "a.test/b", "5000", "443", "7000", "5001", "b c"])
         wishes.set("c", ["a.test/c"], host: "169.254.169.254", organisation: "other")
@@ -141,7 +141,7 @@ extension Layout {
     }
 
     @Test func aHostRedirectsWithACertificateAndKeepsItIfTheNextIsRefused() {
-        var (wishes, findings) = (Wishes(), Findings())
+        var (wishes, findings) = (DesiredIngress(), Findings())
         wishes.set("a", ["a.test", "b.test"])
         wishes.certificates["a.test"] = CertificateFile(host: "a.test", pem: pem)
         let first = Layout().following(wishes)
@@ -160,11 +160,11 @@ extension Layout {
         let signs = ["\n", "\r", " ", "\t", ";", "#", "\"", "'", "\\", "$", "{", "<<", "\0", "é", ",", ")", "["]
         for _ in 0..<200 {
             func bad() -> String { "\(signs.randomElement(using: &dice) ?? "")mark" }
-            var wishes = Wishes()
+            var wishes = DesiredIngress()
             wishes.set("a", ["ok.test", "a.test\(bad())", "a.test/x\(bad())"])
             wishes.set("b", ["b.test"], host: "10.0.0.1\(bad())")
             wishes.routes["c\(bad())"] = wishes.routes["b"]
-            wishes.cluster = DoorChallenge(thumbprint: "t\(bad())")
+            wishes.cluster = IngressChallenge(thumbprint: "t\(bad())")
             wishes.cluster?.trustedProxies = ["10.0.0.0/8", "10.0.0.1\(bad())"]
             let sound = login
             wishes.set("d", ["d.test", "d.test/a", "d.test/b", "d.test/c", "*.d.test\(bad())"])
@@ -181,7 +181,7 @@ extension Layout {
     }
 
     @Test func trafficIsTheDifferenceOfCountersAlsoAcrossAReload() {
-        var (wishes, meter) = (Wishes(), TrafficMeter())
+        var (wishes, meter) = (DesiredIngress(), TrafficMeter())
         wishes.set("a", ["a.test"])
         let layout = Layout().following(wishes)
         func measure(_ counters: String) -> [[Double]] {
@@ -195,7 +195,7 @@ extension Layout {
     }
 
     @Test func aProcessWithoutAGuardNeverGetsItsRoute() {
-        var wishes = Wishes()
+        var wishes = DesiredIngress()
         wishes.set("a", ["a.test", "a.test/admin"])
         let open = Layout().following(wishes)
         wishes.change("a", 1) { $0.password = login }
@@ -209,7 +209,7 @@ extension Layout {
     }
 
     @Test func aRouteWithRulesServesOnThroughAReloadAndFollowsItsRunsWithoutOne() {
-        var wishes = Wishes()
+        var wishes = DesiredIngress()
         wishes.set("a", ["a.test"])
         wishes.change("a", 0) { $0.protocol = .grpc }
         let first = Layout().following(wishes)
@@ -224,7 +224,7 @@ extension Layout {
     }
 
     @Test func theOtherRoutesOfAHostShieldItsGuardedPaths() {
-        var wishes = Wishes()
+        var wishes = DesiredIngress()
         wishes.set("a", ["a.test/Admin", "a.test/Admin/open", "b.test"])
         wishes.set("b", ["a.test"])
         wishes.change("a", 0) { $0.allowFrom = ["10.0.0.0/8"] }
@@ -234,7 +234,7 @@ extension Layout {
     }
 
     @Test func aWildcardServesNoPathOfAnotherHostOrOfThePage() {
-        var wishes = Wishes()
+        var wishes = DesiredIngress()
         wishes.set("a", ["*.a.test", "*.x.test"])
         wishes.set("b", ["b.a.test/api"], organisation: "other")
         wishes.hosts.apply(HostKeys.domain, DomainSettings(domain: "x.test").json, at: 1)
@@ -242,7 +242,7 @@ extension Layout {
     }
 
     @Test func onlyDroppedServersWithRequestsAreBusy() {
-        var wishes = Wishes()
+        var wishes = DesiredIngress()
         wishes.set("a", ["a.test"])
         let rows = [
             "# pxname,svname,qcur,scur,", "h0,a.web.0_7_10.0.0.1:1,0,3,", "h0,a.web.0_5_10.0.0.1:2,0,1,",
@@ -253,7 +253,7 @@ extension Layout {
     }
 
     @Test func aRequestIsLoggedOnceAndForItsOwnLaunch() throws {
-        var wishes = Wishes()
+        var wishes = DesiredIngress()
         wishes.set("a", ["a.test"])
         wishes.change("a", 0) { $0.isLogged = true }
         let layout = Layout().following(wishes)

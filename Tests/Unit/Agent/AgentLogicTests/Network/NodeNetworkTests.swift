@@ -29,8 +29,8 @@ private func node(_ address: String, key: String?) -> NetworkState.Node {
     private var plan: TunnelPlan { TunnelPlan(own: own, peers: Array(state.proved.values), carriesTraffic: true) }
 
     @Test func tagsStayAsTheyAreInRunningContainers() {
-        #expect(WallTag(organisation: "default").rawValue == 33368)
-        #expect(MACPrefix(of: MACPrefix(WallTag(rawValue: 0x1234)).randomAddress())?.description == "0a:12:34:00:00:00")
+        #expect(IsolationTag(organisation: "default").rawValue == 33368)
+        #expect(MACPrefix(of: MACPrefix(IsolationTag(rawValue: 0x1234)).randomAddress())?.description == "0a:12:34:00:00:00")
         #expect(MACPrefix.metadata.description == "06:67:6d:00:00:00" && MACPrefix.metadata.tag == nil)
     }
 
@@ -69,9 +69,9 @@ private func node(_ address: String, key: String?) -> NetworkState.Node {
             InstanceID(assembly: "a", component: "c", index: 0), InstanceID(assembly: "b", component: "c", index: 0)
         )
         let port = NetworkPort(61_000, isUDP: true)
-        let taker = Resident(tag: WallTag(rawValue: 8), user: 2, published: [port])
+        let taker = LocalInstance(tag: IsolationTag(rawValue: 8), user: 2, published: [port])
         var known = NetworkKnowledge()
-        try known.admit(Resident(tag: WallTag(rawValue: 7), user: 1, unpublished: [port]), as: theirs, beside: [])
+        try known.admit(LocalInstance(tag: IsolationTag(rawValue: 7), user: 1, unpublished: [port]), as: theirs, beside: [])
         try known.admit(taker, as: ours, beside: [theirs])
         #expect(known.residents.mapValues(\.ports) == [theirs: [port], ours: []])
         known.state.settings.walls = .on
@@ -111,8 +111,8 @@ private func node(_ address: String, key: String?) -> NetworkState.Node {
     }
 
     @Test func crossingsAreReadFromAnyListingWithoutATrap() {
-        let owner = WallTag(rawValue: 7)
-        let residents = [Resident(tag: owner, user: 30_000, unpublished: [NetworkPort(61_000)])]
+        let owner = IsolationTag(rawValue: 7)
+        let residents = [LocalInstance(tag: owner, user: 30_000, unpublished: [NetworkPort(61_000)])]
         func set(_ name: String, _ pairs: String...) -> String {
             let elements = pairs.map { #"{"elem":{"val":{"concat":[\#($0)]}}}"# }.joined(separator: ",")
             return #"{"set":{"name":"\#(name)","elem":[\#(elements)]}}"#
@@ -122,14 +122,14 @@ private func node(_ address: String, key: String?) -> NetworkState.Node {
             set("by_frame", #""52:54:00:00:00:01","0a:00:07:01:02:03""#),
         ]
         let listing = Array(#"{"nftables":[\#(sets.joined(separator: ","))]}"#.utf8)
-        let found = Crossings.read(listing, among: residents).map { [Int($0.caller.rawValue), $0.port ?? 0] }
+        let found = BlockedConnections.read(listing, among: residents).map { [Int($0.caller.rawValue), $0.port ?? 0] }
         #expect(Set(found) == [[9, 61_000], [10, 0], [1, 0]])
         var random = SplitMix64(seed: 1)
         for _ in 0..<500 {
             var damaged = listing
             damaged[.random(in: damaged.indices, using: &random)] =
                 Array(#"0-9[]{}",:e"#.utf8).randomElement(using: &random) ?? 0
-            #expect(Crossings.read(damaged, among: residents).allSatisfy { $0.owner == owner })
+            #expect(BlockedConnections.read(damaged, among: residents).allSatisfy { $0.owner == owner })
         }
     }
 }

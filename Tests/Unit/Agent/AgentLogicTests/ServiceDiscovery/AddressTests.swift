@@ -32,7 +32,7 @@ private struct Scene {
         record.nodes = ["n1": "10.0.0.1", "n2": "10.0.0.2"]
         state.subnets = ["n1": Self.subnet(1), "n2": Self.subnet(2), "n3": Self.subnet(3)]
         for (number, (name, address)) in [("web", Self.webMAC), ("proxy", Self.proxyMAC)].enumerated() {
-            let seat = BridgeSeat(number: UInt16(number + 1), address: IPAddress("10.72.1.\(number + 5)"))
+            let seat = BridgeAttachment(number: UInt16(number + 1), address: IPAddress("10.72.1.\(number + 5)"))
             state.members[Self.id(name)] = .init(run: "1.1", isContainer: true, seat: seat, macAddress: address)
         }
     }
@@ -74,13 +74,13 @@ private struct Scene {
     @Test func aDeclaredPortAvoidsTheOverlayWhileACallerIsOnTheEnginesBridge() {
         var scene = Scene()
         scene.state.proved = [Scene.subnet(2)]
-        scene.state.members[Scene.id("web")]?.seat = BridgeSeat(number: 1, address: nil)
+        scene.state.members[Scene.id("web")]?.seat = BridgeAttachment(number: 1, address: nil)
         #expect(scene.ways.whole == [toDeclared, toAll])
     }
 
     @Test func networksDecideWhoKnowsAndReachesAName() {
         var scene = Scene()
-        #expect(scene.ways.first.first == "\(Circle.source) { \(Scene.proxyMAC) } return")
+        #expect(scene.ways.first.first == "\(AccessGroup.source) { \(Scene.proxyMAC) } return")
         #expect(scene.ways.first.filter { $0.contains("goto") }.map { $0.contains("{ \(Scene.webMAC) }") } == [true])
         #expect(scene.known.entries(for: "shop", component: "proxy").map(\.names.first) == ["web", "proxy"])
         #expect(
@@ -96,7 +96,7 @@ private struct Scene {
     @Test func anAssemblyOfAnEarlierReadingGetsNoNewPortButItsWayIsTried() throws {
         var scene = Scene()
         for index in scene.record.components.indices { scene.record.components[index].networks = nil }
-        #expect(scene.ways.whole == nil && scene.ways.first == [toDeclared] && scene.rules.gates == Gates())
+        #expect(scene.ways.whole == nil && scene.ways.first == [toDeclared] && scene.rules.gates == DirectAccessRules())
         let plan = try #require(scene.node.overlay)
         #expect(plan.admissions["shop"]?.containers == [] && plan.peers.mapValues(\.hasContainers) == ["n2": true])
     }
@@ -168,7 +168,7 @@ private struct Scene {
     }
 
     @Test func aOneOffCommandHasItsRunsSeatAndNeverItsAddress() {
-        let prefix = MACPrefix(WallTag(rawValue: 2))
+        let prefix = MACPrefix(IsolationTag(rawValue: 2))
         let addresses = Set((0..<1_000).map { prefix.address(beside: Scene.webMAC, number: $0) })
         #expect(
             prefix.address(ofSeat: 1) == Scene.webMAC && addresses.count == 255 && !addresses.contains(Scene.webMAC))

@@ -141,14 +141,14 @@ private func nightly(isStopped: Bool = false) throws -> BackupAgenda {
 }
 
 @Test func aSecondCreationDropsTheKeyOfOneThatWasCutOff() throws {
-    let shelf = RepositoryShelf(root: FileManager.default.temporaryDirectory.path + "/\(UUID())")
-    defer { try? FileManager.default.removeItem(atPath: shelf.root) }
+    let storage = RepositoryStore(root: FileManager.default.temporaryDirectory.path + "/\(UUID())")
+    defer { try? FileManager.default.removeItem(atPath: storage.root) }
     let keys = ["a", "b", "c"].map { String(repeating: $0, count: 64) }
     for name in ["keys/\(keys[0])", "keys/\(keys[1])", "config", "keys/\(keys[2])"] {
         var call = VolumeCall(.writeFile, InstanceID(assembly: "a", component: "db", index: 0), name: name)
         call.length = 1
-        _ = try shelf.answer(call, [1])
+        _ = try storage.answer(call, [1])
     }
     #expect(
-        try FileManager.default.contentsOfDirectory(atPath: "\(shelf.root)/a.db.0/keys").sorted() == [keys[1], keys[2]])
+        try FileManager.default.contentsOfDirectory(atPath: "\(storage.root)/a.db.0/keys").sorted() == [keys[1], keys[2]])
 }

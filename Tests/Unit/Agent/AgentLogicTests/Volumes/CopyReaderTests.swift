@@ -63,7 +63,7 @@ import Testing
             #expect(restores.faults.isEmpty)
             try? await restores.attempt(reader) { throw AgentError("no answer") }
         }
-        #expect(restores.faults[reader] == TrialSighting.RestoreFault.unreadable)
+        #expect(restores.faults[reader] == TrialObservation.RestoreFault.unreadable)
         try await restores.attempt(reader) {}
         #expect(restores.faults.isEmpty)
     }
@@ -76,7 +76,7 @@ import Testing
                 attempts += 1
                 throw CopyRestoreFailure(fault: .truncated, description: "cut short")
             }
-            #expect(restores.faults[reader] == TrialSighting.RestoreFault.truncated)
+            #expect(restores.faults[reader] == TrialObservation.RestoreFault.truncated)
         }
         #expect(attempts == 1)
     }

@@ -42,7 +42,7 @@ final class Link: Sendable {
         for channel in channels { try? await channel.close() }
     }
 
-    func mend() { state.change { $0.isCut = false } }
+    func repair() { state.change { $0.isCut = false } }
 
     func close() async {
         try? await listener.close()

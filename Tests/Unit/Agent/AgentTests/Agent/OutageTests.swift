@@ -54,7 +54,7 @@ extension WithProcesses {
                     return !isThere
                 }
                 #expect(isAlive(keeping))
-                link.mend()
+                link.repair()
                 let back = try await scene.reported(.running, Self.stopping)
                 #expect(back.pid != stopping)
                 #expect(back.lastEnd?.text.contains("deadline") ?? false)
@@ -69,7 +69,7 @@ extension WithProcesses {
                 try await eventually("the lease has ended") { try await !scene.isAlive() }
                 try await scene.destroy(Self.keeping, Self.stopping)
                 #expect(isAlive(keeping))
-                link.mend()
+                link.repair()
                 try await eventually("it is stopped") { !isAlive(keeping) }
                 try await eventually("nothing is left of either") {
                     try FileManager.default.contentsOfDirectory(atPath: "\(scene.directory)/agent/runs").isEmpty
@@ -115,7 +115,7 @@ extension WithProcesses {
                 try await eventually("it has seen the end") {
                     second.lines.value.contains { $0.contains("a run is over") && $0.contains("hello.web.0") }
                 }
-                link.mend()
+                link.repair()
                 let report = try await scene.reported(.running, Self.keeping) { $0.pid != pid }
                 #expect(report.lastEnd?.signal == SIGKILL)
                 await second.stop()

@@ -8,12 +8,12 @@ import Testing
     let web = Scene.instance
 
     @Test func reportsAreWrittenAtOnceWhenTheStateChangesAndElseOnceASecond() {
-        var book = ReportBook()
+        var book = ReportTracker()
         let second = InstanceID(assembly: "hello", component: "web", index: 1)
         var report = Report(token: 7, generation: 1, state: .starting, since: Timestamp(milliseconds: 0))
         let now = BootTime(nanoseconds: 1_000_000_000_000)
         book.begin([second: StoredReport(report: nil, revision: 8)])
-        typealias Write = ReportBook.Write
+        typealias Write = ReportTracker.Write
         var due = book.due([web: report], now)
         #expect(
             due.writes == [
@@ -38,18 +38,18 @@ import Testing
 
     /// Traffic follows the role, and changing outputs may have made the pause half a minute long.
     @Test func aReportWhoseWriteGotNoAnswerIsDeletedAlthoughTheBookLacksIt() {
-        var book = ReportBook()
+        var book = ReportTracker()
         let report = Report(token: 7, generation: 1, state: .running, since: Timestamp(milliseconds: 0))
         let now = BootTime(nanoseconds: 1_000_000_000_000)
         book.doubt(book.due([web: report], now).writes)
         let writes = book.due([:], now).writes
-        #expect(writes == [ReportBook.Write(instance: web, report: nil, knownRevision: 0)])
+        #expect(writes == [ReportTracker.Write(instance: web, report: nil, knownRevision: 0)])
         book.done(writes, revision: 9, now)
         #expect(book.due([:], now).writes.isEmpty)
     }
 
     @Test func aChangeOfRoleIsWrittenAtOnce() {
-        var book = ReportBook()
+        var book = ReportTracker()
         var report = Report(token: 7, generation: 1, state: .running, since: Timestamp(milliseconds: 0))
         let now = BootTime(nanoseconds: 1_000_000_000_000)
         for isPrimary in [nil, true, nil] {
@@ -61,7 +61,7 @@ import Testing
     }
 
     @Test func aReportThatGoesOnChangingIsWrittenEverMoreSeldom() {
-        var book = ReportBook()
+        var book = ReportTracker()
         var report = Report(token: 7, generation: 1, state: .running, since: Timestamp(milliseconds: 0))
         let begin = BootTime(nanoseconds: 1_000_000_000_000)
         var writes: [Int] = []
@@ -84,7 +84,7 @@ import Testing
     }
 
     @Test func aTransactionHasABoundedNumberOfReports() {
-        let book = ReportBook()
+        let book = ReportTracker()
         let report = Report(token: 7, generation: 1, state: .starting, since: Timestamp(milliseconds: 0))
         let instances = (0..<250).map { InstanceID(assembly: "hello", component: "web", index: $0) }
         let wanted = Dictionary(uniqueKeysWithValues: instances.map { ($0, report) })
@@ -94,7 +94,7 @@ import Testing
     }
 
     @Test func aReportWhoseAssignmentIsGoneDoesNotHoldUpOthers() {
-        var book = ReportBook()
+        var book = ReportTracker()
         let second = InstanceID(assembly: "hello", component: "web", index: 1)
         let now = BootTime(nanoseconds: 5)
         let report = Report(token: 7, generation: 1, state: .starting, since: Timestamp(milliseconds: 0))

@@ -6,7 +6,7 @@ import Testing
 
 /// A cloud that lists late and ignores tokens, with a cluster whose engine makes machines until it is stopped.
 private struct World {
-    static let habits = CloudHabits(listingDelaySeconds: 20, pollSeconds: 3, burst: 10, changesPerMinute: 60)
+    static let habits = CloudTiming(listingDelaySeconds: 20, pollSeconds: 3, burst: 10, changesPerMinute: 60)
 
     var record: ClusterRecord
     var machines: [(machine: CloudMachine, listedFrom: Duration)] = []

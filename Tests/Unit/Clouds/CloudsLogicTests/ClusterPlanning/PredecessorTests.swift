@@ -162,7 +162,7 @@ import Testing
         try found(in: "203.0.113")
         #expect(roster.seat(of: "s1") == .taken && roster.seat(of: "s4") == .heldBy("s2") && roster.liveVoters == 2)
         forget()
-        #expect(roster.seat(of: "s4") == .coming && roster.takenSeats == 2)
+        #expect(roster.seat(of: "s4") == .coming && roster.takenSlots == 2)
         roster.store = .init(wanted: 1, voters: ["s1"])
         #expect(roster.seat(of: "s3") == .spare(seats: 1))
     }

@@ -25,12 +25,12 @@ struct EC2RoleTests: EC2Suite {
         let engine = try driver(delegation.settings)
         _ = try await engine.check()
         _ = try await engine.image(named: nil, forSize: "t3.small")
-        let door = try await engine.create(voter("second"))
+        let ingress = try await engine.create(voter("second"))
         _ = try await engine.create(request("worker"))
         _ = try await engine.reserveAddress()
-        try await engine.moveAddress(to: door.id)
+        try await engine.moveAddress(to: ingress.id)
         try await engine.setDoorPorts([443, 5432])
-        _ = try await engine.console(id: door.id)
+        _ = try await engine.console(id: ingress.id)
         for machine in try await engine.list() { try await engine.delete(id: machine.id) }
         #expect(
             await wire.api.instances.suffix(2).map { $0.form["IamInstanceProfile.Name"] } == [delegation.role, nil])

@@ -59,11 +59,11 @@ private final class RecordingProgram {
 @Suite struct AbilityTests {
     let needs = ClusterNeeds(template: MachineTemplate(size: "small", image: "debian-12"), machines: 3, zones: [])
 
-    var door: MachineRequest {
-        var door = request
-        door.publicPorts = [22, 443]
-        door.doorPorts = [80, 443]
-        return door
+    var ingress: MachineRequest {
+        var ingress = request
+        ingress.publicPorts = [22, 443]
+        ingress.doorPorts = [80, 443]
+        return ingress
     }
 
     @Test func aProgramWithoutAbilitiesGetsNoneOfTheirCallsAndOpensADoorsPorts() async throws {

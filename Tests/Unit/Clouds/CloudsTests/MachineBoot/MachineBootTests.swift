@@ -88,9 +88,9 @@ import Trust
             await #expect(throws: TrustRefusal.unknownURL) { try await join() }
             #expect(try await client.get(.key(CloudKeys.userData("p-1"))).first == nil)
 
-            var door = machine("p-3")
-            door.template.labels[NodeRecord.doorLabel] = "true"
-            let script = try await CloudConfig.read(boot.userData(for: door, joinSeconds: 60, by: client).text).script
+            var ingress = machine("p-3")
+            ingress.template.labels[NodeRecord.doorLabel] = "true"
+            let script = try await CloudConfig.read(boot.userData(for: ingress, joinSeconds: 60, by: client).text).script
             #expect(script.contains("door=true") && !config.script.contains("door=true"))
         }
     }

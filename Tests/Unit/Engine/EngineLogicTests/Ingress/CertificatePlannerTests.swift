@@ -50,7 +50,7 @@ import Testing
 
     @Test(arguments: [25, 700] as [Int64]) func theBackOffEndsWhenTheNameBeginsToPointHere(minutes: Int64) {
         var world = World()
-        world.put(HostKeys.entrance, Entrance(addresses: ["203.0.113.7"], isLasting: true))
+        world.put(HostKeys.entrance, PublicAddress(addresses: ["203.0.113.7"], isLasting: true))
         world.broken = [shop]
         world.situation.pointing[shop] = .nowhere
         world.want(shop)

@@ -27,7 +27,7 @@ struct World {
     var random: SplitMix64
     var calls: [Call] = []
     private(set) var writes = 0
-    var answers: [(time: Timestamp, errand: Errand, outcome: Outcome)] = []
+    var answers: [(time: Timestamp, errand: AcmeTask, outcome: Outcome)] = []
     private var serial = 0
 
     init(seed: UInt64 = 1, acme: Bool = true) {
@@ -107,11 +107,11 @@ struct World {
             }
             if isFaulty() { return }
         }
-        for errand in plan.recorded { situation.outcomes[errand] = nil }
-        for errand in plan.errands {
-            #expect(situation.running.insert(errand).inserted && situation.running.count <= 4)
-            let outcome = call(errand)
-            answers.append((now.adding(seconds: 5), errand, outcome))
+        for task in plan.recorded { situation.outcomes[task] = nil }
+        for task in plan.errands {
+            #expect(situation.running.insert(task).inserted && situation.running.count <= 4)
+            let outcome = call(task)
+            answers.append((now.adding(seconds: 5), task, outcome))
         }
         guard !plan.isEmpty, isFaulty() else { return }
         // The engine crashes.
@@ -120,10 +120,10 @@ struct World {
         situation.outcomes = [:]
     }
 
-    private mutating func call(_ errand: Errand) -> Outcome {
+    private mutating func call(_ task: AcmeTask) -> Outcome {
         #expect(situation.state.settings != nil)
         if isFaulty() { return .failed(Cause(.acmeUnreachable)) }
-        guard case .order(let host) = errand else { return .registered(url: "account", terms: nil) }
+        guard case .order(let host) = task else { return .registered(url: "account", terms: nil) }
         func since(_ seconds: Int64) -> ArraySlice<Call> { calls.drop { $0.time.adding(seconds: seconds) <= now } }
         #expect(since(3 * hour).count < 300)
         #expect(since(hour).count { $0.host == host && !$0.isIssued } < 5)

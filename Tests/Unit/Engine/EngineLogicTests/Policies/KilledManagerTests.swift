@@ -46,7 +46,7 @@ private struct Simulation {
         put(Keys.wanted("a"), Wanted(.running))
         var second = 0
         while second < 130 {
-            var (pilots, windows) = (Pilots(), Windows())
+            var (pilots, windows) = (PolicyControllers(), Windows())
             var planner = Planner(leader: "e", since: now, claim: "e")
             view = ClusterView(revision: view.revision)
             for (key, entry) in keys {

@@ -8,7 +8,7 @@ private typealias Attempt = (kind: Deployment.Source.Kind, state: Deployment.Sta
 
 /// Returns the number of the notable deployment among some, which are numbered from 1.
 private func notable(among attempts: [Attempt]) -> Int? {
-    var book = ActivityBook()
+    var book = ActivityIndex()
     for (index, attempt) in attempts.enumerated() {
         let id = DeploymentID(organisation: "default", assembly: "shop", number: index + 1)
         let time = Timestamp(milliseconds: Int64(index))

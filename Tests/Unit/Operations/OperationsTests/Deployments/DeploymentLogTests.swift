@@ -48,51 +48,51 @@ private struct Shelf {
 
 @Suite struct DeploymentLogTests {
     @Test func aSlowLogStaysWholeInFewKeys() {
-        var shelf = Shelf()
+        var storage = Shelf()
         for _ in 0..<600 {
-            shelf.append(padding: 10)
-            shelf.flush()
+            storage.append(padding: 10)
+            storage.flush()
         }
-        #expect(shelf.follow() == Array(0..<600))
-        #expect(shelf.pieces.count < 40)
+        #expect(storage.follow() == Array(0..<600))
+        #expect(storage.pieces.count < 40)
     }
 
     @Test(arguments: [1, 2, 3]) func aLongLogKeepsItsHeadAndItsEndThroughChangesOfLeader(seed: Int) {
         var random = SplitMix64(seed: UInt64(seed))
-        var shelf = Shelf()
+        var storage = Shelf()
         for _ in 0..<25 {
-            for _ in 0..<(20 + random.next(below: 120)) { shelf.append(padding: random.next(below: 3_000)) }
-            shelf.flush()
-            #expect(shelf.log.bytes <= DeploymentLimits.logBytes)
-            if random.next(below: 6) == 0 { shelf.log = DeploymentLog(stored: shelf.inOrder) }
+            for _ in 0..<(20 + random.next(below: 120)) { storage.append(padding: random.next(below: 3_000)) }
+            storage.flush()
+            #expect(storage.log.bytes <= DeploymentLimits.logBytes)
+            if random.next(below: 6) == 0 { storage.log = DeploymentLog(stored: storage.inOrder) }
         }
-        let numbers = shelf.follow()
+        let numbers = storage.follow()
         let gaps = zip(numbers, numbers.dropFirst()).filter { $0.1 != $0.0 + 1 }
         #expect(numbers.first == 0)
-        #expect(numbers.last == shelf.count - 1)
+        #expect(numbers.last == storage.count - 1)
         #expect(gaps.count == 1)
-        #expect(DeploymentLog(stored: shelf.inOrder).bytes == shelf.log.bytes)
+        #expect(DeploymentLog(stored: storage.inOrder).bytes == storage.log.bytes)
     }
 
     @Test func aNewLeaderGoesOnFromTheStoredMarks() {
-        var shelf = Shelf()
-        shelf.append(padding: 1)
-        shelf.log.buildOffsets = ["a": 7]
-        shelf.log.lastEvent = 3
-        shelf.flush()
-        let resumed = DeploymentLog(stored: shelf.inOrder)
+        var storage = Shelf()
+        storage.append(padding: 1)
+        storage.log.buildOffsets = ["a": 7]
+        storage.log.lastEvent = 3
+        storage.flush()
+        let resumed = DeploymentLog(stored: storage.inOrder)
         #expect(resumed.buildOffsets == ["a": 7])
         #expect(resumed.lastEvent == 3)
     }
 
     @Test func aBuildThatFloodsItsLogIsWrittenSlowly() {
-        var shelf = Shelf()
-        #expect(shelf.log.isDue(afterMilliseconds: 0))
+        var storage = Shelf()
+        #expect(storage.log.isDue(afterMilliseconds: 0))
         for round in 0..<4 {
-            for _ in 0..<400 { shelf.append(padding: 2_000) }
-            if round < 3 { shelf.flush() }
+            for _ in 0..<400 { storage.append(padding: 2_000) }
+            if round < 3 { storage.flush() }
         }
-        #expect(!shelf.log.isDue(afterMilliseconds: 1_000))
-        #expect(shelf.log.isDue(afterMilliseconds: 200_000))
+        #expect(!storage.log.isDue(afterMilliseconds: 1_000))
+        #expect(storage.log.isDue(afterMilliseconds: 200_000))
     }
 }

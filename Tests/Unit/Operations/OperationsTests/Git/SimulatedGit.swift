@@ -172,9 +172,9 @@ final class SimulatedGit: GitWorld {
         known.status.head?.content == running ? .succeeded : .notLive
     }
 
-    func look(after known: GitFacts) -> GitSighting {
-        if let lookFault { return GitSighting(fault: lookFault) }
-        return GitSighting(head: GitCommit(id: head, ref: "refs/heads/main"))
+    func look(after known: GitFacts) -> GitObservation {
+        if let lookFault { return GitObservation(fault: lookFault) }
+        return GitObservation(head: GitCommit(id: head, ref: "refs/heads/main"))
     }
 
     func read(_ commit: GitCommit, file: String?, after known: GitFacts) throws -> GitReading {

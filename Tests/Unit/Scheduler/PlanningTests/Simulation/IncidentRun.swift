@@ -13,7 +13,7 @@ struct IncidentRun {
     /// The part of an engine that works on incidents. Its watch of them lags on its own.
     private struct Watcher {
         var planner = IncidentPlanner(unit: IncidentRun.unit) { text, _ in text }
-        var book = IncidentBook()
+        var book = IncidentView()
         var cursor = 0
     }
 

@@ -20,7 +20,7 @@ struct Oracle {
 
     /// No node or run fails, so an engine's stale view cannot excuse a broken promise of availability.
     var isGentle = false
-    var doors = SimulatedDoors()
+    var doors = SimulatedIngress()
     private(set) var complaints: [String] = []
     private(set) var events: [String] = []
     private var withdrawnAt: [String: Int64] = [:]

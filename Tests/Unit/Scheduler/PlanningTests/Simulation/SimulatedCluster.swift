@@ -10,7 +10,7 @@ struct SimulatedCluster {
     /// The last one leads; those before it do not know that they lead no longer.
     var engines: [SimulatedEngine] = []
     var preflights = SimulatedPreflights()
-    var doors = SimulatedDoors()
+    var doors = SimulatedIngress()
     var oracle = Oracle()
     var now: Int64 = 0
     /// Nothing lags and nothing is lost.

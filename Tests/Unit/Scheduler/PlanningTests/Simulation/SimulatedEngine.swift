@@ -10,7 +10,7 @@ struct SimulatedEngine {
     let leadership: Step.Compare
     private(set) var view: ClusterView
     private var planner: Planner
-    private var book = StepBook()
+    private var book = StepTracker()
     /// Into the store's history.
     private var cursor: Int
     private var onTheirWay: [(step: Step, executedAt: Int64, isAnswered: Bool)] = []

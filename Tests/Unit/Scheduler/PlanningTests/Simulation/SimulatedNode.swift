@@ -173,7 +173,7 @@ struct SimulatedNode {
             store.put(Keys.alive(name), NodePresence(since: Timestamp(milliseconds: 0), pid: 1), lease: lease)
         }
         (reports, kept, volumes) = ([:], [:], [:])
-        var (wishes, orders): ([InstanceID: Wish], [Deletion.Subject: Int64]) = ([:], [:])
+        var (wishes, orders): ([InstanceID: DesiredInstance], [Deletion.Subject: Int64]) = ([:], [:])
         for key in [Keys.agent(name), Keys.reports(name), Keys.kept(name), Keys.volumes(name)].flatMap(store.keys) {
             guard let entry = store.entries[key] else { continue }
             switch StoreKey(key) {
@@ -206,7 +206,7 @@ struct SimulatedNode {
         }
     }
 
-    private func wish(_ json: [UInt8], _ token: Int64, in store: StandaloneStore) -> Wish {
+    private func wish(_ json: [UInt8], _ token: Int64, in store: StandaloneStore) -> DesiredInstance {
         guard var assignment = try? Assignment(json: json) else { return .unreadable(token: token, reason: "no JSON") }
         if assignment.scheduled?.store ?? store.id != store.id { assignment.scheduled?.isFromSnapshot = true }
         return .assigned(token: token, assignment)

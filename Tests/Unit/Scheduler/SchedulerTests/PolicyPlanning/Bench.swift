@@ -7,7 +7,7 @@ import PolicyPlanning
 struct Bench {
     static let midnight: Int64 = 20_000 * 86_400_000
 
-    var pilot: Pilot
+    var pilot: PolicyController
     var situation = Situation(steering: Steering(launch: 1))
     /// The indexes of instances that send no feedback, and of those that fail.
     var silent: Set<Int> = []
@@ -23,7 +23,7 @@ struct Bench {
 
     init(_ rule: String, web: String = "") throws {
         let text = "{name: a, components: {web: {command: x, \(web)}}, policies: {p: {\(rule)}}}"
-        pilot = Pilot(try AssemblyFile.read(Array(text.utf8), file: "f"))
+        pilot = PolicyController(try AssemblyFile.read(Array(text.utf8), file: "f"))
     }
 
     var lastText: String { situation.steering.decisions.last?.text ?? "" }

@@ -51,7 +51,7 @@ private func scaling(_ more: String = "", count: Int = 1) throws -> Bench {
         var bench = try scaling(count: 3)
         if isSilent { bench.silent = [1] } else { bench.sick = [1] }
         expect(bench.run(100, load: 0), "23 keeps web at 3")
-        bench.pilot = Pilot(bench.pilot.specification)
+        bench.pilot = PolicyController(bench.pilot.specification)
         expect(bench.run(100, load: 0))
         expect(bench.run(1, load: 90), "1 scales web from 3 to 6")
     }

@@ -229,9 +229,9 @@ private func container(_ image: String = "nginx") -> ComponentSpecification {
 
     @Test mutating func aDoorsPortNeedsAMachineThatIsNoDoor() throws {
         site.node("door", cores: 2)
-        var door = try #require(site.view.nodes["door"]?.value)
-        door.doorPorts = [80, 443]
-        site.put(Keys.node("door"), door)
+        var ingress = try #require(site.view.nodes["door"]?.value)
+        ingress.doorPorts = [80, 443]
+        site.put(Keys.node("door"), ingress)
         var web = pooled()
         web.ports = [PortSpecification(name: "http", number: 80)]
         site.launch("app", web)

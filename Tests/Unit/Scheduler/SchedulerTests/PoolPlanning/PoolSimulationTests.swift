@@ -37,7 +37,7 @@ import Testing
     @Test func aPoolGrowsWithinTheRateLimits() {
         let count = ProcessInfo.processInfo.environment["GULP_LONG"] == nil ? 60 : 1_000
         var world = PoolWorld(seed: 1, minimum: count, maximum: count, zones: ["a", "b", "c"])
-        world.cloud.habits = CloudHabits(listingDelaySeconds: 300, pollSeconds: 5, burst: 5, changesPerMinute: 120)
+        world.cloud.habits = CloudTiming(listingDelaySeconds: 300, pollSeconds: 5, burst: 5, changesPerMinute: 120)
         var rounds = 0
         while world.store.records.machines.values.count(where: { $0.state == .ready }) < count, rounds < 2 * count {
             world.step(milliseconds: 1_000)

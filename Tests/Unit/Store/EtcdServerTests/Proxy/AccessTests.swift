@@ -55,7 +55,7 @@ import Testing
     @Test func aListThatCameOverTLSLeadsToNoPlainEndpoint() throws {
         let urls = ["http://10.0.0.1:1", "https://10.0.0.2:1"]
         let member = ClusterMember(id: 1, name: "", peerURLs: [], clientURLs: urls, isLearner: false)
-        var book = EndpointBook(ProxyOptions())
+        var book = VoterEndpoints(ProxyOptions())
         book.follow([member], from: try EtcdEndpoint("https://10.0.0.9:1"))
         #expect(book.candidates().map(\.url) == ["https://10.0.0.2:1"])
     }

@@ -56,7 +56,7 @@ import struct MemberIdentity.MemberURL
     }
 
     @Test func onlyALargeHerdIsSpreadAndNeverPastTheLease() {
-        var herd = HerdPace()
+        var herd = ReconnectPacing()
         func record(_ crowd: Int64) { herd.record(crowd: crowd, leaseSeconds: 10, usesTLS: false) }
         record(400)
         #expect(herd.jitter() == .zero && herd.gap() == .zero)
@@ -74,13 +74,13 @@ import struct MemberIdentity.MemberURL
 
     @Test(arguments: [(10, 2), (60, 12), (600, 16)] as [(Int64, Int64)])
     func aLongerLeaseWidensTheSpreadAsFarAsTheCrowdNeeds(lease: Int64, spread: Int64) {
-        var herd = HerdPace()
+        var herd = ReconnectPacing()
         herd.record(crowd: 800, leaseSeconds: lease, usesTLS: true)
         #expect(herd.spread == .seconds(spread))
     }
 
     @Test func aLongerLeaseIsAdvisedOnlyIfTheHerdWouldOutlastIt() {
-        var herd = HerdPace()
+        var herd = ReconnectPacing()
         herd.record(crowd: 3_400, leaseSeconds: 0, usesTLS: true)
         herd.record(crowd: 500, leaseSeconds: 10, usesTLS: true)
         #expect(herd.advisedLeaseSeconds == nil)
@@ -127,7 +127,7 @@ import struct MemberIdentity.MemberURL
         let members = [("10.0.0.1", false), ("10.0.0.2", true), ("localhost", false)].map {
             ClusterMember(id: 1, name: "", peerURLs: [], clientURLs: ["http://\($0):1"], isLearner: $1)
         }
-        var book = EndpointBook(ProxyOptions())
+        var book = VoterEndpoints(ProxyOptions())
         book.follow(members, from: try EtcdEndpoint("10.0.0.9:1"))
         #expect(book.candidates().map(\.host) == ["10.0.0.1", "10.0.0.2"])
     }

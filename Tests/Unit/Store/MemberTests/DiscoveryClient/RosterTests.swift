@@ -71,11 +71,11 @@ struct RosterTests {
                 clusterID: 1, members: [.init(id: id, name: "", peerURLs: [], clientURLs: [], hasStarted: hasStarted)])
         }
         let running = try roster(a, b, announced: "http://host:2")
-        #expect(try roster(a, b).isSeatUnused(of: a, report: nil))
-        #expect(try running.isSeatUnused(of: a, report: report(a, hasStarted: false)))
-        #expect(try !running.isSeatUnused(of: a, report: report(a, hasStarted: true)))
-        #expect(try !running.isSeatUnused(of: a, report: report(b, hasStarted: true)))
-        #expect(throws: DiscoveryError.self) { try running.isSeatUnused(of: a, report: nil) }
+        #expect(try roster(a, b).isSlotUnused(of: a, report: nil))
+        #expect(try running.isSlotUnused(of: a, report: report(a, hasStarted: false)))
+        #expect(try !running.isSlotUnused(of: a, report: report(a, hasStarted: true)))
+        #expect(try !running.isSlotUnused(of: a, report: report(b, hasStarted: true)))
+        #expect(throws: DiscoveryError.self) { try running.isSlotUnused(of: a, report: nil) }
     }
 
     @Test func aDamagedListNeverFoundsAClusterAtOtherURLs() {

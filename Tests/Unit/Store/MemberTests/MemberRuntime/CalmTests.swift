@@ -10,7 +10,7 @@ import Testing
 
     /// Whether it is calm at the last of these calls. They come a millisecond apart; nil stands for several at once.
     private func isCalm(after calls: [Connection?]) -> Bool {
-        let calm = Calm()
+        let calm = LowLoadDetector()
         var now: Int64 = 0
         for call in calls {
             calm.recordSync(nanoseconds: 200_000, now: now)
@@ -40,13 +40,13 @@ import Testing
     }
 
     @Test func aWriteAfterAPauseLeavesTheLoopFree() {
-        let calm = Calm()
+        let calm = LowLoadDetector()
         calm.recordSync(nanoseconds: 200_000, now: 0)
         #expect(calm.prevails(now: 2_000_000) && !calm.prevails(now: 3_000_000))
     }
 
     @Test func aDiskThatIsSlowOnAverageEndsIt() {
-        let calm = Calm()
+        let calm = LowLoadDetector()
         for _ in 0..<100 { calm.recordSync(nanoseconds: 200_000, now: 0) }
         #expect(calm.prevails(now: 0))
         calm.recordSync(nanoseconds: 10_000_000, now: 0)

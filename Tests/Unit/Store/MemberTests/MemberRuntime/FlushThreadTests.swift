@@ -25,7 +25,7 @@ import Testing
         let record = [UInt8](repeating: 1, count: 4_000)
         for main in Int64(1)...1_000 { state.append(Revision(main: main), tombstone: false, record: record) }
         try state.commit(applied: LogIndex(5), term: Term(1), configuration: ConfState())
-        let flushes = FlushThread(consensus: Workplace(), fail: { Issue.record("\($0)") })
+        let flushes = FlushThread(consensus: StageWorker(), fail: { Issue.record("\($0)") })
         let thread = WorkerThread(name: "flush") { flushes.run() }
         func tableBytes() throws -> Int {
             try Files.list(directory).first { $0.hasSuffix(".sst") }.map { try Files.size(of: directory + "/" + $0) }

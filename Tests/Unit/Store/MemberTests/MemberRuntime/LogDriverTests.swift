@@ -26,14 +26,14 @@ import Transport
             dataDirectory: directory, newIdentity: MemberIdentity(clusterID: 1, memberID: id))
         let pipeline = Pipeline()
         let delegate = PeerDelegate(
-            pipeline: pipeline, calm: Calm(), stateDirectory: storage.states, clusterID: ClusterID(1), members: [],
+            pipeline: pipeline, calm: LowLoadDetector(), stateDirectory: storage.states, clusterID: ClusterID(1), members: [],
             roundTrips: Metrics().roundTrips, logger: Logger.silent)
         let transport = PeerTransport(
             identity: PeerTransport.Identity(clusterID: 1, memberID: id), group: MultiThreadedEventLoopGroup.singleton,
             logger: Logger.silent, delegate: delegate)
         let driver = LogDriver(
             log: storage.log, hardState: recovery.log.hardState, id: id, pipeline: pipeline, transport: transport,
-            calm: Calm(), metrics: Metrics(), fail: { _ in })
+            calm: LowLoadDetector(), metrics: Metrics(), fail: { _ in })
         Thread.detachNewThread {
             while true {
                 for case .install(_, _, let installed) in pipeline.apply.drainMail() {

@@ -8,12 +8,12 @@ import Scheduler
 extension PoolWorld {
     static let instance = InstanceID(assembly: "app", component: "web", index: 0)
 
-    var seats: ClusterFacts.Seats {
+    var seats: ClusterFacts.VoterSlots {
         var proxies: Set<String> = []
         for (name, node) in store.cluster.nodes where wantedVoters > 1 && node.isAlive {
             if !members.contains(name), !store.retired.contains(name) { proxies.insert(name) }
         }
-        return ClusterFacts.Seats(members: members, idleProxies: proxies, wanted: wantedVoters, isRepairing: false)
+        return ClusterFacts.VoterSlots(members: members, idleProxies: proxies, wanted: wantedVoters, isRepairing: false)
     }
 
     var forecast: MachineForecast {

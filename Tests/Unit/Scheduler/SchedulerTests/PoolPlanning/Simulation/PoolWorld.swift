@@ -151,7 +151,7 @@ struct PoolWorld {
         for index in flights.indices { flights[index].isAwaited = false }
     }
 
-    private mutating func send(_ calls: [PoolCall], _ seats: ClusterFacts.Seats) {
+    private mutating func send(_ calls: [PoolCall], _ seats: ClusterFacts.VoterSlots) {
         for call in calls {
             if case .retire = call.action, members.contains(call.machine), members.count <= wantedVoters,
                 seats.idleProxies.isEmpty, consents[call.machine] == nil

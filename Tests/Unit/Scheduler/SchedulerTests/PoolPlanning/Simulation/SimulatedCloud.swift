@@ -23,7 +23,7 @@ struct SimulatedCloud {
         var exists: Bool { described.state != .gone && described.state != .deleting }
     }
 
-    var habits = CloudHabits(listingDelaySeconds: 0, pollSeconds: 1, burst: 5, changesPerMinute: 120)
+    var habits = CloudTiming(listingDelaySeconds: 0, pollSeconds: 1, burst: 5, changesPerMinute: 120)
     var honoursTokens = true
     /// A full zone shows as the fault of an accepted machine, as in OpenStack.
     var failsLate = false

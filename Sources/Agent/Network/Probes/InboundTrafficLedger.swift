@@ -1,0 +1,48 @@
+import LaunchModel
+
+/// Remembers at which ports a door has had callers although the packet filter is not open, as from a load balancer.
+struct InboundTrafficLedger: Sendable {
+    struct Key: Record {
+        var port: Int
+        /// The callers of a guarded port say nothing about a closed one.
+        var isClosed: Bool
+
+        /// A guarded site may have no visitor for days. The caller of a closed port may be only an admin, who must not
+        /// keep an incident away for long.
+        fileprivate var longestPause: Int64 { isClosed ? 3_600_000 : 7 * 86_400_000 }
+    }
+
+    /// The kernel lists a connection for a minute after its end, so a person's single test must stay below this.
+    private static let shortestUse: Int64 = 120_000
+    /// A busy door has a long list of connections, so it is read rarely once the use is known.
+    private static let pauseBetweenLooks: Int64 = 600_000
+
+    /// The first and the last time with a caller, in milliseconds.
+    private var uses: [Key: (first: Int64, last: Int64)] = [:]
+
+    /// - Parameter used: the ``used`` of the agent's last life.
+    init(used: Set<Key> = [], at now: Int64 = 0) {
+        for key in used { uses[key] = (first: now - Self.shortestUse, last: now) }
+    }
+
+    /// The ports that count as served also while they have no caller.
+    var used: Set<Key> { Set(uses.filter { $0.value.last - $0.value.first >= Self.shortestUse }.keys) }
+
+    func needsLook(at key: Key, now: Int64) -> Bool {
+        guard used.contains(key), let last = uses[key]?.last else { return true }
+        return now - last >= Self.pauseBetweenLooks
+    }
+
+    /// Takes the outcome of a look, and returns whether the port is served.
+    mutating func note(hasCaller: Bool, at key: Key, now: Int64) -> Bool {
+        uses = uses.filter { now - $0.value.last < $0.key.longestPause }
+        if hasCaller {
+            let first = uses[key]?.first ?? now
+            uses[key] = (first: first, last: now)
+        }
+        return hasCaller || used.contains(key)
+    }
+
+    /// The callers of an open port say nothing about the next time that it is closed.
+    mutating func forget(port: Int) { uses = uses.filter { $0.key.port != port } }
+}

@@ -1,0 +1,29 @@
+// # EntrancePlanning: the cluster's address stays on a live door, and the firewall follows the routes
+//
+// ```
+//   machines, nodes, doors' reports ──▶ PublicIngressNodes ──▶ PublicAddressPlanner ──▶ Entrance: a record for doors and people
+//                                                            ▲          ──▶ PublicAddressCall: to a cloud
+//                                                            └── answers ───┘
+// ```
+//
+// The module does no I/O and reads no clock. The cloud is the truth about the address and the rules, so a new leader begins
+// by asking it. docs/decisions/ingress.md has the reasons.
+import CloudModel
+
+/// A call to a cloud. Each may be repeated.
+package struct PublicAddressCall: Hashable, Sendable {
+    package enum Action: Hashable, Sendable {
+        case findAddress
+        case moveAddress(machineID: String)
+        case setPorts([Int])
+    }
+
+    package enum Answer: Sendable {
+        case done
+        case address(CloudAddress?)
+        case failed(CloudError)
+    }
+
+    package var cloud: String
+    package var action: Action
+}
