@@ -26,8 +26,6 @@ struct Clocks: Sendable {
         case unplaced(InstanceID, revision: Int)
         /// A node has not passed the preflight for an instance's revision.
         case unprepared(InstanceID, revision: Int)
-        /// An agent of the first release has no run of an instance.
-        case halted(InstanceID)
         /// A primary has the order to hand over.
         case handingOver(InstanceID, token: Int64)
         /// The node of an instance whose volumes are copies is lost.

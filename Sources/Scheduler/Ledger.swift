@@ -75,7 +75,6 @@ extension ClusterView {
             name: name, record: nodes[name]?.value.map { admissions.checked($0, of: name) },
             isAlive: alive[name] != nil, isDraining: drains.contains(name))
         node.isAdmitted = admissions.admits(name)
-        node.needsPermissions = admissions.isEnforced
         return node
     }
 }

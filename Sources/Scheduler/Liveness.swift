@@ -113,7 +113,5 @@ struct NodesNow: Sendable {
     /// Returns nil if the node's record is missing or unreadable.
     func address(_ node: String) -> String? { records[node]?.value?.address }
 
-    func knowsRevisions(_ node: String) -> Bool { records[node]?.value?.has(.revisions) == true }
-
     func fullDisk(of node: String) -> FullDisk? { records[node]?.value?.fullDisk }
 }

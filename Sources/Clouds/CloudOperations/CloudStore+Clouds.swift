@@ -54,7 +54,6 @@ extension CloudStore {
     package func addCloud(_ name: String, _ definition: CloudDefinition) async throws -> CheckedCloud {
         let (given, credentials) = try definition.checked(as: name)
         try given.requireKnownNames(credentials)
-        try await store.requireEngine(with: .pools, for: "a cloud")
         let isSecure = try await storesCredentials()
         let usesEnvironment = !isSecure && credentials.values.isEmpty
         let former = try await store.inventory([.prefix(CloudKeys.clouds)]).cloud.clouds[name]

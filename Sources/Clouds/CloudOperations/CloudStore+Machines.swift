@@ -55,7 +55,6 @@ extension CloudStore {
     }
 
     private func give(_ order: MachineOrder, to name: String) async throws -> MachineSummary {
-        try await store.requireEngine(with: .pools, for: "an order about a machine")
         var inventory = try await fleet()
         inventory.cloud.orders[name] = order
         let summary = try MachineSummary(name, in: inventory)

@@ -22,20 +22,15 @@ extension CloudStore {
 
     package func setPool(_ name: String, _ change: PoolChange, isDryRun: Bool = false) async throws -> ChangedPool {
         try requireName(name, of: "pool")
-        try await store.requireEngine(with: .pools, for: "a pool")
         let key = CloudKeys.pool(name)
         while true {
             let (inventory, keys) = try await store.inventoryAndKeys(CloudView.ranges + Inventory.engineRanges)
             let records = inventory.cloud
             let old = records.pools[name]
             var pool = try records.draft(name, change)
-            if pool.template.isPublic == true {
-                try await store.requireEngine(with: .publicDoors, for: "a public pool")
-            }
             try await resolve(&pool, change, after: old, in: records.requireCloud(pool.cloud))
             let movesData = change.withData ?? (pool.template == old?.template && old?.movesData == true)
             pool.movesData = movesData ? true : nil
-            if change.withData == true { try await store.requireEngine(with: .upkeep, for: "--with-data") }
             if !isDryRun {
                 let stored = keys.first { $0.keyText == key }
                 let write = unchanged([.prefix(CloudKeys.pools), .key(CloudKeys.cloud(pool.cloud))], since: inventory)

@@ -1,5 +1,6 @@
 extension ComponentSpecification {
-    /// The fields in use that release 0.2 would drop, by their names in the file.
+    /// The fields in use that release 0.2 would drop, by their names in the file. Every supported release knows them all, so
+    /// only users of the library call this.
     public var neededCapabilities: [(field: String, capability: Capability)] {
         var needed: [(field: String, capability: Capability)] = []
         if isJob == true { needed.append(("kind", .trials)) }

@@ -96,7 +96,6 @@ extension Situation {
             var placed = Placed(
                 node: node, token: stored.createRevision, assignment: assignment,
                 report: assembly.report(of: instance, on: node))
-            placed.canRestart = view.nodes[node]?.value?.has(.revisions) ?? false
             instances[instance] = placed
         }
     }

@@ -22,13 +22,6 @@ extension LaunchStore {
         } catch let error as OperationError {
             found.append(error)
         }
-        let novelty: String? = current == nil ? next.firstNewerField : "a new revision of \(next.name)"
-        if let novelty, let complaint = try await upgradeComplaint(about: novelty) {
-            found.append(OperationError(.refused, complaint, cause: .init(.upgradeNeeded)))
-        }
-        if let complaint = try await capabilityComplaint(about: next) {
-            found.append(OperationError(.refused, complaint, cause: .init(.upgradeNeeded)))
-        }
         if let complaint = try await bucketComplaint(about: next) { found.append(OperationError(.refused, complaint)) }
         return found
     }

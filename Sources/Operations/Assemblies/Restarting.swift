@@ -5,8 +5,7 @@ extension LaunchStore {
     ///
     /// - Parameter names: the components; none for all that have instances and are no jobs.
     public func restart(_ name: String, components names: [String]) async throws -> Revised {
-        try await requireEngine(with: .schedulesInEngine, for: "a restart")
-        return try await writeRevision(of: name, cause: .update) { assembly in
+        try await writeRevision(of: name, cause: .update) { assembly in
             let completed = AssemblySummary.Census(try await inventory([.prefix(Keys.reports)])).completed
             let chosen = try assembly.componentsToRestart(named: names, completed: completed)
             var draft = RevisionDraft(specification: assembly.specification, origin: assembly.stored.bytes)

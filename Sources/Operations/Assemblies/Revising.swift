@@ -87,9 +87,8 @@ extension LaunchStore {
         }
         try draft.specification.requireSound(named: name)
         let isChange = !draft.specification.hasContent(of: assembly.specification)
-        if isChange { try await requireUpgrade(for: "a new revision of \(name)") }
         if isChange, cause != .cancel {
-            try await requireCapabilities(for: draft.specification)
+            try await requireBucket(for: draft.specification)
             try await requireRules(
                 for: draft.specification, organisation: assembly.organisation, replacing: assembly,
                 changesRuns: cause != .scale && cause != .policy)

@@ -70,12 +70,7 @@ extension LaunchStore {
                 "\(name) is still used by \(clients.joined(separator: ", ")); remove their `binds` first, or give --even-if-used",
                 cause: .init(.inUse, .assembly, name))
         }
-        let cluster = try await inventory([.prefix(Keys.volumes)] + Inventory.engineRanges)
-        if withVolumes, let engine = cluster.oldEngine {
-            throw OperationError(
-                .refused, "--volumes needs a newer megamd: \(engine.sentence)",
-                cause: .init(.upgradeNeeded))
-        }
+        let cluster = try await inventory([.prefix(Keys.volumes)])
         var volumes = cluster.volumeRows.filter { $0.instance.assembly == name }
         if !withVolumes, !volumes.isEmpty { try await keepInputsInEffect(of: name) }
         do {

@@ -24,10 +24,6 @@ public final class CommandClient: Sendable {
     {
         if let (field, text) = request.complaint { throw OperationError(.invalid, "the \(field) \(text)") }
         let (slot, token) = try inventory.place(for: request, of: assembly.specification)
-        if request.port != nil, inventory.nodes[slot.node]?.value.has(.forwards) == false {
-            throw OperationError(
-                .refused, "this needs a newer gulpd on \(slot.node); upgrade it", cause: .init(.upgradeNeeded))
-        }
         let order = CommandOrder(request, for: slot.instance, on: slot.node, token: token, by: by)
         return try await Self.explainingAgent(of: slot.node) {
             let connection = try await connect(to: slot.node, in: inventory)

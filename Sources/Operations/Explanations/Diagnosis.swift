@@ -325,13 +325,12 @@ extension Inventory {
     /// The findings about the engine and its brake, which hold for all assemblies.
     public var engineFindings: [Explanation.Finding] {
         guard engineLeader != nil else { return [.init(.engine, Cause.noEngine)] }
-        let old = oldEngine.map { Explanation.Finding(.engine, $0) }
         let brake = engineStatus?.value.brake.map { brake in
             let reason = Cause.of(brake.reason, stored: brake.cause)
             let cause = Cause.brakeHolds(names: brake.nodes, time: brake.since, because: reason)
             return Explanation.Finding(.brake, cause, steps: [NextStep(.restoreNode), NextStep(.forgetNode)])
         }
-        return [old, brake].compactMap(\.self)
+        return brake.map { [$0] } ?? []
     }
 }
 

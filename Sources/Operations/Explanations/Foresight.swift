@@ -2,10 +2,10 @@ import EtcdClient
 import LaunchModel
 
 extension LaunchStore {
-    /// Returns warnings for a plan about preflights that will fail or will not take place, as far as the store shows it.
+    /// Returns warnings for a plan about preflights that will fail, as far as the store shows it.
     /// The plan's steps show a fixed port that another instance holds, and the pinning warns of images.
     func preflightWarnings(
-        about file: AssemblySpecification, _ steps: [Plan.Step], in cluster: Inventory, organisation: String
+        about file: AssemblySpecification, in cluster: Inventory, organisation: String
     ) async throws
         -> [String]
     {
@@ -13,15 +13,7 @@ extension LaunchStore {
         let seesAll =
             !cluster.admissions.isEnforced
             || cluster.rules[organisation]?.value.permissions.allows(.outsideKeys) == true
-        var warnings = try await missingSecrets(of: file, below: seesAll ? "" : Keys.application(file.name))
-        let stopping = steps.filter { $0.action == .replaceInPlace || $0.action == .move }.compactMap(\.to)
-        let old = Set(stopping).filter { cluster.nodes[$0]?.value.has(Capability.preflights) == false }.sorted()
-        if !old.isEmpty {
-            warnings.append(
-                "an older gulpd on \(old.joined(separator: ", ")) prepares a new run only after the old one has stopped; "
-                    + "upgrade it first")
-        }
-        return warnings
+        return try await missingSecrets(of: file, below: seesAll ? "" : Keys.application(file.name))
     }
 
     /// Warns of fixed ports that a door holds. A file with `80:80` means to serve the web, which it does only by a route.
@@ -40,16 +32,6 @@ extension LaunchStore {
                 + "(in a compose file below x-megam, with only the container's port in ports)"
         }
         return taken + file.components.flatMap(\.unguardedPortWarnings)
-    }
-
-    /// Warns while a part of the cluster drops `networks`. Release 0.4 launched such files, so they are not refused.
-    func networkWarnings(about file: AssemblySpecification) async throws -> [String] {
-        guard let (first, second) = file.separatedPair,
-            let complaint = try await capabilityComplaint(about: [
-                ("networks", .networkModesInEngine), ("networks", .networkModes),
-            ])
-        else { return [] }
-        return ["\(first) and \(second) share no network, but may reach each other: \(complaint)"]
     }
 
     private func missingSecrets(of file: AssemblySpecification, below prefix: String) async throws -> [String] {

@@ -97,7 +97,7 @@ extension LaunchStore {
             plan.warnings += try await keepVolumes(of: &goal, after: nil)
             plan.warnings += try await addBackups(to: &goal, after: nil)
             plan.warnings += try await imageUserWarnings(about: goal, organisation: owner, replacing: nil)
-            plan.warnings += try await ingressPortWarnings(about: goal) + networkWarnings(about: goal)
+            plan.warnings += try await ingressPortWarnings(about: goal)
             plan.warnings += try await providerWarnings(about: goal, organisation: owner)
         }
         let builds = goal.componentsToBuild
@@ -113,8 +113,6 @@ extension LaunchStore {
             let causes: [Cause] = ofRules + routeClaim.objections.prefix(20)
             for cause in causes { plan.refuse(cause) }
             for obstacle in obstacles { plan.refuse(Cause(text: obstacle.description)) }
-        } else if let complaint = try await capabilityComplaint(about: goal) {
-            plan.warnings.append(complaint)
         }
         let dryRun = inventory.dryRun
         let forecast = dryRun.forecast(goal, isChange: plan.changed, organisation: owner)
@@ -124,7 +122,7 @@ extension LaunchStore {
             MachineOutlook(machines.assemblies[goal.name], in: inventory.cloud).amend(&plan)
         }
         plan.warnings += try await preflightWarnings(
-            about: goal, plan.instances, in: inventory, organisation: owner ?? Ownership.standard)
+            about: goal, in: inventory, organisation: owner ?? Ownership.standard)
         if forecast.isApproximate {
             plan.warnings.append("the plan replaces several instances at once, so the engine may choose other nodes")
         }

@@ -101,9 +101,9 @@ package struct GitClient: Sendable {
     ///
     /// - Parameter mayRepeat: whether it also goes on after a failure during the call.
     private func withAgent<Value>(mayRepeat: Bool, _ body: (RPCClient) async throws -> Value) async throws -> Value {
-        let peers = try await Peer.holders(in: client).filter(\.runsGit).ranked(for: organisation)
+        let peers = try await Peer.holders(in: client).ranked(for: organisation)
         var last = GitFault(
-            .busy, "no node that can run git is up; start or upgrade a voter's gulpd with --agent",
+            .busy, "no node that can run git is up; start a voter's gulpd with --agent",
             cause: GitFault.Cause(.noNode))
         for peer in peers.prefix(Self.mostPeers) {
             var isConnected = false

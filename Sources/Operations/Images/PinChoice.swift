@@ -15,14 +15,9 @@ struct PinChoice {
     private var wasAsked = false
 
     /// Keeps the earlier pin, without a warning.
-    static var earlier: PinChoice { PinChoice(unasked: nil) }
+    static var earlier: PinChoice { PinChoice(keepsEarlier: true) }
 
-    /// A choice without answers, for this reason.
-    init(unasked reason: String?) {
-        keepsEarlier = true
-        problem = reason
-        isUnanswered = reason != nil
-    }
+    private init(keepsEarlier: Bool) { self.keepsEarlier = keepsEarlier }
 
     /// - Parameter answers: by node.
     init(_ answers: [String: ImageLookup.Answer]) {

@@ -61,7 +61,6 @@ private struct ImageSurvey: Sendable {
     private let organisation: String?
     /// The live nodes with a container engine. Those that have instances of the assembly come first.
     private let nodes: [NodeRecord]
-    private let hasOldEngine: Bool
 
     init(
         _ cluster: Inventory, as store: EtcdClient, file: AssemblySpecification, current: AssemblySpecification?,
@@ -78,8 +77,6 @@ private struct ImageSurvey: Sendable {
         nodes = live.values.map(\.value).sorted {
             (used.contains($0.name) ? 0 : 1, $0.name) < (used.contains($1.name) ? 0 : 1, $1.name)
         }
-        let features = cluster.engineStatus.map { $0.value.features ?? [] }
-        hasOldEngine = features?.contains(Capability.pinsInEngine.name) == false
     }
 
     func choice(for use: ImageUse, askingAtMost limit: Int) async -> PinChoice {
@@ -88,10 +85,6 @@ private struct ImageSurvey: Sendable {
             wishes.contains { wish in
                 wish.zone ?? node.zone == node.zone && wish.labels.allSatisfy { node.labels[$0.key] == $0.value }
             }
-        }
-        if hasOldEngine { return PinChoice(unasked: "megamd is too old for that; upgrade it") }
-        if let old = fitting.first(where: { !$0.has(Capability.pins) }) {
-            return PinChoice(unasked: "gulpd on \(old.name) is too old for that; upgrade it")
         }
         var lookup = ImageLookup(
             image: use.image, mayPull: use.mayPull, assembly: file.name,

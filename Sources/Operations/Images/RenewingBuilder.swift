@@ -38,12 +38,10 @@ extension LaunchStore: BuilderAccess {
             throw OperationError(.invalid, "attempt must have from 1 to 64 bytes; send a random text")
         }
         var seen: Set<String?> = []
-        let nodes = try await builders(for: "").filter {
-            $0.has(Capability.buildKit) && seen.insert($0.architecture).inserted
-        }
+        let nodes = try await builders(for: "").filter { seen.insert($0.architecture).inserted }
         guard !nodes.isEmpty else {
             throw OperationError(
-                .refused, "no node can make the builder; start a gulpd of 0.5 with --agent-container-engine on a voter",
+                .refused, "no node can make the builder; start gulpd with --agent-container-engine on a voter",
                 cause: .init(.unavailable, .node))
         }
         let order = BuildOrder.renewal(attempt: renewal.attempt)

@@ -64,7 +64,6 @@ extension LaunchStore {
         let id = try Self.channelID(order.name ?? order.kind.rawValue, order.organisation)
         var channel = try order.channel(at: .now)
         channel.by = caller
-        try await requireEngine(with: .incidents, for: "a channel")
         let (test, siblings) = (Self.testMessage(), KeyRange.prefix(KeyKind.channel.key(id.owner)))
         while true {
             let own = try await client.get(siblings)

@@ -56,7 +56,6 @@ extension LaunchStore {
         deferral: MoveOrder.Deferral? = nil, undoing: Undoing? = nil, mayReturn: Bool = false,
         seed: (Inventory, _ node: String, [Member]) async throws -> (seed: (Member) -> VolumeSeed, warnings: [String])
     ) async throws -> Moving {
-        try await requireEngine(with: .backupsInEngine, for: "this")
         let mayWait = deferral != nil && node == nil ? try await canAwaitMachines() : false
         let deferral = mayWait ? deferral : nil
         let mayReturn = mayReturn ? try await undoingComplaint() == nil : false
@@ -66,10 +65,6 @@ extension LaunchStore {
                 of: instance, in: assembly, to: node, withoutData: true, mayStay: mayStay, avoiding: avoided,
                 deferral: deferral, mayHaveEnded: undoing != nil, inventory, dryRun)
             if route.order.deferral != nil { return route }
-            guard inventory.nodes[route.to]?.value.has(.backups) == true else {
-                throw OperationError(
-                    .refused, "this needs a newer gulpd on \(route.to); upgrade it", cause: .init(.upgradeNeeded))
-            }
             let chosen = try await seed(inventory, route.to, route.members)
             route.order = MoveOrder(token: route.order.token, node: route.to, withoutData: true)
             let isHealthy = dryRun.holdings(of: instance).first?.isUp == true && inventory.presences[route.from] != nil
@@ -94,8 +89,7 @@ extension LaunchStore {
     private func canAwaitMachines() async throws -> Bool {
         var counting = GetOptions()
         counting.countOnly = true
-        guard try await client.get(.prefix(CloudKeys.pools), options: counting).count > 0 else { return false }
-        return try await capabilityComplaint(about: [("", .upkeep)]) == nil
+        return try await client.get(.prefix(CloudKeys.pools), options: counting).count > 0
     }
 
     /// Takes back an order that has not touched the run, because it waits for a node or for its backup. Returns nil if

@@ -24,7 +24,6 @@ extension LaunchStore {
 
     /// - Parameter withData: see ``LaunchRecords/Drain/withData``. A later drain without it does not take it back.
     public func drain(_ node: String, withData: Bool) async throws -> Draining {
-        if withData { try await requireEngine(with: .upkeep, for: "--with-data") }
         while true {
             let inventory = try await inventory(Inventory.clusterRanges + [.prefix(Keys.requests)])
             try inventory.requireNode(node)

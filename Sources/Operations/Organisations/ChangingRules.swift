@@ -84,8 +84,7 @@ extension LaunchStore {
 
     /// Stops no run, even if the organisation uses more than its new quota.
     public func setQuota(of organisation: String, to change: QuotaChange) async throws -> OrganisationStatus {
-        if try change.applied(to: Quota()) != Quota() { try await requireEngine(with: .organisations, for: "a quota") }
-        return try await changeRules(of: organisation) { $0.quota = try change.applied(to: $0.quota) }
+        try await changeRules(of: organisation) { $0.quota = try change.applied(to: $0.quota) }
     }
 
     /// - Parameter known: more valid names, which a newer release may have granted.

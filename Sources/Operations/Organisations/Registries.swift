@@ -38,12 +38,6 @@ extension LaunchStore {
         -> ListedRegistry
     {
         try Self.check(user: user, password: password)
-        let subject = "a registry login"
-        if let complaint = try await capabilityComplaint(about: [
-            (subject, .registriesInEngine), (subject, .registries),
-        ]) {
-            throw OperationError(.refused, complaint, cause: .init(.upgradeNeeded))
-        }
         let entry = RegistryLogins.Entry(
             RegistryCredentials(registry: name.description, user: user, password: password), time: .now, by: caller)
         return try await changeLogins(of: organisation ?? Ownership.standard) { entries in

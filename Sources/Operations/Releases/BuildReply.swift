@@ -27,19 +27,8 @@ struct BuildReply: Sendable {
         var obstacles: [String] = []
         var tooOld: [String] = []
         for node in nodes.filter(fits) + nodes.filter({ !fits($0) }) where reasons.count < 3 {
-            // An older agent would drop the field, and build with the addresses open.
-            if order.closesMetadata == true, !node.has(Capability.walledBuilds) {
-                obstacles.append("\(node.name): its gulpd is older than 0.4")
-                continue
-            }
             if order.loginScope != nil, !node.has(Capability.loginScopes) {
                 tooOld.append("\(node.name): its gulpd is too old to limit a preview's registry logins")
-                continue
-            }
-            if let field = ([order.recipe] + (order.bases ?? [:]).values).lazy.compactMap(\.newerField).first,
-                !node.has(Capability.buildKit)
-            {
-                tooOld.append("\(node.name): its gulpd is too old for \(field)")
                 continue
             }
             do {
@@ -76,8 +65,7 @@ struct BuildReply: Sendable {
 
     /// Says why BuildKit has not made the image; nil if it has.
     var warning: String? {
-        let reason = node.has(Capability.buildKit) ? answer.warning : "the gulpd of \(node.name) is older than 0.5"
-        return reason.map { "\($0). \(node.name) has built with its container engine, which knows less than BuildKit" }
+        answer.warning.map { "\($0). \(node.name) has built with its container engine, which knows less than BuildKit" }
     }
 
     /// The refusal of a build that no node can keep from the metadata addresses.

@@ -65,12 +65,8 @@ package struct BuildRound: Sendable {
         for reply in replies where reply.isUnderWay {
             var order = reply.order
             order.isCancelled = true
-            // An older agent would take it for an order to build.
-            if reply.node.has(Capability.buildControl) {
-                let answer = try? await BuildReply.send(order, to: reply.node, as: client)
-                if answer != nil { continue }
-            }
-            left.insert(reply.node.name)
+            let answer = try? await BuildReply.send(order, to: reply.node, as: client)
+            if answer == nil { left.insert(reply.node.name) }
         }
         return left.sorted()
     }

@@ -83,12 +83,8 @@ extension LaunchStore {
     func builders(for assembly: String, preferringParts: Bool = false) async throws -> [NodeRecord] {
         let records = try await inventory([.prefix(Keys.nodes)]).nodes
         let able = try await Peer.holders(in: client).ranked(for: assembly).compactMap { records[$0.name]?.value }
-            .filter {
-                $0.has(.containers) && $0.has(Capability.builds) && ($0.reservation?.assembly ?? assembly) == assembly
-            }
-        // An older agent would build a preview with production's cache, and without its walls.
-        let fit: [NodeRecord] = TrialID(ofAssembly: assembly) == nil ? able : able.filter { $0.has(Capability.git) }
-        let ordered = fit.filter { $0.fullDisk == nil } + fit.filter { $0.fullDisk != nil }
+            .filter { $0.has(.containers) && ($0.reservation?.assembly ?? assembly) == assembly }
+        let ordered = able.filter { $0.fullDisk == nil } + able.filter { $0.fullDisk != nil }
         func suits(_ node: NodeRecord) -> Bool {
             !preferringParts || node.features?.contains(BundleTransfer.knowsParts) == true
         }

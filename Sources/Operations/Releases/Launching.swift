@@ -36,7 +36,7 @@ extension LaunchStore {
         let secretsStay = try await requireOwnSecrets(of: specification.name, organisation: organisation)
         try await claim(for: specification, organisation: organisation, replacing: nil).requireFree()
         var warnings = try await imageUserWarnings(about: specification, organisation: organisation, replacing: nil)
-        warnings += try await ingressPortWarnings(about: specification) + networkWarnings(about: specification)
+        warnings += try await ingressPortWarnings(about: specification)
         warnings += try await providerWarnings(about: specification, organisation: organisation)
         release.specification = specification
         return CheckedLaunch(

@@ -9,7 +9,7 @@ extension LaunchStore {
         if release.specification.componentsToBuild.isEmpty { return try await checkRevision(of: release) }
         // A build runs the organisation's code on a node, so the rules are checked before it.
         try release.specification.requireSound()
-        try await requireCapabilities(for: release.specification)
+        try await requireBucket(for: release.specification)
         try await requireRules(for: release.specification, organisation: assembly.organisation, replacing: assembly)
         return nil
     }
@@ -111,7 +111,7 @@ extension LaunchStore {
         if let warning = draft.specification.keepCrossingNetworks(after: current) { draft.warnings.append(warning) }
         draft.warnings += try await imageUserWarnings(
             about: file, organisation: assembly.organisation, replacing: current)
-        draft.warnings += try await ingressPortWarnings(about: routed) + networkWarnings(about: routed)
+        draft.warnings += try await ingressPortWarnings(about: routed)
         draft.warnings += try await providerWarnings(about: file, organisation: assembly.organisation)
         let changes = FieldChange.between(current, draft.specification)
         let hasNewValue = file.inputs.contains { name, value in current.inputs[name].map { $0 != value } ?? false }

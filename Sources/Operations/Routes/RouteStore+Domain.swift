@@ -47,7 +47,6 @@ extension RouteStore {
         var settings = DomainSettings(domain: try Self.checked(wanted.domain, field: "domain"))
         settings.wildcardService = try Self.checked(wanted.wildcardService, field: "wildcardService")
         try Self.check(proxies: wanted.trustedProxies ?? [])
-        if wanted.trustedProxies?.isEmpty == false { try await store.requireRouteRules(for: "trustedProxies") }
         let before = try await domain()
         let claims = KeyRange.prefix(HostKeys.claims)
         while true {

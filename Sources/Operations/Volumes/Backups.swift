@@ -214,9 +214,7 @@ extension LaunchStore {
         let known = BackupStatus.choose(among: snapshots, upTo: limit)
         let volumes = component.backedUpVolumes(of: instance).map(\.name)
         // A lost node may have made backups that the store has not heard of, or has forgotten in its own restore.
-        let isStale =
-            inventory.node(of: instance).map { inventory.presences[$0] == nil } != false
-            && inventory.nodes[target]?.value.has(.offsite) == true
+        let isStale = inventory.node(of: instance).map { inventory.presences[$0] == nil } != false
         guard known != nil || isStale else {
             let isUnread = snapshots.isEmpty && status?.listedAt == nil
             let reach =

@@ -10,7 +10,6 @@ extension LaunchStore {
     ///   - keepsFailed: a failed copy stays for a while.
     public func orderDrill(of name: String, command: DrillCommand?, keepsFailed: Bool) async throws -> Trial {
         try OperationError.refuseCopy(name)
-        try await requireEngine(with: .trialCopiesInEngine, for: "a drill")
         while true {
             let found = try await readTrials(beside: name)
             let assembly = found.assembly

@@ -28,7 +28,7 @@ extension LaunchStore {
             let (assembly, inventory) = try await read(name, with: Inventory.clusterRanges)
             try assembly.wanted?.refuseDestroyed(name)
             let component = try assembly.steered.requireComponent(named.component)
-            try await requireCapabilities(for: assembly.specification)
+            try await requireBucket(for: assembly.specification)
             try undoing?.check(named, in: assembly)
             if undoing == nil { try inventory.ownBackups[named]?.require(reaching: replay.upTo, of: title) }
             let dryRun = inventory.dryRun

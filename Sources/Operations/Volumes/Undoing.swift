@@ -51,7 +51,7 @@ extension LaunchStore {
 
     /// Returns nil if the engine and all agents can undo.
     func undoingComplaint() async throws -> String? {
-        try await capabilityComplaint(about: [("undoing", .undoingInEngine), ("undoing", .undoing)])
+        try await upgradeComplaint(about: "undoing", needing: [.undoingInEngine, .undoing])
     }
 
     private func undo(_ undoing: Undoing, of instance: InstanceID, mayReturn: Bool) async throws -> Moving {

@@ -47,6 +47,10 @@ extension LaunchStore {
             + "an admin gives it one by megam offsite set, or name a place by `to`"
     }
 
+    func requireBucket(for specification: AssemblySpecification) async throws {
+        if let complaint = try await bucketComplaint(about: specification) { throw OperationError(.refused, complaint) }
+    }
+
     private func bucketOffer() async throws -> BucketOffer {
         guard let stored = try await client.get(.key(OffsiteStatus.key)).first else { return .noBucket }
         return (try? OffsiteStatus(json: stored.value))?.isAutomatic == true ? .automatic : .onRequest

@@ -154,8 +154,7 @@ extension AssemblyPlanning {
         new.notes.introduced = isSame ? old?.notes.introduced : goal.number > 1 ? goal.number : nil
         new.notes.completion = old.flatMap(directory.completion)
         new.notes.isPresumedJob = old?.presumesJob(for: component)
-        // An agent of the first release would not echo the number.
-        if nodes.knowsRevisions(node) { new.assignment.revision = new.notes.introduced }
+        new.assignment.revision = new.notes.introduced
         new.assignment.bound = directory.bound(for: component, lastKnown: old?.assignment.bound)
         if let order = seedOrder(for: instance, component), order.node == node || order.seed?.replay != nil {
             new.assignment.seed = order.seed
@@ -173,7 +172,7 @@ extension AssemblyPlanning {
     mutating func remove(_ assigned: AssignedInstance, retiring: Bool = false, because reason: Cause?) {
         roster.remove(assigned)
         if let reason { roster.emit(of: assigned, Cause.unassigned(of: assigned, because: reason)) }
-        guard retiring, nodes.alive.contains(assigned.node), nodes.knowsRevisions(assigned.node) else { return }
+        guard retiring, nodes.alive.contains(assigned.node) else { return }
         let key = Keys.deletion(assigned.node, .retired(.init(assigned.instance, token: assigned.token)))
         let order = Deletion(since: draft.now, by: goal.isUpdating ? goal.notes.last?.by?.shortened : nil)
         roster.attach(to: assigned.instance) { $0.puts.append(.init(key: key, value: order.json)) }

@@ -15,7 +15,7 @@ extension AssemblyPlanning {
     ) -> Bool {
         var claimed = turn
         guard admit(old, &claimed, ignoringStuck: ignoringStuck) else { return false }
-        let verdict = needsPreflight(old, on: node) ? preflight(old, component, on: node, turn) : .passed
+        let verdict = needsPreflight(old) ? preflight(old, component, on: node, turn) : .passed
         // A failed preflight gives up its share of `max-unavailable`, or a drain would wait behind it for ever.
         if verdict != .failed { turn = claimed }
         if verdict == .pending, node != old.node {
@@ -29,9 +29,8 @@ extension AssemblyPlanning {
 
     /// A run that is out of service for a moment is protected too. If the update itself has brought the run, it must have
     /// been healthy at its last report, which an order to restart does not change.
-    private func needsPreflight(_ old: AssignedInstance, on node: String) -> Bool {
-        guard goal.wanted.state == .running, nodes.records[node]?.value?.has(Capability.preflights) == true
-        else { return false }
+    private func needsPreflight(_ old: AssignedInstance) -> Bool {
+        guard goal.wanted.state == .running else { return false }
         guard old.assignment.run, let state = old.latest?.state, state.isLive else { return false }
         return !goal.isOnProbation(old) || (state == .running && !old.awaitsOldRun)
     }
@@ -44,7 +43,7 @@ extension AssemblyPlanning {
         var orders = (view.preflights[instance] ?? [:]).compactMapValues(\.value).filter {
             $0.value.replaces == old.token && $0.value.seed == nil && $0.value.component.runsLike(component)
                 && $0.value.permissions == allowance.permissions
-                && $0.value.registryLogin == registryLogin(for: component, on: $0.key)
+                && $0.value.registryLogin == allowance.logins?.login(for: component)
                 && ($0.key == node || $0.value.result?.hasPassed == true)
         }
         var order =
@@ -54,7 +53,7 @@ extension AssemblyPlanning {
                 ports: portsToCheck(of: component, on: node))
         order.permissions = allowance.permissions
         order.organisation = allowance.permissions == nil ? nil : allowance.organisation
-        order.registryLogin = registryLogin(for: component, on: node)
+        order.registryLogin = allowance.logins?.login(for: component)
         orders[node] = order
         progress.preflights[instance, default: [:]].merge(orders) { _, new in new }
         if order.result?.hasPassed == true { return .passed }

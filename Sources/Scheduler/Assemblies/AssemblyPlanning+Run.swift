@@ -96,11 +96,7 @@ extension AssemblyPlanning {
             guard let restart = remedy(for: assigned)?.restart, restart > assigned.assignment.restart ?? 0 else {
                 continue
             }
-            if nodes.knowsRevisions(assigned.node) {
-                roster.change(assigned) { $0.assignment.restart = restart }
-            } else {
-                progress.blockers[instance] = Cause.agentCannotRestart(of: assigned)
-            }
+            roster.change(assigned) { $0.assignment.restart = restart }
         }
     }
 

@@ -46,7 +46,7 @@ extension AssemblyPlanning {
         // A stand-in would begin without the data of the image's volumes.
         guard component.count == 1, component.allowsStandIn, old.latest?.hasImageData != true, old.isServing,
             old.component.onDisconnect == .keep, networkGroups[component.name] == nil,
-            nodes.knowsRevisions(old.node), allowance.refusal(of: id, running: component) == nil
+            allowance.refusal(of: id, running: component) == nil
         else { return nil }
         if case .success = placement.place(id, component.standIn, only: old.node) { return old.node }
         guard !component.hasVolumes else { return nil }

@@ -119,11 +119,7 @@ extension AssemblyPlanning {
         guard letGo(old) else { return }
         let reason = cover == .ready ? Cause.servedByStandIn : reason
         var new = old
-        if nodes.knowsRevisions(old.node) {
-            new.assignment.revision = max(goal.number, (old.assignment.revision ?? 1).following)
-        } else if !haltOnEarlierRelease(old) {
-            return
-        }
+        new.assignment.revision = max(goal.number, (old.assignment.revision ?? 1).following)
         new.assignment.component = turn.component
         new.notes = .init()
         new.notes.introduced = goal.number
@@ -134,22 +130,6 @@ extension AssemblyPlanning {
         roster.emit(of: new, Cause.replacedInPlace(of: old, revision: goal.number, because: reason))
         if !old.isCompleted { placement.release(old.claim) }
         placement.occupy(old.isCompleted ? new.claim : new.claim.covering(old.claim))
-    }
-
-    /// An agent of the first release reads a changed component only when it starts a run, so the engine stops the old
-    /// run itself.
-    ///
-    /// - Returns: whether the agent has no run, and will start one when it is told to.
-    private mutating func haltOnEarlierRelease(_ old: AssignedInstance) -> Bool {
-        if old.isCompleted {
-            remove(old, because: Cause.revisionRunsAgain(revision: goal.number))
-            roster.attach(to: old.instance) { $0.amendments.append(.removedJob(old.instance, isRemoved: true)) }
-            return false
-        }
-        roster.change(old) { $0.assignment.run = false }
-        // Its report does not say which order it has seen, so allow time for the news of a start that was under way.
-        return !old.assignment.run && old.latest?.state ?? .stopped == .stopped
-            && draft.clocks.hasHeld(.halted(old.instance), for: 1_000)
     }
 
     private mutating func refuseUpdate(of old: AssignedInstance, _ reason: Cause, _ turn: Turn) {

@@ -60,11 +60,10 @@ struct Removal {
     }
 
     /// The nodes that have or may have a volume and still need the order to delete it. A volume's record may be on its
-    /// way. An agent of the first release has no volumes, and would never remove the order.
+    /// way.
     private var nodesWithVolumes: [String] {
         guard deletesVolumes else { return [] }
         let possible = draft.formerNodes.union(view.assignments.values.flatMap(\.keys))
-            .filter { nodes.knowsRevisions($0) || nodes.address($0) == nil }
         return possible.union(view.volumes.values.flatMap(\.keys)).subtracting(draft.notes.volumeOrders ?? []).sorted()
     }
 

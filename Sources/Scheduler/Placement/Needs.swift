@@ -8,8 +8,7 @@ struct Needs {
     private var zones: [String] = []
     private var labels: [(key: String, value: String)] = []
     private var users: [String] = []
-    private var features: [Feature] = []
-    private var capabilities: [Capability] = []
+    private var needsContainerEngine = false
     private var architectures: [String] = []
     private var hasNames = false
     private var limitsProcess = false
@@ -23,15 +22,12 @@ struct Needs {
             tcpPorts += component.ports?.filter { $0.isUDP != true }.compactMap(\.number) ?? []
             labels += component.requirements.labels.sorted { $0.key < $1.key }
             if let zone = component.requirements.zone { zones.append(zone) }
-            if component.newerField != nil { features.append(.revisions) }
-            capabilities += component.neededCapabilities.map(\.capability).filter { $0.program == .agent }
             hasNames = hasNames || component.hasNames == true
             limitsProcess = limitsProcess || component.processLimits != nil
-            if component.container?.pin != nil { capabilities.append(.pins) }
             if let architecture = component.container?.imageBuild?.architecture { architectures.append(architecture) }
             // A container's user is the container engine's business.
             if component.kind == .container {
-                features.append(.containers)
+                needsContainerEngine = true
             } else if let user = component.user {
                 users.append(user)
             }
@@ -46,8 +42,7 @@ struct Needs {
             return .label("\(label.key)=\(label.value)")
         }
         if let only = node.onlyUser, let user = users.first(where: { !only.contains($0) }) { return .user(user) }
-        if let feature = features.first(where: { !node.has($0) }) { return .lacks(feature) }
-        if !capabilities.allSatisfy({ node.has($0) }) { return .hasOldAgent }
+        if needsContainerEngine, !node.has(.containers) { return .hasNoContainerEngine }
         if hasNames, !node.has(.servesNames) { return .servesNoNames }
         if limitsProcess, !node.has(.limits) { return .enforcesNoLimits }
         if let own = node.architecture, let other = architectures.first(where: { $0 != own }) {

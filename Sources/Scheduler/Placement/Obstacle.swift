@@ -16,9 +16,7 @@ enum Obstacle: Sendable, Hashable {
     case isReserved
     case isNotOwnMachine
     case user(String)
-    case lacks(Feature)
-    /// The agent lacks a capability that came after release 0.2.
-    case hasOldAgent
+    case hasNoContainerEngine
     case servesNoNames
     case enforcesNoLimits
     case isolatesNoCopies
@@ -44,8 +42,7 @@ enum Obstacle: Sendable, Hashable {
         case .isReserved: Cause.nodeReserved
         case .isNotOwnMachine: Cause.notOwnMachine
         case .user(let user): Cause.cannotRunAsUser(detail: user)
-        case .lacks(let feature): feature == .containers ? Cause.noContainerEngine : Cause.oldAgent
-        case .hasOldAgent: Cause.oldAgent
+        case .hasNoContainerEngine: Cause.noContainerEngine
         case .servesNoNames: Cause.servesNoNames
         case .enforcesNoLimits: Cause.enforcesNoLimits
         case .isolatesNoCopies: Cause.isolatesNoCopies

@@ -18,8 +18,6 @@ public struct Placement: Sendable {
         public var isDraining: Bool
         /// false for a node of a secure cluster that its authority does not know.
         public var isAdmitted = true
-        /// The cluster is secure, so the agent must heed permissions.
-        public var needsPermissions = false
         public var used = Resources()
         /// How often each instance occupies the node, by assembly.
         var held: [String: [InstanceID: Int]] = [:]
@@ -137,8 +135,6 @@ public struct Placement: Sendable {
                 .isDraining
             } else if !node.isAdmitted {
                 .isNotAdmitted
-            } else if node.needsPermissions && !record.has(Capability.permissions) {
-                .hasOldAgent
             } else if excluding.contains(node.name) {
                 .isExcluded
             } else if record.reservation != reservation {

@@ -96,7 +96,7 @@ struct Healer: Sendable {
         let remedy = draft.steering.remedies[name]
         let isStuck = remedy?.token == placed.token && remedy?.replace == true
         let cause: Cause
-        if steps.restarts < rule.restarts, placed.canRestart, assignment.component.restart.when != .never {
+        if steps.restarts < rule.restarts, assignment.component.restart.when != .never {
             steps.restarts += 1
             draft.steering.remedies[name] = .init(
                 token: placed.token, restart: min(assignment.restart ?? 0, .max - 1) + 1)

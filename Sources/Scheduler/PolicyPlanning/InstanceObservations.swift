@@ -29,7 +29,7 @@ struct InstanceObservations: Sendable {
             token: placed.token, generation: assignment.generation, revision: assignment.revision,
             restart: assignment.restart, remedy: remedy)
         // A report from before a restart says nothing about its success.
-        let restart = placed.canRestart ? max(assignment.restart ?? 0, remedy?.restart ?? 0) : 0
+        let restart = max(assignment.restart ?? 0, remedy?.restart ?? 0)
         if treatment != present { self = InstanceObservations() }
         guard assignment.run, let report = placed.report, report.generation == assignment.generation,
             report.restart ?? 0 >= restart

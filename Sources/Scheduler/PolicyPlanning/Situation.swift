@@ -8,8 +8,6 @@ public struct Situation: Sendable {
         public var token: Int64
         public var assignment: Assignment
         public var report: Report?
-        /// Agents of the first release ignore an order to restart.
-        public var canRestart = true
 
         public init(node: String, token: Int64, assignment: Assignment, report: Report?) {
             self.node = node

@@ -19,10 +19,6 @@ package struct PreviewPlacement: Sendable {
     ) throws(TrialProblem) {
         trial = preview
         try TrialScope.requireFit(view)
-        let old = view.alive.keys.filter { view.nodes[$0]?.value?.has(Capability.git) == false }
-        if let node = old.min() {
-            throw TrialProblem(.upgradeNeeded, "the agent of \(node) does not know previews; upgrade its gulpd")
-        }
         guard let production = view.checkedAssembly(preview.assembly), let stored = production.specification,
             stored.createRevision == preview.launch, let original = stored.value, var record = preview.copies.last
         else { throw TrialProblem(.changed, "\(preview.assembly) was destroyed meanwhile") }

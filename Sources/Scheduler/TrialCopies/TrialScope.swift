@@ -97,11 +97,6 @@ struct TrialScope {
         guard view.admissions.isEnforced else {
             throw TrialProblem(.notCopyable, "an open cluster cannot isolate a copy; gulpctl secure converts it")
         }
-        // An old voter or holder would not let the copy's node read the backups.
-        let old = view.alive.keys.filter { view.nodes[$0]?.value?.has(Capability.trialCopies) == false }
-        if let node = old.min() {
-            throw TrialProblem(.upgradeNeeded, "the agent of \(node) does not know trial copies; upgrade its gulpd")
-        }
     }
 
     private mutating func addProvider(

@@ -28,7 +28,6 @@ package struct ClusterSurvey: Hashable, Sendable {
 
     package struct Node: Hashable, Sendable {
         package var isAlive = true
-        package var hasOlderRelease = false
         package var labels: [String: String] = [:]
         /// The instances that are assigned to it, and have not ended.
         package var instances: [String] = []
@@ -65,8 +64,6 @@ package struct ClusterSurvey: Hashable, Sendable {
     package var areMembersChanging = false
     package var hasLogins = false
     package var hasAlarm = false
-    /// The leading engine's name, if it is of an older release.
-    package var olderEngine: String?
     /// An engine's name, if none of them has a voter's credentials.
     package var engineWithoutCredentials: String?
     package var missingPermissions: [MissingPermission] = []

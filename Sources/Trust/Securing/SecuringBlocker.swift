@@ -4,8 +4,6 @@ package enum SecuringBlocker: Hashable, Sendable {
     case peerTLS
     case alarm
     case objection(MachineProgress.Objection, machine: String)
-    case olderRelease(machine: String)
-    case olderEngine(name: String)
     case missingPermission(ClusterSurvey.MissingPermission)
     /// The node runs instances, and is neither a member nor a standby.
     case loneAgent(node: String)
@@ -41,8 +39,6 @@ extension SecuringBlocker: CustomStringConvertible {
         case .alarm: "the store has an alarm"
         case .objection(.ownCredentials, let machine): "\(machine) has flags for TLS or for a login"
         case .objection(.unusableName, let machine): "\(machine) has no --name that a certificate can carry"
-        case .olderRelease(let machine): "\(machine) runs an older release"
-        case .olderEngine(let name): "the engine \(name) runs an older release"
         case .missingPermission(let need): "\(need.component) needs the permission \(need.permission)"
         case .loneAgent(let node): "\(node) runs instances, and its gulpd is neither a member nor a standby"
         case .isRunning(let node): "\(node) runs instances, so it cannot be left out"
@@ -71,7 +67,6 @@ extension SecuringBlocker: CustomStringConvertible {
             "the cluster's authority cannot take over from those; go back to plain URLs without such flags first"
         case .alarm: "`gulpctl alarm list` shows it"
         case .objection(.unusableName, _): "give its gulpd a --name of letters, digits, dots, underscores and hyphens"
-        case .olderRelease, .olderEngine: "upgrade it first"
         case .missingPermission(let need):
             "change the component, or run `megam organisations grant \(need.organisation) \(need.permission)`"
         case .loneAgent(let node):

@@ -65,16 +65,13 @@ package struct SecuringPlanner: Sendable {
             if survey.members.contains(where: { $0.peerURLs == $0.securePeerURLs }) { found.append(.peerTLS) }
         }
         guard survey.stage ?? .admitted < .closed else { return found }
-        if let name = survey.olderEngine { found.append(.olderEngine(name: name)) }
         if survey.stage ?? .admitted < .encrypted {
             found += survey.missingPermissions.map(SecuringBlocker.missingPermission)
         }
         for (name, node) in survey.nodes.sorted(by: { $0.key < $1.key }) {
-            if roles[name] != nil || survey.members.contains(where: { $0.name == name }) {
-                if node.hasOlderRelease { found.append(.olderRelease(machine: name)) }
-            } else if node.instances.isEmpty {
-                continue
-            } else if node.isAlive {
+            let isAccountedFor = roles[name] != nil || survey.members.contains { $0.name == name }
+            if isAccountedFor || node.instances.isEmpty { continue }
+            if node.isAlive {
                 found.append(survey.machines.contains(name) ? .isRunning(node: name) : .loneAgent(node: name))
             } else if !leftOut.contains(name) {
                 found.append(.lostNode(name))

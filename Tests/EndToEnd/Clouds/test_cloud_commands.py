@@ -192,14 +192,6 @@ def test_new_doors_are_public_and_those_of_0_3_only_by_a_word(direct: Laptop, cl
     assert "only doors" in direct("pools set doors --public", 2).err
 
 
-def test_an_engine_without_pools_refuses_them(direct: Laptop, workers: None, site: Site) -> None:
-    site.store.members[0].kv.Put(rpc_pb2.PutRequest(key=b"/megam/engine/leader/1", value=b"old"), timeout=60)
-    put(site, "/megam/engine/status", {"leader": "old", "since": TIME, "features": ["revisions"]})
-    assert "a pool needs a newer megamd than old" in direct("pools set workers --maximum 2", 1).err
-    put(site, "/megam/engine/status", {"leader": "old", "since": TIME, "features": ["revisions", "pools"]})
-    assert "a public pool needs a newer megamd" in direct("pools set workers --labels door=true", 1).err
-
-
 def test_a_laptop_keeps_a_cloud_for_itself(direct: Laptop, cloud: FakeCloud, site: Site) -> None:
     with cloud.edit() as state:
         state["token"] = "right-token"

@@ -302,14 +302,3 @@ def test_the_queue_and_the_history_are_bounded_and_an_idle_engine_writes_nothing
     assert not site.keys(f"/megam/deployment-logs/default/{name}/0000000001/")
     before = site.keys("/megam/deployment")
     holds_for(lambda: site.keys("/megam/deployment") != before and "a key has changed", 3, "the records to rest")
-
-
-@long
-def test_an_engine_of_the_last_release_refuses_deployments(platform: Platform) -> None:
-    site = platform.site
-    with paused(site):
-        put(site, "/megam/engine/leader/1", {})
-        put(site, "/megam/engine/status", {"leader": "{}", "since": TIME, "features": ["revisions"]})
-        answer = platform.admin.post("/v2/deployments", json={"text": file(), "name": site.name("early")})
-        delete(site, "/megam/engine/leader/")
-    assert answer.status_code == 409 and answer.json()["cause"]["code"] == "upgrade-needed"

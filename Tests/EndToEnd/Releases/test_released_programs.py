@@ -8,7 +8,6 @@ from launch_harness import Programs, running_site
 
 pytestmark = pytest.mark.open_cluster("it is about releases without secure clusters")
 
-
 @pytest.mark.needs_root("the released programs connect to the store only as root")
 @pytest.mark.long("upgrade")
 def test_an_assembly_runs_on_through_the_upgrade_and_is_updated(server: Server, programs: Programs, processes: Processes) -> None:
@@ -27,7 +26,6 @@ def test_an_assembly_runs_on_through_the_upgrade_and_is_updated(server: Server, 
 
         before = pids()
         site.programs = programs
-        assert "n1" in site.megam("update", changed, expect=1).err
         for member in site.store.members:
             member.stop()
             member.server = server
@@ -37,7 +35,6 @@ def test_an_assembly_runs_on_through_the_upgrade_and_is_updated(server: Server, 
             agent.gulpd, agent.guard = programs.gulpd, programs.guard
             agent.start()
             site.wait_up()
-        assert "megamd" in site.megam("update", changed, expect=1).err
         site.engines[0].stop()
         site.engines[0].start()
         site.megam("start", name, "--wait")

@@ -27,18 +27,15 @@ ORDINARY = {
     "command": ["/bin/sh", "-c", f"chown app /data && su app -c 'umask 077; touch /data/table' || exit 1; {SERVE}"],
 }
 
-
 @pytest.fixture(scope="module")
 def running(programs: Programs, module_processes: Processes) -> Iterator[Scene]:
     with running_scene(programs, module_processes) as scene:
         yield scene
 
-
 @pytest.fixture
 def scene(running: Scene) -> Scene:
     running.permit("container-engine")
     return running
-
 
 def test_a_build_fetches_from_the_internet_and_its_image_runs_as_root(scene: Scene) -> None:
     folder = scene.processes.directory / "site"
@@ -55,7 +52,6 @@ def test_a_build_fetches_from_the_internet_and_its_image_runs_as_root(scene: Sce
     assert not list((scene.data("voter") / "agent/engine-sockets").iterdir())
     scene.megam("destroy", "site", "--volumes", "--wait")
 
-
 @pytest.mark.parametrize("way", [pytest.param(way, marks=[] if way in ("run", "add") else pytest.mark.long("security")) for way in WAYS])
 def test_a_build_reaches_a_closed_address_only_with_the_permission(scene: Scene, way: str) -> None:
     requests = watch_stand_in(scene)
@@ -64,7 +60,6 @@ def test_a_build_reaches_a_closed_address_only_with_the_permission(scene: Scene,
     scene.permit("container-engine", "metadata")
     log = build(scene, WAYS[way])
     assert requests(), log
-
 
 def test_without_a_builder_the_engine_builds_with_a_warning_and_no_stale_step(scene: Scene) -> None:
     path = write(scene, "mounting", build=".", network="bridge", command=["/bin/sleep", "900"], **{"stop-signal": "SIGKILL"})
@@ -77,12 +72,10 @@ def test_without_a_builder_the_engine_builds_with_a_warning_and_no_stale_step(sc
     assert "the link outside, which may lead out of the context, needs BuildKit" in scene.megam("update", path, check=False)
     scene.megam("destroy", "mounting", "--wait")
 
-
 def test_a_dockerfile_for_the_nodes_preprocessor_is_refused(scene: Scene) -> None:
     path = write(scene, "macros", build={"context": ".", "dockerfile": "Dockerfile.in"})
     path.with_name("Dockerfile.in").write_text(BASE)
     assert "could read the node's files; rename it" in scene.megam("launch", path, check=False)
-
 
 @pytest.mark.long("security")
 def test_the_filter_works_while_its_files_cannot_be_written(scene: Scene) -> None:
@@ -95,7 +88,6 @@ def test_the_filter_works_while_its_files_cannot_be_written(scene: Scene) -> Non
     finally:
         copy.rmdir()
         copy.write_text(script)
-
 
 @pytest.mark.long("security")
 def test_a_step_does_not_get_the_nodes_network_by_asking_for_it(scene: Scene) -> None:
@@ -111,7 +103,6 @@ def test_a_step_does_not_get_the_nodes_network_by_asking_for_it(scene: Scene) ->
     assert "unreachable" in scene.run(*podman, f"--runtime={scene.data('voter')}/agent/build-runtime", check=False) and not requests()
     assert "stand-in" in scene.run(*podman)
 
-
 @pytest.mark.long("security")
 def test_a_pull_behind_the_wall_has_the_engines_settings(scene: Scene) -> None:
     settings = scene.processes.directory / "registry.json"
@@ -125,7 +116,6 @@ def test_a_pull_behind_the_wall_has_the_engines_settings(scene: Scene) -> None:
     assert scene.launch("remote", on="voter", image=image)("echo $ORIGIN") == "registry"
     scene.megam("destroy", "remote", "--wait")
 
-
 @pytest.mark.long("security")
 def test_a_registry_cannot_lead_a_look_up_or_a_pull_to_a_closed_address(scene: Scene) -> None:
     requests = watch_stand_in(scene)
@@ -135,7 +125,6 @@ def test_a_registry_cannot_lead_a_look_up_or_a_pull_to_a_closed_address(scene: S
     scene.permit("container-engine", "metadata")
     wait_until(requests, "the pull with the permission")
     scene.megam("destroy", "pulled", "--wait")
-
 
 @pytest.mark.long("security")
 def test_plan_launch_and_why_name_the_line_that_an_ordinary_image_needs(scene: Scene) -> None:
@@ -147,7 +136,6 @@ def test_plan_launch_and_why_name_the_line_that_an_ordinary_image_needs(scene: S
     assert Component(scene, "plain", "voter")("stat -c %u /data/table") == "4711"
     scene.megam("destroy", "plain", "--volumes", "--wait")
 
-
 def backup_to(scene: Scene, assembly: str, host: str) -> dict[str, object]:
     """Returns the field for a backup to S3, whose secrets are stored."""
     path = scene.processes.directory / "key"
@@ -155,7 +143,6 @@ def backup_to(scene: Scene, assembly: str, host: str) -> dict[str, object]:
     scene.megam("secrets", "set", assembly, "key", "--file", path)
     secrets = {field: {"secret": "key"} for field in ("password", "access-key", "secret-key")}
     return {"schedule": "0 0 29 2 *", "to": f"s3:http://{host}/bucket", **secrets}
-
 
 @pytest.mark.long("security")
 def test_commands_backups_and_restores_of_an_ordinary_image_work_behind_the_wall(scene: Scene) -> None:
@@ -174,7 +161,6 @@ def test_commands_backups_and_restores_of_an_ordinary_image_work_behind_the_wall
     assert not requests()
     scene.megam("destroy", "db", "--volumes", "--wait")
 
-
 @pytest.mark.long("security")
 def test_restic_reaches_a_closed_address_only_with_the_permission(scene: Scene) -> None:
     requests = watch_stand_in(scene)
@@ -185,7 +171,6 @@ def test_restic_reaches_a_closed_address_only_with_the_permission(scene: Scene) 
     scene.permit("container-engine", "metadata")
     wait_until(requests, "the next attempt", seconds=200)
     scene.megam("destroy", "saved", "--volumes", "--wait")
-
 
 @pytest.mark.long("security")
 def test_a_node_whose_filter_has_failed_says_so_and_starts_nothing(scene: Scene) -> None:
@@ -202,7 +187,6 @@ def test_a_node_whose_filter_has_failed_says_so_and_starts_nothing(scene: Scene)
     wait_until(lambda: "metadata" not in scene.megam("nodes"), "the warning to end")
     scene.megam("destroy", "held", "--wait")
 
-
 @pytest.mark.long("security")
 def test_a_node_that_cannot_build_the_wall_needs_the_permission(scene: Scene) -> None:
     def node_record() -> dict:
@@ -217,11 +201,7 @@ def test_a_node_that_cannot_build_the_wall_needs_the_permission(scene: Scene) ->
         wait_until(lambda: node_record()["agentAddress"] != old, "the agent's new port")
 
     requests = watch_stand_in(scene)
-    record = node_record()
-    record["features"].remove("walled-builds")
-    scene.control("put", "/megam/nodes/voter", json.dumps(record))
     try:
-        assert "voter: its gulpd is older than 0.4" in build(scene, WAYS["add"])
         restart(scene.engine.TCP)
         refusal = build(scene, WAYS["add"])
         assert "is not podman, run by root on a unix socket" in refusal and "grant default metadata" in refusal and not requests()

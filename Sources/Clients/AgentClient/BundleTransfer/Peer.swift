@@ -11,8 +11,6 @@ package struct Peer: Hashable, Sendable {
     var registration: Int64
     /// Whether it keeps copies for the cluster. The workers of a secure cluster do not.
     package var isHolder: Bool
-    /// Whether its gulpd is new enough to call repositories and forges.
-    package var runsGit = false
     /// Whether it lists ``BundleTransfer/knowsParts``.
     var knowsParts = false
 
@@ -60,7 +58,6 @@ package struct Peer: Hashable, Sendable {
         address = node.agentAddress
         self.registration = registration
         isHolder = node.features?.contains(BundleTransfer.holdsNoCopies) != true
-        runsGit = node.has(Capability.git)
         knowsParts = node.features?.contains(BundleTransfer.knowsParts) == true
     }
 

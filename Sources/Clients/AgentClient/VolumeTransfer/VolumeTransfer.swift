@@ -48,9 +48,6 @@ package struct VolumeLink: Sendable {
         guard let stored = try await store.get(.key(Keys.node(node))).first,
             let record = try? NodeRecord(json: stored.value), let endpoint = try? EtcdEndpoint(record.agentAddress)
         else { throw Failure(code: .failedPrecondition, description: "there is no node \(node); see megam nodes") }
-        guard record.has(.backups) else {
-            throw Failure(code: .failedPrecondition, description: "this needs a newer gulpd on \(node); upgrade it")
-        }
         var options = RPCClientOptions()
         options.maxReceiveBytes = VolumeCall.longReadBytes + VolumeCall.pieceBytes
         // A call may take long on a slow disk, so only pings show a dead node.

@@ -51,13 +51,8 @@ package struct ClusterRegister: Sendable {
         {
             order.releaseKey = try ReleaseKey(json: stored.value).fingerprint
         }
-        if order.releaseKey != nil {
-            try await LaunchStore(client: client, caller: caller).requireEngine(
-                with: .releaseKeys, for: "a check of the packages' signature")
-        }
-        if try order.acmeSettings() != nil || order.domain != nil || order.diskBytes != nil {
-            try await requireNewEngine(for: "a cluster with a domain, ACME or a disk's size")
-        }
+        // This throws if the settings for ACME are invalid.
+        _ = try order.acmeSettings()
         let (key, cloudKey) = (CloudKeys.clusterRecords + order.name, CloudKeys.cloud(order.cloud))
         while true {
             let former = try await find(order.name)
@@ -91,19 +86,12 @@ package struct ClusterRegister: Sendable {
         let key = CloudKeys.clusterRecords + name
         while true {
             var (record, revision) = try await require(name)
-            if !forgetting, record.address != nil || record.delegation?.role != nil {
-                try await requireNewEngine(for: "deleting a cluster's address and role")
-            }
             record.orderDestruction()
             if forgetting { record.step = .destroyed }
             let change = Transaction.if(.modRevision(.key(key), .equal, revision))
                 .then(record.step == .destroyed ? .delete(.key(key)) : .put(key, record.json))
             if try await client.commit(change).succeeded { return record }
         }
-    }
-
-    private func requireNewEngine(for subject: String) async throws {
-        try await LaunchStore(client: client, caller: "the gateway").requireEngine(with: .publicDoors, for: subject)
     }
 
     private func find(_ name: String) async throws -> (record: ClusterRecord, revision: Int64)? {

@@ -31,7 +31,6 @@ extension CloudStore {
         guard (60...7 * 86_400).contains(order.everySeconds ?? 60) else {
             throw OperationError.field("everySeconds", "give from a minute to a week")
         }
-        try await store.requireAgents(with: .offsite, for: "a bucket")
         let former = try await client.recoveryKit()
         let draft = former ?? RecoveryKit(recoveryKey: SecretKey.random().text)
         try await requireSealing()
@@ -81,7 +80,6 @@ extension CloudStore {
     }
 
     package func drillOffsite() async throws -> OffsiteReport {
-        try await store.requireAgents(with: .trialCopies, for: "a drill")
         let status = try await changeStatus { $0.drillsAsked = ($0.drillsAsked ?? 0) + 1 }
         return OffsiteReport(status: status)
     }

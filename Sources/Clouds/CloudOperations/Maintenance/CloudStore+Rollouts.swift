@@ -156,7 +156,6 @@ extension CloudStore: MaintenanceAccess {
     private func begin(
         alsoWriting writes: [Transaction.Operation] = [], _ describe: (inout RollingMaintenance) -> Void
     ) async throws -> MaintenanceStatus {
-        try await store.requireEngine(with: .upkeep, for: "this")
         var rollout = RollingMaintenance(
             id: String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16), since: .now, by: store.caller)
         describe(&rollout)

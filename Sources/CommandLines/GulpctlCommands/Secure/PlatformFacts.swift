@@ -36,7 +36,7 @@ struct PlatformFacts {
 
     mutating func readNodesAndEngines(_ client: EtcdClient, into survey: inout ClusterSurvey) async throws {
         let prefixes = [Keys.nodes, Keys.agents, Keys.reports, Keys.engineElection + "/", SecuringKeys.engines]
-        let ranges = prefixes.map { KeyRange.prefix($0) } + [.key(Keys.engineStatus)]
+        let ranges = prefixes.map { KeyRange.prefix($0) }
         let result = try await client.commit(Transaction().then(ranges.map { .get($0) }))
         func stored(_ index: Int) -> [KeyValue] { result.get(index)?.kvs ?? [] }
         survey.nodes = Self.nodes(records: stored(0), agents: stored(1), reports: stored(2))
@@ -45,7 +45,6 @@ struct PlatformFacts {
         engines = stored(3).map(\.valueText).sorted()
         let equipped = Set(stored(4).map { String($0.keyText.dropFirst(SecuringKeys.engines.count)) })
         if equipped.isDisjoint(with: engines) { survey.engineWithoutCredentials = engines.first }
-        if let status = stored(5).first.flatMap({ try? EngineStatus(json: $0.value) }), engines.contains(status.leader),
             status.features?.contains(Capability.organisations.name) != true
         {
             survey.olderEngine = status.leader
@@ -61,7 +60,6 @@ struct PlatformFacts {
             else { continue }
             var node = ClusterSurvey.Node()
             node.isAlive = false
-            node.hasOlderRelease = !record.has(Capability.permissions)
             node.labels = record.labels
             nodes[name] = node
         }

@@ -24,8 +24,6 @@ extension LaunchStore {
         if let page { draft.source.page = page.hasSuffix("/") ? String(page.dropLast()) : page }
         if draft.login.hookSecret == nil { draft.login.hookSecret = GeneratedInputs.draw() }
 
-        try await requireEngine(with: .gitInEngine, for: "a git source")
-        try await requireAgents(with: .git, for: "a git source")
         let assembly = Assembly(id.assembly, in: try await inventory(Assembly.ranges(id.assembly)))
         if let assembly, (assembly.organisation ?? Ownership.standard) != id.organisation {
             throw OperationError.takenElsewhere(id.assembly)

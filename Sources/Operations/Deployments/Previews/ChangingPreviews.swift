@@ -166,8 +166,6 @@ extension LaunchStore {
                 .refused, "an open cluster cannot isolate a preview; gulpctl secure converts it",
                 cause: RefusalCause(.conflict, .preview))
         }
-        try await requireEngine(with: .gitInEngine, for: "a preview")
-        try await requireAgents(with: .git, for: "a preview")
     }
 
     private func requireForge(of id: GitSourceID) async throws {

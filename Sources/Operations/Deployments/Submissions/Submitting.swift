@@ -25,7 +25,6 @@ extension LaunchStore {
                 changes, of: name, organisation: organisation, namesOthers: order.rights?.providers == nil)
             return DeploymentPlan(organisation: organisation, plan: nil, notes: notes)
         }
-        try await requireDeployingPrograms()
         let earlier = try await storedDeployments(of: name, in: organisation).first { !$0.hasEnded }
         var answer = try await preview(order, of: name, in: organisation, replacing: current, behind: earlier).answer
         answer.waitsFor = earlier?.number
@@ -115,12 +114,6 @@ extension LaunchStore {
         try await requireEngine(with: .scopedSettings, for: "a variable of one env_file")
     }
 
-    /// An agent of release 0.4 refuses the engine's calls for files, images and probes.
-    private func requireDeployingPrograms() async throws {
-        try await requireEngine(with: .deployments, for: "a deployment")
-        try await requireAgents(with: .buildControl, for: "a deployment")
-    }
-
     /// Reads an assembly; nil if the name is free. Throws if another organisation has it.
     private func launch(named name: String, in organisation: String) async throws -> Assembly? {
         guard let assembly = Assembly(name, in: try await inventory(Assembly.ranges(name))) else { return nil }
@@ -143,7 +136,6 @@ extension LaunchStore {
         let stored = try await storedDeployments(of: nil, in: organisation)
         let own = stored.filter { $0.assembly == name }
         if let known = own.first(where: { $0.token == token }) { return (known, known.notes ?? []) }
-        try await requireDeployingPrograms()
         try await requireEngine(toScope: order.revision.settings)
         try DeploymentLimits.requireRoom(for: name, among: stored)
         if let excerpt = order.revision.excerpt {
@@ -190,7 +182,6 @@ extension LaunchStore {
                 .notFound, "there is no assembly \(name); give a file to launch it",
                 cause: RefusalCause(.notFound, .assembly, name))
         }
-        if order.rehearses == true { try await requireEngine(with: .trialCopiesInEngine, for: "a rehearsal") }
         // Behind an open deployment, the engine alone knows whether this one will be a launch.
         if current != nil || earlier == nil { try order.rights?.requireVerb(launching: current == nil, name) }
         let loaded: LoadedAssembly

@@ -46,8 +46,7 @@ final class ScriptedServices: NodeServices, SimulatedServer, SingleThreaded, @un
             name: machine.name, address: machine.address, agentAddress: "\(machine.address):\(port)",
             labels: configuration.labels, capacity: configuration.capacity, version: configuration.version)
         record.features = [Feature.revisions.rawValue, Feature.containers.rawValue, Capability.trialWalls.name]
-        // Without `pins` nobody asks it for an image's build.
-        record.features? += Capability.names(of: .agent).filter { $0 != Capability.pins.name }
+        record.features? += Capability.names(of: .agent)
         if configuration.isDoor { record.features?.append(Capability.doors.name) }
         record.architecture = "amd64"
         return record

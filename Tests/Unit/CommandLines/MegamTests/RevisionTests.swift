@@ -77,7 +77,7 @@ extension WithStore {
         }
     }
 
-    @Test func anAssemblyOfTheFirstReleaseIsChangedOnlyAfterTheUpgrade() async throws {
+    @Test func anAssemblyOfTheFirstReleaseKeepsItsUnknownFieldsWhenItIsChanged() async throws {
         try await withStore { store in
             var old = AssemblySpecification(
                 name: "a", inputs: ["x": "7"], components: [.init(name: "web", command: "7")])
@@ -91,17 +91,6 @@ extension WithStore {
             try await store.check("update FILE", same, writes: 1, says: "nothing to change")
             try await store.check("update FILE", same, says: "nothing to change")
             try await store.check("plan a --input x=8", says: "7 → 8")
-            try await store.check("scale a web=2", "", .failed, says: "newer gulpd on n1;")
-            try await store.check("launch FILE --name b", web("b", "volumes: [d]"), .failed, says: "web.volumes needs")
-            try await store.newNode("n1")
-            var status = EngineStatus(leader: "e1", since: .now)
-            status.features = nil
-            try await store.client.put(Keys.engineElection + "/1", "e1")
-            try await store.put(Keys.engineStatus, status)
-            try await store.check("scale a web=2", "", .failed, says: "e1, is an older one")
-            try await store.check("destroy a --volumes", "", .failed, says: "e1, is an older one")
-            try await store.check("launch FILE --name b", web("b"), writes: 1, says: "e1, is an older one")
-            try await store.put(Keys.engineStatus, EngineStatus(leader: "e1", since: .now))
             try await store.check("scale a web=2", writes: 1)
             let revisions = try await store.client.get(.prefix(Keys.revisions("a"))).kvs
             #expect(revisions.map { String(decoding: $0.value, as: UTF8.self).contains("later") } == [true, true])

@@ -269,25 +269,6 @@ extension SimulatedCluster {
         #expect([cluster.told("its last lines: out of luck"), cluster.told("policy p")] == [1, 0])
     }
 
-    @Test func anAssemblyOfTheFirstReleaseIsUpdatedOnItsOldAgent() throws {
-        var world = World(nodes: ["n1"])
-        world.launch("a", component())
-        world.report(.running)
-        var record = try #require(world.record("a"))
-        (record.revision, record.settledRevision) = (nil, nil)
-        var next = AssemblySpecification(name: "a", components: [component(millicores: 200)])
-        next.revision = RevisionNote(number: 2, cause: .update, time: record.since)
-        world.store.put([(Keys.state("a"), record.json), (Keys.specification("a"), next.json)])
-        world.pass(milliseconds: 2_000)
-        #expect(world.places == ["a.web.0 on n1"] && world.record("a")?.settledRevision == 1)
-        world.report(.stopped)
-        world.pass(milliseconds: 2_000)
-        world.report(.running)
-        world.pass(milliseconds: UpdateRule.defaultStableForMilliseconds + 100)
-        #expect(
-            world.assignments().map(\.value.component) == next.components && world.record("a")?.settledRevision == 2)
-    }
-
     @Test func endpointsAndEndedRequestsAreBounded() {
         let one = Endpoints.Instance(
             instance: InstanceID("a.b.0")!, host: "h", outputs: ["x": String(repeating: "y", count: 500)])

@@ -46,14 +46,6 @@ import Testing
         #expect(failure(cluster) == [.preflightTimedOut] && footprint(cluster) == before)
     }
 
-    @Test func anOldAgentGetsNoPreflight() {
-        var cluster = SimulatedCluster.calm(nodes: 1, [part("db")])
-        cluster.agents[0].downgrade(&cluster.store)
-        cluster.preflights.hangs = true
-        cluster.revise("a") { $0.components[0].arguments = ["2"] }
-        cluster.expect(.done)
-    }
-
     @Test func aDrainWaitsForThePreflight() {
         var cluster = SimulatedCluster.calm([part("front")])
         let before = footprint(cluster)

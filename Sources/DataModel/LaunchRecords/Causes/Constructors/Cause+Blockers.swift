@@ -38,9 +38,6 @@ extension Cause {
     package static func lostWithVolumes(of run: some PlacedInstance, because reason: Cause?) -> Cause {
         Cause(.lostWithVolumes, instance: run.instance, node: run.node, because: [reason])
     }
-    package static func agentCannotRestart(of run: some PlacedInstance) -> Cause {
-        Cause(.agentCannotRestart, instance: run.instance, node: run.node)
-    }
     package static func noPlaceInTime(instance: InstanceID, milliseconds: Int64, because reason: Cause?) -> Cause {
         Cause(.noPlaceInTime, instance: instance, milliseconds: milliseconds, because: [reason])
     }
@@ -128,7 +125,6 @@ extension Cause {
     package static let nodeReserved = Cause(.nodeReserved)
     package static let notOwnMachine = Cause(.notOwnMachine)
     package static func cannotRunAsUser(detail: String?) -> Cause { Cause(.cannotRunAsUser, detail: detail) }
-    package static let oldAgent = Cause(.oldAgent)
     package static let noContainerEngine = Cause(.noContainerEngine)
     package static let servesNoNames = Cause(.servesNoNames)
     package static let enforcesNoLimits = Cause(.enforcesNoLimits)

@@ -35,7 +35,6 @@ extension Cause {
     // MARK: The reasons for such a change
 
     package static let runAgain = Cause(.runAgain)
-    package static func revisionRunsAgain(revision: Int) -> Cause { Cause(.revisionRunsAgain, revision: revision) }
     package static func changedByRevision(revision: Int, because reason: Cause?) -> Cause {
         Cause(.changedByRevision, revision: revision, because: [reason])
     }

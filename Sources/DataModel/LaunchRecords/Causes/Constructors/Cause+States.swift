@@ -58,7 +58,6 @@ extension Cause {
     package static let brakeReleased = Cause(.brakeReleased)
     package static func nodeForgotten(node: String) -> Cause { Cause(.nodeForgotten, node: node) }
     package static let noEngine = Cause(.noEngine)
-    package static func oldEngine(name: String) -> Cause { Cause(.oldEngine, name: name) }
     package static let noNodes = Cause(.noNodes)
     package static func nodeDown(node: String, count: Int) -> Cause { Cause(.nodeDown, node: node, count: count) }
     package static func foreignNode(node: String, name: String, detail: String?) -> Cause {

@@ -151,8 +151,7 @@ struct Oracle {
     /// A healthy run makes way only after a passed preflight, and a new version starts beside it only after one.
     private mutating func judgePreflight(of seat: Seat, replacing own: [Seat], new: [Seat], isTrial: Bool) {
         guard own.count == 1, let old = own.first, old.serves,
-            isTrial || !new.contains(where: { $0.instance == old.instance && $0.token == old.token && $0.serves }),
-            before.value(Keys.node(seat.node), NodeRecord.self)?.has(Capability.preflights) == true
+            isTrial || !new.contains(where: { $0.instance == old.instance && $0.token == old.token && $0.serves })
         else { return }
         // A stand-in that serves the new version on the same node has proved more than a preflight.
         let standIns = new.filter { $0.assignment.notes?.standsIn == true && $0.node == seat.node && $0.serves }

@@ -79,12 +79,6 @@ struct SimulatedNode {
         record.features?.append(Capability.doors.name)
     }
 
-    /// Announces only the features of release 0.2, which knows no preflights.
-    mutating func downgrade(_ store: inout StandaloneStore) {
-        record.features = [Feature.revisions.rawValue]
-        store.put(Keys.node(name), record)
-    }
-
     /// Comes back with room for everything.
     mutating func enlarge(_ store: inout StandaloneStore) {
         comeBack()

@@ -25,8 +25,7 @@ import Testing
     @Test(arguments: [true, false]) func anInstanceJoinsItsBackupsOnlyIfNoOtherNodeFits(isOtherAlive: Bool) throws {
         var database = needs()
         database.backup = BackupSpecification(schedule: "0 3 * * *", to: "node:a", password: "word")
-        var nodes = [node("a"), node("b", isAlive: isOtherAlive)]
-        for index in nodes.indices { nodes[index].record?.features?.append(Capability.backups.name) }
+        let nodes = [node("a"), node("b", isAlive: isOtherAlive)]
         let placement = Placement(nodes: nodes)
         #expect(try placement.place(instance(), database).get() == (isOtherAlive ? "b" : "a"))
     }

@@ -122,16 +122,10 @@ private func together(_ name: String, _ components: String..., by: String = "nod
     #expect(try Placement(nodes: [drained]).place(one.instances[0], one.components[0], only: "a").get() == "a")
 }
 
-@Test func newFieldsAndContainersNeedAnAgentThatKnowsThem() {
+@Test func aContainerNeedsANodeWithAContainerEngine() {
     var box = component("web")
     box.kind = .container
-    var old = node("a")
-    old.record?.features = nil
-    #expect(refusal(assembly([box]), on: [old, node("b")]).contains("1 has an older gulpd, 1 has no container engine"))
-    box.container = ContainerSpecification(image: "site")
-    box.container?.digest = "sha256:" + String(repeating: "0", count: 64)
-    old.record?.features = [Feature.revisions.rawValue, Feature.containers.rawValue]
-    #expect(refusal(assembly([box]), on: [old]).contains("has an older gulpd"))
+    #expect(refusal(assembly([box]), on: [node("a")]).contains("has no container engine"))
 }
 
 @Test func aProcessWithLimitsNeedsANodeThatEnforcesThem() throws {

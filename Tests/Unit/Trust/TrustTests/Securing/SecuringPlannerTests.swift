@@ -36,9 +36,7 @@ import Trust
         let need = ClusterSurvey.MissingPermission(component: "a.web", organisation: "acme", permission: "root")
         survey.hasLogins = true
         survey.missingPermissions = [need]
-        survey.olderEngine = "e1"
         survey.members[0].peerURLs = ["https://host:2380"]
-        survey.nodes["p0"]?.hasOlderRelease = true
         survey.nodes["alone"] = survey.nodes["m0"]
         survey.nodes["off"] = survey.nodes["m0"]
         survey.nodes["off"]?.isAlive = false
@@ -48,8 +46,7 @@ import Trust
             planner.nextStep(survey)
                 == .refuse([
                     .unknownMachine("nobody"), .isMember("m1"), .isMember("m2"), .logins, .peerTLS,
-                    .olderEngine(name: "e1"), .missingPermission(need), .loneAgent(node: "alone"), .lostNode("off"),
-                    .olderRelease(machine: "p0"),
+                    .missingPermission(need), .loneAgent(node: "alone"), .lostNode("off"),
                 ]))
     }
 
