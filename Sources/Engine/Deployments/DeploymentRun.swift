@@ -246,6 +246,7 @@ struct DeploymentRun {
         }
         var warnings: [String] = []
         for (text, cause) in result.remarks { warnings.append(transcript.hidden(text, because: cause)) }
+        if result.lacksDoor == true { warnings.append(transcript.hidden(Cause.noDoor.sentence, because: Cause.noDoor)) }
         let isUnknown = result.hasGaps && result.broken.isEmpty
         try await journal.update { record in
             let known = record.warnings ?? []
@@ -322,32 +323,5 @@ struct DeploymentRun {
         if let reason { return reason.kind == .cancelled ? reason.text : "\(state.rawValue): \(reason.text)" }
         let revision = "revision \(deployment.revision ?? 1)"
         return state == .stored ? "\(revision) is stored, and \(deployment.assembly) is stopped" : "\(revision) runs"
-    }
-}
-
-extension VisitorCheck {
-    /// Whether a part of the visitors' way was not observed.
-    fileprivate var hasGaps: Bool {
-        lacksDoor == true || !untested.isEmpty || !partlyTested.isEmpty || !guarded.isEmpty
-    }
-
-    /// The findings that do not fail a deployment.
-    fileprivate var remarks: [(text: String, cause: Cause?)] {
-        var found: [(text: String, cause: Cause?)] = []
-        for finding in warnings {
-            found.append((finding.next.isEmpty ? finding.text : "\(finding.text); \(finding.next)", finding.cause))
-        }
-        if lacksDoor == true { found.append((Cause.noDoor.sentence, Cause.noDoor)) }
-        if !untested.isEmpty {
-            found.append(("\(untested.joined(separator: ", ")) could not be asked to test the ways", nil))
-        }
-        if !partlyTested.isEmpty {
-            found.append(("the visitors' way was tested only in part on \(partlyTested.joined(separator: ", "))", nil))
-        }
-        if !guarded.isEmpty {
-            let ingressNodes = guarded.joined(separator: ", ")
-            found.append(("the firewall of \(ingressNodes) admits only some callers, and no visitor has come yet", nil))
-        }
-        return found
     }
 }

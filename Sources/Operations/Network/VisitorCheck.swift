@@ -17,6 +17,29 @@ public struct VisitorCheck: Codable, Sendable {
     public var guarded: [String] = []
     /// true if the assembly has routes, and no door is up to serve them.
     public var lacksDoor: Bool?
+
+    /// Whether a part of the path from visitors to the instances was not observed.
+    package var hasGaps: Bool { lacksDoor == true || !untested.isEmpty || !partlyTested.isEmpty || !guarded.isEmpty }
+
+    /// The warnings that a deployment and `--wait` show. They fail neither.
+    package var remarks: [(text: String, cause: Cause?)] {
+        var found: [(text: String, cause: Cause?)] = []
+        for finding in warnings {
+            found.append((finding.next.isEmpty ? finding.text : "\(finding.text); \(finding.next)", finding.cause))
+        }
+        if !untested.isEmpty {
+            let nodes = untested.joined(separator: ", ")
+            found.append(("the network paths were not tested on \(nodes), where no agent has answered", nil))
+        }
+        if !partlyTested.isEmpty {
+            found.append(("not all network paths were tested on \(partlyTested.joined(separator: ", "))", nil))
+        }
+        if !guarded.isEmpty {
+            let nodes = guarded.joined(separator: ", ")
+            found.append(("the firewall on \(nodes) may keep visitors out, and none was seen; run megam doctor", nil))
+        }
+        return found
+    }
 }
 
 extension LaunchStore {

@@ -36,18 +36,7 @@ extension Session {
                 try refuse(check.state, of: name)
                 return false
             }
-            warn(check.warnings.map { "\($0.text); \($0.next)" })
-            if !check.untested.isEmpty {
-                let nodes = check.untested.joined(separator: ", ")
-                warn(["the ways to \(name) were not tested on \(nodes), where no agent has answered"])
-            }
-            if !check.partlyTested.isEmpty {
-                warn(["not all ways to \(name) were tested on \(check.partlyTested.joined(separator: ", "))"])
-            }
-            if !check.guarded.isEmpty {
-                let ingressNodes = check.guarded.joined(separator: ", ")
-                warn(["the firewall on \(ingressNodes) may keep visitors of \(name) out, and none was seen; run megam doctor"])
-            }
+            warn(check.remarks.map(\.text))
             return true
         }
         guard !isOpen, let blocker else { return }
