@@ -1,4 +1,4 @@
-# make run, make test: see README.md. docs/developing.md says which tests run when.
+# make run, make test: see README.md. docs/contributing/developing.md says which tests run when.
 
 export SWIFT ?= swift
 FUZZ_SECONDS ?= 60
@@ -57,7 +57,7 @@ test-long: deps-runner
 test-due: deps-runner
 	@$(RUNNER) due $(WITHIN:%=--within %)
 
-# Names the present commit as the release candidate. Every shard must then pass once: see docs/internals/releasing.md.
+# Names the present commit as the release candidate. Every shard must then pass once: see docs/contributing/releasing.md.
 candidate: deps-runner
 	@$(RUNNER) candidate
 
@@ -88,11 +88,11 @@ dist ship: export RELEASE_KEY = $(if $(filter command line,$(origin KEY)),$(KEY)
 dist: deb
 	@bash cluster/debian/dist.sh
 
-# The same as a release: signed, of a candidate whose shards have passed, and with the listed versions. See docs/internals/releasing.md.
+# The same as a release: signed, of a candidate whose shards have passed, and with the listed versions. See docs/contributing/releasing.md.
 ship: deps-deb
 	@python3 -B cluster/release/ship.py "$$RELEASE_KEY"
 
-# Real processes under faults, judged by what their clients saw: see docs/internals/chaos.md. Needs root.
+# Real processes under faults, judged by what their clients saw: see docs/contributing/chaos.md. Needs root.
 ifeq ($(WORKLOAD),postgres)
 chaos: release deps-long deps-packages
 	$(if $(filter 0,$(shell id -u)),,sudo) env PYTHONDONTWRITEBYTECODE=1 GULP_FAULTS=$(FAULTS) GULP_STRIKES=$(or $(STRIKES),21) \
@@ -133,7 +133,7 @@ fuzz: deps-build
 			.build-fuzz/corpus/$$target Tests/Fuzz/Corpus/$$target || exit 1; \
 	done
 
-# gulpd and the newest etcd in turn with the same load: the rows that matter most, in some minutes. See docs/internals/performance.md.
+# gulpd and the newest etcd in turn with the same load: the rows that matter most, in some minutes. See docs/contributing/performance.md.
 bench: deps-bench optimised
 	$(OPTIMISED) --product bench
 	@mkdir -p bench-out
@@ -148,7 +148,7 @@ bench-all: deps-plots optimised
 		$(MEASURED)/bench growth $$curve --seconds 3 --warm-up 1 --json bench-out/$$curve.json --png bench-out/$$curve.png || exit 1; \
 	done
 
-# What consensus itself costs, in memory: see docs/internals/performance.md.
+# What consensus itself costs, in memory: see docs/contributing/performance.md.
 bench-raft:
 	$(OPTIMISED) --product raft-bench
 	$(MEASURED)/raft-bench

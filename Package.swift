@@ -576,7 +576,7 @@ struct Module {
 }
 
 /// The programs allocate with jemalloc if Debian's libjemalloc-dev is installed, which `make` ensures. Otherwise they use the C
-/// library's slower allocator (docs/decisions/threads.md).
+/// library's slower allocator (docs/contributing/decisions/threads.md).
 enum Jemalloc {
     static let isInstalled = FileManager.default.fileExists(atPath: "/usr/include/jemalloc/jemalloc.h")
     static let modules = isInstalled ? ["CJemalloc"] : []
@@ -609,7 +609,7 @@ extension [LinkerSetting] {
         return [.unsafeFlags(flags, .when(configuration: .release))]
     }
 
-    /// Each release of Debian has another RocksDB, so one set of packages must bring its own (docs/decisions/packages.md).
+    /// Each release of Debian has another RocksDB, so one set of packages must bring its own (docs/contributing/decisions/packages.md).
     static var rocksDB: Self { [":librocksdb.a", "snappy", "lz4", "zstd", "bz2", "z"].map { .linkedLibrary($0) } }
 
     /// It is linked into the gateway, so that an upgrade needs no further package.

@@ -1,4 +1,4 @@
-"""Runs a real cluster under faults that are drawn from a seed, and judges what its clients saw: see docs/internals/chaos.md.
+"""Runs a real cluster under faults that are drawn from a seed, and judges what its clients saw: see docs/contributing/chaos.md.
 
     run.py ── rounds.py ─┬─ schedule.py, faults.py, repairs.py,  what goes wrong, and when
                          │  fleet.py

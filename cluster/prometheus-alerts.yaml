@@ -146,7 +146,7 @@ groups:
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} gives no metrics, so its doors, its gateways or its store are down."
+          summary: "{{ $labels.instance }} gives no metrics, so its ingress nodes, its gateways or its store are down."
           description: Run megam status, and see operate/troubleshooting.md if that gets no answer.
       - alert: MegamNoEngine
         expr: megam_engines == 0

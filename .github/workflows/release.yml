@@ -1,4 +1,4 @@
-# Publishes a tag such as v0.5.0: see docs/internals/releasing.md.
+# Publishes a tag such as v0.5.0: see docs/contributing/releasing.md.
 name: release
 
 on:

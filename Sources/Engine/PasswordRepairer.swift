@@ -4,7 +4,7 @@ import LaunchModel
 import Operations
 import Scheduler
 
-/// Repairs the routes' passwords that release 0.4 has made from placeholders (docs/decisions/secrets.md).
+/// Repairs the routes' passwords that release 0.4 has made from placeholders (docs/contributing/decisions/secrets.md).
 ///
 /// It looks at every new revision, because an old megam or gateway may write one at any time.
 struct PasswordRepairer {

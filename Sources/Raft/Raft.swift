@@ -45,7 +45,7 @@
 /// protocol's parts: `+Step` (validation, terms), `+Election`, `+Replication`, `+Follower`,
 /// `+Membership`, `+Reads`, `+Lease`, `+Transfer`. `LogTail` is the log in memory, `Progress` what a leader knows of a
 /// follower, `Quorum` the arithmetic of majorities, `ClusterConfiguration` and `ConfChange` membership, `RaftStatus` what
-/// operators see. `docs/internals/raft.md` lists every rule with its source and its place, and shows a driver's loop.
+/// operators see. `docs/contributing/raft.md` lists every rule with its source and its place, and shows a driver's loop.
 ///
 /// Behaviour follows etcd-io/raft where the dissertation leaves room, because its corner cases
 /// are the best tried in the field; `Tests/Unit/Raft/RaftTests` runs that project's scenario files.

@@ -9,7 +9,7 @@
 // `MachineTrust` is one gulpd's key, certificate and list of revocations, and on a voter also the `Keyring`.
 // `TrustRecords` are the keys in the store. `TrustCall` lists the calls that voters answer.
 //
-// The manual is docs/security.md, and docs/decisions/secure-clusters.md gives the reasons.
+// The manual is docs/security.md, and docs/contributing/decisions/secure-clusters.md gives the reasons.
 import Foundation
 
 /// The JSON of all records, calls and files of this module.

@@ -1,7 +1,7 @@
 """Where later releases of etcd answer otherwise than 3.5.16, with which gulpd is compared.
 
 gulpd follows the later ones. A case of such an answer names its entry here. The answer of etcd 3.5.16 is then changed as that release
-changed it, and must equal gulpd's. It must also have differed before, so no entry outlives its reason. docs/reference/compatibility.md lists
+changed it, and must equal gulpd's. It must also have differed before, so no entry outlives its reason. docs/store/compatibility.md lists
 every entry, which test_conformance.py checks.
 """
 

@@ -27,6 +27,6 @@ def test_there_are_as_many_cases_as_promised():
 
 
 def test_the_manual_lists_every_difference() -> None:
-    page = (ROOT / "docs/reference/compatibility.md").read_text()
+    page = (ROOT / "docs/store/compatibility.md").read_text()
     changes = [entry.change for entry in vars(differences).values() if isinstance(entry, differences.Later)]
     assert changes and not [change for change in changes if change not in page]

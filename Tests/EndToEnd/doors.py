@@ -84,7 +84,7 @@ class Door:
 
     @property
     def reloads(self) -> int:
-        return self.agent.log.count("the door has reloaded HAProxy")
+        return self.agent.log.count("the ingress node has reloaded HAProxy")
 
     def get(self, host: str, path: str = "/", tls: ssl.SSLContext | None = None, source: str = "127.0.0.1", **headers: str) -> tuple[int, str]:
         """Returns the status with the body, or with the target of a redirect; 0 and the error if nothing answers."""

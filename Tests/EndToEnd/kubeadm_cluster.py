@@ -23,7 +23,7 @@ from namespace_sockets import socket_in
 from waiting import wait_until
 
 PROGRAMS = ROOT / ".build-kubernetes/bin"
-GUIDE = ROOT / "docs/operate/kubernetes.md"
+GUIDE = ROOT / "docs/store/kubernetes.md"
 MEMBER, API_SERVER, CONTROLLER_MANAGER = "etcd", "kube-apiserver", "kube-controller-manager"
 # The files that `kubeadm join --control-plane` takes from the first node.
 SHARED_KEYS = ["sa.key", "sa.pub", *(f"{name}.{kind}" for name in ("ca", "front-proxy-ca", "etcd/ca") for kind in ("crt", "key"))]

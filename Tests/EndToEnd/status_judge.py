@@ -1,4 +1,4 @@
-"""Judges `megam status` by what a visitor saw while hosts were broken: docs/internals/chaos.md.
+"""Judges `megam status` by what a visitor saw while hosts were broken: docs/contributing/chaos.md.
 
 It only reads a recorded timeline. That is a list of episodes, each with a fault, its repair, and the quiet period after it:
 

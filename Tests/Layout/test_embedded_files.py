@@ -32,7 +32,7 @@ def embedded(root: Path, work: Path) -> dict[str, str]:
 
 def test_no_committed_file_is_left_out(tmp_path: Path) -> None:
     page, docs, catalogue = (subprocess.check_output(["git", "ls-files"], cwd=ROOT / folder, text=True).splitlines() for folder in FOLDERS)
-    manual = [f"docs/{Path(path).name}" for path in docs if path.endswith(".md") and not path.startswith("decisions/")]
+    manual = [f"docs/{Path(path).name}" for path in docs if path.endswith(".md") and "decisions/" not in path]
     found = embedded(ROOT, tmp_path)
     assert {*page, *manual, *catalogue} - found.keys() == set()
     assert "docs/consensus.md" not in found

@@ -1,4 +1,4 @@
-"""The programs have only a part of ICU's tables (docs/decisions/packages.md), and the sources ask for no more."""
+"""The programs have only a part of ICU's tables (docs/contributing/decisions/packages.md), and the sources ask for no more."""
 
 import re
 from pathlib import Path

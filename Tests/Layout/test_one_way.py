@@ -1,4 +1,4 @@
-"""The sources use the shared helpers, and no other way: docs/decisions/development.md."""
+"""The sources use the shared helpers, and no other way: docs/contributing/decisions/development.md."""
 
 import re
 from pathlib import Path

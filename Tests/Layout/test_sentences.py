@@ -1,4 +1,4 @@
-"""Code reads typed values, never the product's own sentences: see docs/decisions/engine.md."""
+"""Code reads typed values, never the product's own sentences: see docs/contributing/decisions/engine.md."""
 
 import re
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Every test runs in the gate or in a shard, and docs/developing.md lists them all."""
+"""Every test runs in the gate or in a shard, and docs/contributing/developing.md lists them all."""
 
 import ast
 import re
@@ -77,7 +77,7 @@ def test_no_swift_test_has_a_condition_that_ci_never_meets() -> None:
 
 
 def test_the_manual_lists_every_shard_with_its_number() -> None:
-    rows = re.findall(r"(?m)^\| shard (\d+), `([a-z-]+)`", (ROOT / "docs/developing.md").read_text())
+    rows = re.findall(r"(?m)^\| shard (\d+), `([a-z-]+)`", (ROOT / "docs/contributing/developing.md").read_text())
     assert rows == [(str(number), name) for number, name in enumerate(SHARDS, 1)]
 
 

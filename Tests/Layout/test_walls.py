@@ -1,4 +1,4 @@
-"""Each rule of isolation has one place in the sources: docs/decisions/isolation.md."""
+"""Each rule of isolation has one place in the sources: docs/contributing/decisions/isolation.md."""
 
 import re
 from pathlib import Path

@@ -5,7 +5,7 @@
     megam_side.py  ─┘                                  └─ anything else fails the test
 
 Both sides run in namespaces without a way out. The probes look at containers from outside, so any image will do.
-docs/internals/oracle.md says how to run it.
+docs/contributing/oracle.md says how to run it.
 """
 
 import contextlib

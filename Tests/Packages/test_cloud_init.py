@@ -83,7 +83,7 @@ def user_data(packages: Packages, local_cloud: LocalCloud, tmp_path: Path) -> It
 
 @pytest.fixture
 def discovery(user_data: str, tmp_path: Path) -> Iterator[tuple[subprocess.Popen, str]]:
-    """The service of docs/operate/discovery.md, and a URL for three founders."""
+    """The service of docs/store/discovery.md, and a URL for three founders."""
     address = f"http://{ADDRESS}:2479"
     urls = ["--listen-peer-urls=http://127.0.0.1:2480", f"--listen-client-urls={address}", f"--advertise-client-urls={address}"]
     service = spawn(PROGRAMS / "gulpd", "--discovery-serve", f"--data-dir={tmp_path}/tokens", *urls, env={}, stderr=subprocess.DEVNULL)

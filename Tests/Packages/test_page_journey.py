@@ -310,9 +310,9 @@ def test_two_voters_from_the_page_outlive_the_first_server(internet: Internet, l
         for new in (berta, carla):
             assert "Give it" not in page.text()
             join(person, new, "Voter: also holds the store, ingress and this page")
-        page.press("Give it 3 seats")
+        page.press("Raise it to 3 voters")
         wait_until(lambda: len(laptop.json("nodes")["store"]["voters"]) == 3, "three voters", seconds=PATIENCE)
-        page.see_no("Give it 3 seats")
+        page.see_no("Raise it to 3 voters")
     for machine in (berta, carla):
         wait_until(lambda each=machine: each.succeeds("systemctl", "is-active", "--quiet", "megamd"), "the engine", seconds=PATIENCE)
         wait_until(lambda each=machine: each.succeeds("systemctl", "is-active", "--quiet", "megam-gateway"), "the gateway", seconds=PATIENCE)

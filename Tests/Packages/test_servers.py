@@ -219,10 +219,10 @@ def test_a_cluster_grows_loses_its_first_server_and_comes_back_from_its_bucket(l
     two.write("/root/.bashrc", "printf Welcome; read -r answer; export PATH=/nowhere MEGAM_ENDPOINTS=127.0.0.1:9; trap 'echo Bye' EXIT\n")
     two.run("nft", "table inet own { chain in { type filter hook input priority 0; tcp dport 443 reject; }; }")
     said = laptop.megam("nodes", "add", "root@one,root@two", "--voter").stderr
-    assert "two: sending gulpd_" in said and "two: it gets no seat" in said
+    assert "two: sending gulpd_" in said and "two: it does not vote" in said
     assert re.search(r"two: this computer cannot connect to \S+ at TCP port 443; .*nftables", said)
     two.run("nft", "delete table inet own")
-    assert "no seat" not in laptop.megam("nodes", "add", "root@three", "--voter").stderr
+    assert "does not vote" not in laptop.megam("nodes", "add", "root@three", "--voter").stderr
     wipe(two)
     wait_until(lambda: "two" not in roles(laptop), "two to be down", seconds=PATIENCE)
     assert "megam nodes add root@two --replace two" in laptop.megam("nodes", "add", "root@two", code=1).stderr

@@ -1,4 +1,4 @@
-"""Each package installs alone, and together they keep one copy of the program: docs/decisions/packages.md."""
+"""Each package installs alone, and together they keep one copy of the program: docs/contributing/decisions/packages.md."""
 
 import subprocess
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""The parts of `make check`, `make test`, `make test-system` and each shard of `make test-long`. docs/developing.md has the table."""
+"""The parts of `make check`, `make test`, `make test-system` and each shard of `make test-long`. docs/contributing/developing.md has the table."""
 
 import os
 from dataclasses import dataclass, replace

@@ -24,7 +24,7 @@ def manual(docs: Path) -> dict[str, Path]:
     """A page's address leaves its section out, so a link to it lasts when the page moves."""
     pages: dict[str, Path] = {}
     for path, file in files_in(docs).items():
-        if file.suffix == ".md" and not path.startswith("decisions/"):
+        if file.suffix == ".md" and file.parent.name != "decisions":
             first = pages.setdefault(f"docs/{file.name}", file)
             if first != file:
                 sys.exit(f"error: {first} and {file} would have the same address in the gateway; rename one")

@@ -4,7 +4,7 @@
 
 Foundation needs ICU for time zones, regular expressions and international host names. Most of ICU's 34 MB serve other ends: languages other
 than English, sorting, and old character sets. The linker's option --wrap puts this object in the place of the whole tables.
-docs/decisions/packages.md has the reasons.
+docs/contributing/decisions/packages.md has the reasons.
 """
 
 import re

@@ -87,7 +87,7 @@ documents() {
     mkdir -p "$folder"
     cp "${@:2}" $source/copyright "$folder/"
     # The pages lose their sections' folders here, and so must the links between them.
-    sed -i -E 's#\]\(\.\./(start|guides|operate|reference|upgrading)/#](#g' "$folder"/*.md
+    sed -i -E 's#\]\(\.\./(start|guides|operate|reference|standards|store|upgrading)/#](#g' "$folder"/*.md
     printf '%s (%s) unstable; urgency=medium\n\n  * Built from %s.\n\n -- %s  %s\n' "$1" "$version" \
         "$(git log -1 --format='commit %h' 2>/dev/null || echo "its sources")" "$maintainer" \
         "$(date -R -u -d "@$SOURCE_DATE_EPOCH")" |
@@ -145,8 +145,8 @@ make_gulpd() {
     unit gulpd gulpd-member.service
     unit gulpd gulp-door.service
     defaults gulpd gulpd 644
-    documents gulpd docs/operate/{connecting,discovery,monitoring,operating,recovery,self-repair,setup,troubleshooting}.md \
-        docs/reference/store.md docs/upgrading/*.md cluster/cloud-init.yaml
+    documents gulpd docs/operate/{connecting,monitoring,operating,recovery,setup,troubleshooting}.md \
+        docs/store/{discovery,self-repair,store}.md docs/upgrading/*.md cluster/cloud-init.yaml
     install -D -m 644 cluster/prometheus-alerts.yaml "$work/gulpd/usr/share/gulpd/prometheus-alerts.yaml"
     # /etc/default/gulpd names this path. If that file changed, dpkg would stop every upgrade to ask about the machine's own settings in it.
     mkdir "$work/gulpd/usr/share/doc/gulp"
@@ -167,7 +167,8 @@ make_megam() {
     install -D -m 644 $source/megam/apt.conf "$work/megam/etc/apt/apt.conf.d/80megam"
     mkdir -p "$work/megam/var/lib/megam/packages"
     documents megam docs/{start,guides}/*.md docs/operate/{backups,booting,incidents}.md \
-        docs/reference/{assemblies,commands,components,containers,files,glossary,messaging,policies,routes,tosca,updates}.md cluster/samples/hello.yaml
+        docs/reference/{assemblies,commands,components,containers,files,glossary,messaging,policies,routes,updates}.md \
+        docs/standards/tosca.md cluster/samples/hello.yaml
     pack megam
 }
 
@@ -177,7 +178,7 @@ make_gateway() {
     unit megam-gateway megam-gateway.service
     # The URL of a PostgreSQL may hold a password.
     defaults megam-gateway megam-gateway 600
-    documents megam-gateway docs/operate/{accounts,operating,recovery,sign-on}.md docs/reference/{camp,gateway}.md
+    documents megam-gateway docs/operate/{accounts,operating,recovery,sign-on}.md docs/reference/gateway.md docs/standards/camp.md
     pack megam-gateway service
 }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Fills a folder from which nobody needs Swift: the packages of build.sh as an apt repository, an archive of megam alone, an install script,
-# the licences, and the sums of all. docs/internals/releasing.md lists the files.
+# the licences, and the sums of all. docs/contributing/releasing.md lists the files.
 #
 #   PACKAGES      the folder of build.sh's packages                  (.build/packages)
 #   BUILD         SwiftPM's folder, which has the licences           (.build-optimised, or else .build)

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs one build of megam, or of gulp's packages. `make dist` has written their digests into this script, so it trusts neither the
-# place nor the way from there. It also checks the build's signature, and pins its key for megam: see docs/internals/releasing.md.
+# place nor the way from there. It also checks the build's signature, and pins its key for megam: see docs/contributing/releasing.md.
 set -eu
 
 # The public key of the build, in base64; empty if the build is not signed.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes a release in .build/dist, for `make ship KEY=FILE`: see docs/internals/releasing.md. Repeat it after an interruption."""
+"""Makes a release in .build/dist, for `make ship KEY=FILE`: see docs/contributing/releasing.md. Repeat it after an interruption."""
 
 import argparse
 import hashlib

@@ -63,7 +63,7 @@ launch_samples() {
     launch_or_start shop cluster/samples/shop/shop.yaml
     # A shop that an earlier release has launched has no route.
     [[ -z ${door_port:-} || $("$gulpctl" --endpoints "$endpoints" get /megam/routes/shop) != *shop.localhost* ]] ||
-        echo "run: the door leads to shop at http://shop.localhost:$door_port/"
+        echo "run: the ingress node leads to shop at http://shop.localhost:$door_port/"
     ! has_ports site GULP_SITE_PORT "$site_port" || launch_or_start site cluster/samples/tosca/service.yaml --input "port=$site_port"
 }
 

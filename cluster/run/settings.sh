@@ -66,7 +66,7 @@ check() {
         door_port=$(choose_port GULP_DOOR_PORT 8000)
         door_tls_port=$(choose_port GULP_DOOR_TLS_PORT 8443)
     else
-        echo "run: going on without a door; install haproxy to have one" >&2
+        echo "run: going on without an ingress node; install haproxy to have one" >&2
     fi
     gateway_url=http://127.0.0.1:${gateway_port:-}
     # The peer URLs are part of the cluster's identity from its first start on.

@@ -9,7 +9,7 @@ import Waiting
 ///
 /// An engine itself fetches images and the URL of an `ADD`, as root on the node's network. The second service has the first
 /// one's flags, environment and images, but the group that the packet filter refuses. It lasts for one build or pull.
-/// docs/decisions/builds.md gives the reasons.
+/// docs/contributing/decisions/builds.md gives the reasons.
 package struct IsolatedEngine: Sendable {
     /// Says why this node cannot provide such a service.
     package struct Obstacle: Error, CustomStringConvertible {

@@ -21,7 +21,7 @@
 /// - A node on loopback is somebody's own computer, and keeps only gulp's tables.
 /// - While nothing changes, no program is started.
 ///
-/// docs/decisions/network.md gives the reasons.
+/// docs/contributing/decisions/network.md gives the reasons.
 enum Firewall {
     /// The comment of our rules in tables of others.
     static let comment = "gulp"

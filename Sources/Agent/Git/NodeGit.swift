@@ -18,7 +18,7 @@ import Waiting
 /// programs run as that organisation, and the kernel's walls judge each connection.
 ///
 /// No file of a commit is written under its own name. Its blobs go from a bare repository into one bundle, and the
-/// repository is deleted at the end of the call. docs/decisions/pushes.md gives the reasons.
+/// repository is deleted at the end of the call. docs/contributing/decisions/pushes.md gives the reasons.
 package struct NodeGit: AgentService {
     private static let slotPause: Duration = .milliseconds(50)
 

@@ -2,7 +2,7 @@ import Glibc
 import RunModel
 
 /// The cgroup (version 2) that bounds the CPU time and the memory of a run. The guard itself stays outside, so
-/// that a run at its limits cannot delay its own deadline. See docs/decisions/agent.md.
+/// that a run at its limits cannot delay its own deadline. See docs/contributing/decisions/agent.md.
 public struct ControlGroup: Hashable, Sendable {
     private static let mount = "/sys/fs/cgroup"
     private static let controllers = ["cpu", "memory"]

@@ -119,7 +119,7 @@ struct Controller {
             processes = try await proxy.reload(processes)
             noteFresh(processes.worker)
             reloadedAt = .now
-            context.logger.info("the door has reloaded HAProxy")
+            context.logger.info("the ingress node has reloaded HAProxy")
         }
         status.thumbprint = layout.thumbprint
         // An old worker takes no commands, and passes one more request of each idle client to the servers that it knew.
@@ -185,7 +185,7 @@ struct Controller {
         let processes = try await proxy.start()
         noteFresh(processes.worker)
         status.isServing = true
-        context.logger.info("the door serves", metadata: ["http": "\(settings.http)", "https": "\(settings.https)"])
+        context.logger.info("the ingress node serves", metadata: ["http": "\(settings.http)", "https": "\(settings.https)"])
         return processes
     }
 
@@ -283,7 +283,7 @@ struct Controller {
             among: wishes.tcpPorts.subtracting(heldPorts).filter(settings.allows(tcpPort:)))
         let takenSix = try await takenSixPorts(among: wishes.sixPorts(settings).subtracting(heldSixPorts))
         if !takenSix.isSubset(of: exchange(&findings.takenSixPorts, with: takenSix)) {
-            context.logger.warning("the door cannot listen on IPv6", metadata: ["ports": "\(takenSix.sorted())"])
+            context.logger.warning("the ingress node cannot listen on IPv6", metadata: ["ports": "\(takenSix.sorted())"])
         }
         let (names, isDue) = (wishes.nodeNames, followed.until <= .now)
         findings.addresses = findings.addresses.filter { names.contains($0.key) }

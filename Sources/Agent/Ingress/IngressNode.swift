@@ -20,7 +20,7 @@ import Waiting
 ///
 /// `DoorCore` decides. HAProxy outlives gulpd, and its files always describe a whole layout, so it serves and restarts while
 /// gulpd or the store is down. A door reports a revision only when it serves it and has saved it. The engine relies on that
-/// when it stops an old run. docs/decisions/ingress.md has the reasons.
+/// when it stops an old run. docs/contributing/decisions/ingress.md has the reasons.
 package final class IngressNode: AgentService {
     private let context: NodeContext
     private let directory: String
@@ -77,9 +77,9 @@ package final class IngressNode: AgentService {
         do {
             try await proxy.stop()
             try removeIfPresent(directory)
-            context.logger.info("this node is no door any more, so its HAProxy was stopped")
+            context.logger.info("this node is not an ingress node any more, so its HAProxy was stopped")
         } catch {
-            context.logger.error("cannot close the former door", metadata: ["error": "\(error)"])
+            context.logger.error("cannot close the former ingress", metadata: ["error": "\(error)"])
         }
     }
 

@@ -62,7 +62,7 @@ final class StoreLink: Sendable {
         } failure: { error in
             guard (error as? EtcdError)?.loginReason == .permissionDenied, !hasComplained else { return }
             hasComplained = true
-            context.logger.error("this node may not read the routes; a door needs a join URL with the label door=true")
+            context.logger.error("this node may not read the routes; an ingress node needs a join URL with the label door=true")
         }
     }
 
@@ -107,7 +107,7 @@ final class StoreLink: Sendable {
             let value = try? Value(json: kv.value)
             // The error could quote a private key.
             if value == nil {
-                context.logger.warning("the door ignores an unreadable key", metadata: ["key": "\(key)"])
+                context.logger.warning("the ingress node ignores an unreadable key", metadata: ["key": "\(key)"])
             }
             return value
         }

@@ -20,7 +20,7 @@ import Waiting
 /// `Confinement` decides, and the others act. The agent's plan has checked the permissions before a run gets here. A part
 /// that this machine cannot provide becomes an `IsolationGap`, and runs start without it, unless it is a packet filter that
 /// has worked before. Runs that began in the open cluster are left alone.
-/// docs/decisions/isolation.md gives the reasons.
+/// docs/contributing/decisions/isolation.md gives the reasons.
 package final class Isolation: Sendable {
     package let credentials: RunCredentials
     package let filter: MetadataFilter

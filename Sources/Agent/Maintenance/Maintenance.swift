@@ -15,7 +15,7 @@ import Waiting
 /// ```
 ///
 /// The script runs in a unit of its own, so it can put the former packages back if the new gulpd never starts. The part
-/// exists only where gulpd runs as root from its package. docs/decisions/packages.md gives the reasons.
+/// exists only where gulpd runs as root from its package. docs/contributing/decisions/packages.md gives the reasons.
 package struct Maintenance: AgentService {
     /// A person may install packages or updates at any time.
     private static let surveyPause = Duration.seconds(30)

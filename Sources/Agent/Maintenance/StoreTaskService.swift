@@ -14,7 +14,7 @@ final class StoreTaskService: RPCLoopService {
     func handle(_ batch: [RPCEvent]) {
         for case .message(let call, let bytes) in batch {
             guard let task = try? StoreTask(json: Array(buffer: bytes)) else {
-                call.finish(code: .invalidArgument, message: "this gulpd does not know the errand; upgrade it")
+                call.finish(code: .invalidArgument, message: "this gulpd does not know the task; upgrade it")
                 continue
             }
             let answer = call.eventLoop.makeFutureWithTask { [context] in try await Self.run(task, context.client) }

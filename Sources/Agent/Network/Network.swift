@@ -16,4 +16,4 @@
 // - Texts from the store reach `wg`, `ip` and `nft` only as checked addresses, numbers and keys.
 // - While both features are off, the node keeps one watch, and no table or timer.
 //
-// docs/decisions/network.md and docs/decisions/isolation.md give the reasons.
+// docs/contributing/decisions/network.md and docs/contributing/decisions/isolation.md give the reasons.

@@ -7,7 +7,7 @@ import Logging
 /// Holds a registration back while another agent is this node, and keeps the agent's `Standing`.
 ///
 /// The other lease belongs either to this machine's last boot, and soon ends, or to a living agent, which renews it. A
-/// duplicate says so in the node's `refusal` key, which `megam nodes` shows. docs/decisions/agent.md has the reasons.
+/// duplicate says so in the node's `refusal` key, which `megam nodes` shows. docs/contributing/decisions/agent.md has the reasons.
 struct DuplicateCheck: Sendable {
     /// The node's keys at a moment when this agent may register.
     struct Vacancy {

@@ -25,7 +25,7 @@ import LaunchModel
 /// - Texts from the store reach nftables and the hosts files only as checked numbers, addresses and host names.
 /// - A node without an instance that has names keeps no table, interface, watch or timer.
 ///
-/// docs/decisions/network.md gives the reasons.
+/// docs/contributing/decisions/network.md gives the reasons.
 package enum Naming {
     /// The first byte of all virtual addresses.
     static let network = NameRecord.network

@@ -1,7 +1,7 @@
 import ComponentFiles
 import LaunchModel
 
-/// The counts that a drill compares. docs/decisions/trial-copies.md gives the reasons.
+/// The counts that a drill compares. docs/contributing/decisions/trial-copies.md gives the reasons.
 extension FolderSize {
     private static let logNames: Set<String> = ["pg_wal", "#innodb_redo", "ibtmp1"]
 

@@ -23,7 +23,7 @@ import Trust
 ///
 /// Debian's restic and GNU tar read and write the files, as `Tool`s. New content is gathered beside a volume and takes its
 /// place by a rename, and the former content stays as a volume of another name. A node without a component that has
-/// `backup` runs no task here. docs/decisions/backups.md gives the reasons.
+/// `backup` runs no task here. docs/contributing/decisions/backups.md gives the reasons.
 package final class NodeVolumes: AgentService {
     /// The services of the agent that this part uses.
     package struct Services: Sendable {

@@ -11,7 +11,7 @@ import Waiting
 ///
 /// It is `backup-caches/ORGANISATION/RANDOM`, and only the agent can enter the folders above it. restic has a component's
 /// user, so it gets the cache as an open descriptor, and no path leads the component there.
-/// docs/decisions/backups.md gives the reasons.
+/// docs/contributing/decisions/backups.md gives the reasons.
 final class RepositoryCache: Sendable {
     /// Where restic finds the cache, if its standard input is the descriptor.
     static let pathOfTool = "/proc/self/fd/0/restic"

@@ -7,7 +7,7 @@ import LocalNode
 import RunModel
 import Synchronization
 
-/// An instance's volumes as they were at one moment, in stages beside them. docs/decisions/backups.md gives the reasons.
+/// An instance's volumes as they were at one moment, in stages beside them. docs/contributing/decisions/backups.md gives the reasons.
 ///
 /// It tries three ways in turn: two passes between which nothing has changed, a pass while the runs are paused, and
 /// SQLite's own backup for the databases that keep changing.

@@ -1,6 +1,6 @@
 import Retry
 
-/// Decides the size of the next request, and what becomes of the rows of the last one (docs/decisions/monitoring.md).
+/// Decides the size of the next request, and what becomes of the rows of the last one (docs/contributing/decisions/monitoring.md).
 ///
 /// A refusal halves the next request until the row at fault is alone. That row is given up only if the receiver calls it
 /// bad or too large, or refuses it both before and after accepting another row.

@@ -8,7 +8,7 @@ struct BenchCommand: ParsableCommand {
         commandName: "bench", abstract: "Measures gulpd and etcd in turn, with the same load on the same machine.",
         discussion: """
             Both run with their default settings on loopback and on fresh directories. A figure only counts if every answer was \
-            right: see docs/internals/performance.md.
+            right: see docs/contributing/performance.md.
             """,
         subcommands: [Rows.self, Growth.self, List.self], defaultSubcommand: Rows.self)
 }

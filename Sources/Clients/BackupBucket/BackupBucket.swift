@@ -8,5 +8,5 @@
 // ```
 //
 // restic reaches its repositories through a RepositoryRelay, and a component its archive by ArchiveRequests.
-// Only voters have the bucket's keys. The manual is docs/operate/backups.md, and docs/decisions/backups.md gives the
+// Only voters have the bucket's keys. The manual is docs/operate/backups.md, and docs/contributing/decisions/backups.md gives the
 // reasons.

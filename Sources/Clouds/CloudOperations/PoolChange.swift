@@ -67,7 +67,7 @@ package struct PoolChange: Codable, Sendable {
         if wasPublic, template.mayVote, template.labels[ingress] == nil { template.labels[ingress] = "true" }
         let isDoor = template.labels[ingress] == "true"
         guard isDoor || isPublic != true else {
-            throw OperationError.field("public", "only doors can be; add --labels door=true")
+            throw OperationError.field("public", "only ingress nodes can be public; add --labels door=true")
         }
         template.isPublic = isDoor && (isPublic ?? (wasPublic || !wasIngressNode)) ? true : nil
     }

@@ -8,7 +8,7 @@
 //
 // All shell code is in `Files`, and setup.sh there is also the package's `gulp-setup`. `BootScript` and `UserData` are pure.
 // The user data names each package's digest, so packages may travel by plain HTTP. `PackageTrust` decides whose packages a cluster takes.
-// The manual is docs/operate/booting.md and setup.md, and docs/decisions/clouds.md and docs/decisions/clusters.md give
+// The manual is docs/operate/booting.md and setup.md, and docs/contributing/decisions/clouds.md and docs/contributing/decisions/clusters.md give
 // the reasons.
 import Certificates
 import CloudModel

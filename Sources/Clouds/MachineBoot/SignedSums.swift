@@ -1,7 +1,7 @@
 import Certificates
 import Foundation
 
-/// The three files by which a release proves who has made it. docs/internals/releasing.md has their format.
+/// The three files by which a release proves who has made it. docs/contributing/releasing.md has their format.
 ///
 /// The values are as they were found, so anybody may have written them. ``PackageTrust`` judges them.
 package struct SignedSums: Codable, Hashable, Sendable {

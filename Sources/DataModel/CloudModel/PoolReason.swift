@@ -115,7 +115,7 @@ package struct PoolReason: Record, CustomStringConvertible {
         case .backups:
             return "it keeps the backups of \(list); give them another backup.to, or give them up by \(last)"
         case .founder: return "it has founded the cluster and holds the gateway's database; only \(last) deletes it"
-        case .neededVoter: return "the store needs its vote; it goes when another machine has taken its seat"
+        case .neededVoter: return "the store needs its vote; it goes when another machine has taken its place"
         case .instancesStay:
             return "\(id) has not left it yet; \(last) has the reason"
         case .notRetired: return "it cannot be retired: \(detail ?? "")"

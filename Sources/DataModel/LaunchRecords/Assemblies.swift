@@ -39,6 +39,18 @@ public enum AssemblyState: String, Codable, Sendable, CaseIterable {
     case preerror
     /// It was placed, but not every instance runs, and waiting will not solve that.
     case posterror
+
+    /// The state in plain words, to follow an assembly's name or "it". People are not shown the raw value in a sentence.
+    package var phrase: String {
+        switch self {
+        case .initializing: "is being placed"
+        case .initialized, .bootstrapped: "is starting"
+        case .running, .stopping, .stopped, .destroyed: "is \(rawValue)"
+        case .destroying: "is being destroyed"
+        case .preerror: "cannot be placed"
+        case .posterror: "is failing"
+        }
+    }
 }
 
 /// An assembly's state, written by the engine.

@@ -10,7 +10,7 @@
 // ```
 //
 // A step is in the journal before its script starts. So no step but `start` runs twice by itself, whatever is killed.
-// docs/decisions/assembly-files.md has the reasons.
+// docs/contributing/decisions/assembly-files.md has the reasons.
 //
 // Nobody leads a workflow. Each runner derives a ``WorkflowSurvey`` from the ``WorkflowOrder`` and the progress of all
-// hosts, and performs the tasks that are due on its own (docs/decisions/assembly-files.md).
+// hosts, and performs the tasks that are due on its own (docs/contributing/decisions/assembly-files.md).

@@ -78,7 +78,7 @@ struct PreviewRevision: Sendable {
         warnings += try await store.warningsAboutLogins(settings.rules, of: trial.assembly, in: trial.organisation)
         if shape.ending == nil {
             warnings.append(
-                "the preview has no address, because the cluster has no door and no domain; add a door (gulp-join --door)"
+                "the preview has no address, because the cluster has no ingress node and no domain; add an ingress node (gulp-join --door)"
             )
         } else if copy.routes.isEmpty {
             warnings.append("the preview has no address, because no component has a route or a TCP port")

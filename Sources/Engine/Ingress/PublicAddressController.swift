@@ -86,10 +86,10 @@ actor PublicAddressController {
         guard try await leading.client.commit(write, timeout: .seconds(5), mayRepeat: true).succeeded else { return }
         stored = (json, new)
         if let holder = new?.holder, holder != old?.holder {
-            logger.info("the cluster's address leads to a door", metadata: ["machine": "\(holder)"])
+            logger.info("the cluster's address leads to an ingress node", metadata: ["machine": "\(holder)"])
         }
         if let failure = new?.cloudFailure, old?.cloudFailure == nil {
-            logger.warning("cannot keep the address or the firewall of the doors: \(failure)")
+            logger.warning("cannot keep the address or the firewall of the ingress nodes: \(failure)")
         }
     }
 }

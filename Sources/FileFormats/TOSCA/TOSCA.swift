@@ -75,7 +75,7 @@ public struct Reading: Sendable {
     public var warnings: [Finding]
 }
 
-/// The bounds that keep a small file from taking all stack, memory or time. docs/reference/tosca.md states them.
+/// The bounds that keep a small file from taking all stack, memory or time. docs/standards/tosca.md states them.
 enum Limits {
     static let files = 1000
     static let totalBytes = 16 << 20

@@ -2,7 +2,7 @@
 //
 // It also tells the server who is calling. A read is checked against the `GrantCache`, so it goes on while the
 // database is unreachable. A change is always checked against the database, and is recorded before it runs.
-// Gateways share nothing but the database. docs/decisions/accounts.md has the reasons.
+// Gateways share nothing but the database. docs/contributing/decisions/accounts.md has the reasons.
 
 import AccountModel
 import FairShares

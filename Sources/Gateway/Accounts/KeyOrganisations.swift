@@ -6,7 +6,7 @@ import Retry
 import Synchronization
 import Waiting
 
-/// Gives each assembly of a limited key its organisation. docs/decisions/accounts.md has the reasons.
+/// Gives each assembly of a limited key its organisation. docs/contributing/decisions/accounts.md has the reasons.
 extension Accounts {
     /// Sets the source of the owners of names. Call it before the first request.
     package func lookUpNames(in lookup: any NameLookup) { nameLookup.withLock { $0 = lookup } }

@@ -48,9 +48,9 @@ extension Accounts {
             }
             let others = try sql.run("SELECT name FROM organisations").map { try $0.text("name") }
             if let twin = others.first(where: { IsolationTag(organisation: $0) == IsolationTag(organisation: name) }) {
-                throw Problem.invalid("name", "the network's walls could not tell it from \(twin); choose another name")
+                throw Problem.invalid("name", "network isolation could not tell it from \(twin); choose another name")
             }
-            // Kept logs, requests and the audit know an organisation only by its name (docs/decisions/accounts.md).
+            // Kept logs, requests and the audit know an organisation only by its name (docs/contributing/decisions/accounts.md).
             let wasRemoved = try sql.finds("DELETE FROM removed_organisations WHERE name = \(name) RETURNING name")
             if wasRemoved, new.restore != true {
                 let text =

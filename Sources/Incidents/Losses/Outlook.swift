@@ -97,7 +97,7 @@ extension Outlook.Risk {
         return switch kind {
         case .quorum: "without \(node), the store has no quorum"
         case .engine: "without \(node), no engine runs"
-        case .doors: "\(node) is the only door"
+        case .doors: "\(node) is the only ingress node"
         case .volume:
             "\(who) on \(node): "
                 + (lastBackup.map { "last backup \(Self.age(of: $0, at: now))" } ?? "no backup elsewhere")

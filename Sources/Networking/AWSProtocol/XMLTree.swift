@@ -1,5 +1,5 @@
 /// An element of the XML that EC2 and S3 answer. Attributes are skipped, and a document type is refused, so no entity expands.
-/// docs/decisions/clouds.md says why this is not libxml2.
+/// docs/contributing/decisions/clouds.md says why this is not libxml2.
 package struct XMLTree: Equatable, Sendable {
     package var name: String
     package var text = ""

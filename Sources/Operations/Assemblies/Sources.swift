@@ -71,7 +71,7 @@ extension RevisionSource {
     }
 }
 
-/// Stores and finds the files of revisions (docs/decisions/updates.md).
+/// Stores and finds the files of revisions (docs/contributing/decisions/updates.md).
 extension LaunchStore {
     /// Throws if the settings that wait for a launch have changed since its file was read.
     func requireSameWaitingSettings(as source: RevisionSource, of name: String) async throws {

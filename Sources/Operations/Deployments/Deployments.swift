@@ -15,4 +15,4 @@
 // `Activity` picks what people are shown beside an application: its notable deployment and its previews.
 // `Previews` deploys to trial copies.
 //
-// docs/decisions/updates.md has the reasons.
+// docs/contributing/decisions/updates.md has the reasons.

@@ -27,7 +27,7 @@ extension LaunchStore {
         if fixed.isEmpty { return [] }
         let held = Set(try await inventory([.prefix(Keys.nodes)]).nodes.values.flatMap { $0.value.doorPorts ?? [] })
         let taken: [String] = fixed.filter { held.contains($0.port) }.map {
-            "the doors hold port \($0.port), so \($0.component) needs another node, perhaps a new machine, and the cluster's "
+            "the ingress nodes hold port \($0.port), so \($0.component) needs another node, perhaps a new machine, and the cluster's "
                 + "address does not lead to that port; write `routes: [auto]` in place of the fixed port "
                 + "(in a compose file below x-megam, with only the container's port in ports)"
         }

@@ -35,7 +35,7 @@ extension LaunchStore: NetworkAccess {
                 privateNetwork: order.privateNetwork ?? status.privateNetwork, walls: order.walls ?? status.walls)
             if wanted != NetworkSettings(), try await client.trustState()?.stage != .secure {
                 throw OperationError(
-                    .refused, "an open cluster has no private network and no walls; run gulpctl secure")
+                    .refused, "an open cluster has no private network and no network isolation; run gulpctl secure")
             }
             if order.force != true {
                 try Self.check("private", from: status.privateNetwork, to: wanted.privateNetwork, status.tunnelProblems)

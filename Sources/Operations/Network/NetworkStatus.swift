@@ -64,7 +64,7 @@ public struct NetworkStatus: Codable, Sendable {
             by: IsolationTag.init(organisation:))
         wallProblems = nodes.filter { $0.settings.walls == .off }.map { $0.name + lags }
         wallProblems += owners.values.filter { $0.count > 1 }.map {
-            "no wall can part \($0.joined(separator: " and ")), whose names give the same number; launch one's assemblies in a new organisation"
+            "network isolation cannot separate \($0.joined(separator: " and ")), whose names give the same number; launch one's assemblies in a new organisation"
         }.sorted()
         let holders = inventory.portHolders
         for (name, stored) in live {
@@ -76,7 +76,7 @@ public struct NetworkStatus: Codable, Sendable {
                 inventory.firstRemoteNode != nil
             {
                 wallProblems.append(
-                    "no interface of \(name) has its address, so no wall stands between it and other nodes; give gulp-join --address one that it has"
+                    "no interface of \(name) has its address, so it is not isolated from other nodes; give gulp-join --address one that it has"
                 )
             }
             wallProblems += Set((report.unmarked ?? []).prefix(NetworkReport.longestList).map(\.assembly)).sorted().map

@@ -62,7 +62,7 @@ struct RetirementPlanner {
         if member?.isLearner == false, members.count(where: { !$0.isLearner }) == 1, !hasSuccessor {
             throw OperationError(
                 .refused,
-                "\(node) is the store's last voter, and no proxy can take its seat; start another gulpd first",
+                "\(node) is the store's last voter, and no proxy can take its place; start another gulpd first",
                 cause: .init(.protected, .node, node))
         }
 

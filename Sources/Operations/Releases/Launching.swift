@@ -103,7 +103,7 @@ extension LaunchStore {
 
     private func nameTaken(_ name: String) async throws -> OperationError {
         let record = try await inventory([.key(Keys.state(name))]).states[name]?.value
-        let state = record.map { "in state \($0.state)" } ?? "not looked at by an engine yet"
+        let state = record.map { "and \($0.state.phrase)" } ?? "not looked at by an engine yet"
         return OperationError(
             .refused,
             "assembly \(name) exists already, \(state); change it (megam deploy), destroy it (megam destroy \(name) "

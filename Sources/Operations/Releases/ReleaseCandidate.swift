@@ -5,7 +5,7 @@
 //
 // AssemblySources reads. The command line, the gateway, CAMP and the engine's deployments take the other steps from here,
 // and `AssemblyPlanning` judges the stored revision. No step waits for a long build: a caller that gets `pending` begins
-// again at `check`, while the node builds on (docs/decisions/builds.md).
+// again at `check`, while the node builds on (docs/contributing/decisions/builds.md).
 
 import EtcdClient
 import LaunchModel

@@ -27,7 +27,7 @@ package struct RouteNames {
         guard let ending = endings.first else {
             throw OperationError(
                 .refused,
-                "routes: a route without a host needs a domain, or a door with an IP address; write a host, add a door "
+                "routes: a route without a host needs a domain, or an ingress node with an IP address; write a host, add an ingress node "
                     + "(gulp-join --door), or ask an admin for megam domain set DOMAIN",
                 cause: .init(.conflict, .route))
         }

@@ -87,7 +87,7 @@ extension RouteStore {
         let workers = Set(certificates.flatMap(inventory.doors(without:))).sorted()
         guard !workers.isEmpty else { return [] }
         return [
-            "workers get no certificate that also covers the page, so its routes lack HTTPS at the doors on "
+            "workers get no certificate that also covers the page, so its routes lack HTTPS at the ingress nodes on "
                 + "\(workers.prefix(5).joined(separator: ", ")); use one without that name, or `tls: acme`"
         ]
     }

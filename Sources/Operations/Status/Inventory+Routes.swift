@@ -81,7 +81,7 @@ extension Inventory {
         if hosts.entrance?.cloudFailure != nil { causes.append(Cause.entranceFailed) }
         let record = record(of: route, in: assembly)
         for node in record?.served.map(self.doors(without:)) ?? [] {
-            let reason = "it also covers the page, and this door is a worker"
+            let reason = "it also covers the page, and this ingress node is a worker"
             causes.append(
                 Cause.certificateRefused(
                     node: node, name: route.host, detail: reason, because: Cause.hostOfPage(name: hosts.pageName)))

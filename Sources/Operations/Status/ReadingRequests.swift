@@ -46,7 +46,7 @@ extension LaunchStore {
 
     private static func gap(at ingress: NodeRecord, _ reason: String) -> RequestLog {
         var log = RequestLog(requests: [])
-        log.warnings = ["the requests of the door on \(ingress.name) are missing: \(reason)"]
+        log.warnings = ["the requests of the ingress node on \(ingress.name) are missing: \(reason)"]
         return log
     }
 }

@@ -1,5 +1,5 @@
 // All programs but the guard are this one file under several names, so that a machine holds their code once, on its disk and in its
-// memory. docs/decisions/packages.md has the reasons.
+// memory. docs/contributing/decisions/packages.md has the reasons.
 
 import AnalyticsProgram
 import EngineProgram

@@ -1,7 +1,7 @@
 import LaunchModel
 
 /// Keeps a trial copy on the node of its mark, and gives its volumes their first content.
-/// docs/decisions/trial-copies.md has the reasons.
+/// docs/contributing/decisions/trial-copies.md has the reasons.
 extension AssemblyPlanning {
     var isCopy: Bool { TrialID(ofAssembly: name) != nil }
 

@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// Has a node try what a new run needs before the old run is touched. docs/decisions/updates.md has the reasons.
+/// Has a node try what a new run needs before the old run is touched. docs/contributing/decisions/updates.md has the reasons.
 extension AssemblyPlanning {
     private enum Verdict { case passed, pending, failed }
 

@@ -1,7 +1,7 @@
 import LaunchModel
 
 /// Follows the primary that a component's instances have chosen: it goes last, hands over first, and lets its copies start
-/// empty. docs/decisions/databases.md has the reasons.
+/// empty. docs/contributing/decisions/databases.md has the reasons.
 extension AssemblyPlanning {
     /// Returns a component's instances in the order of their turns.
     func primaryLast(_ instances: [InstanceID], of component: ComponentSpecification) -> [InstanceID] {

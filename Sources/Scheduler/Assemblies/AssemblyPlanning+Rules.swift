@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// Holds an assembly to its organisation's permissions and quota. docs/decisions/isolation.md has the reasons.
+/// Holds an assembly to its organisation's permissions and quota. docs/contributing/decisions/isolation.md has the reasons.
 extension AssemblyPlanning {
     /// Returns why the rules forbid a run of `component` in place of the instance's present runs.
     mutating func refusalByRules(_ instance: InstanceID, _ component: ComponentSpecification) -> Cause? {

@@ -4,7 +4,7 @@ import Timetable
 /// Keeps one scheduled job's record for a round, and turns the due times that have come into runs.
 ///
 /// A due time gets its entry when ``LaunchModel/ScheduleRecord/handledUntil`` passes it, and that mark never goes
-/// back. docs/decisions/engine.md has the reasons.
+/// back. docs/contributing/decisions/engine.md has the reasons.
 struct ScheduleTracker {
     /// The job waits for a clock that is at most this far behind the mark.
     private static let clockToleranceMilliseconds: Int64 = 600_000

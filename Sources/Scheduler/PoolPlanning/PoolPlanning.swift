@@ -20,5 +20,5 @@
 /// - A record goes only when no creation can still be under way, and the cloud has confirmed the end of each id.
 ///
 /// Waiting times are kept in memory. A new leader starts them again, so they may end late but never early.
-/// docs/operate/pools.md is the manual, and docs/decisions/clouds.md has the reasons.
+/// docs/operate/pools.md is the manual, and docs/contributing/decisions/clouds.md has the reasons.
 enum PoolPlanning {}

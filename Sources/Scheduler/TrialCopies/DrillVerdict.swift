@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// Judges a restored copy, by the table of docs/decisions/trial-copies.md.
+/// Judges a restored copy, by the table of docs/contributing/decisions/trial-copies.md.
 struct DrillVerdict {
     /// A volume that was filled from a backup.
     struct Volume {

@@ -14,7 +14,7 @@ import LaunchModel
 ///
 /// It keeps no memory, so a new leader goes on anywhere. Each step compares the trial's record and writes it, and so
 /// is executed at most once. A step destroys only an assembly that has the trial's ``TrialMark``.
-/// docs/decisions/trial-copies.md has the reasons.
+/// docs/contributing/decisions/trial-copies.md has the reasons.
 package struct TrialPlanner {
     package enum Action: Hashable, Sendable {
         case commit(Step)

@@ -1,7 +1,7 @@
 import LaunchModel
 
 /// Updates the copy to the rehearsed revision, and then tries the earlier one on the migrated data.
-/// docs/decisions/trial-copies.md has the reasons.
+/// docs/contributing/decisions/trial-copies.md has the reasons.
 extension TrialPlanning {
     private static let mostTimings = 50
 

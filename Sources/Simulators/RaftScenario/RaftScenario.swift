@@ -6,7 +6,7 @@
 /// project's wording, and the layout: its versions differ in where they break a line.
 ///
 /// To the third grammar come what it has no words for: `crash`, `restart`, `read` and `tick`, some more options of
-/// `add-nodes`, and the states of reads in a Ready. `docs/internals/raft.md` lists them all.
+/// `add-nodes`, and the states of reads in a Ready. `docs/contributing/raft.md` lists them all.
 ///
 /// Running any file ends in a result or in a `ScenarioError` with its line; it never traps.
 

@@ -1,6 +1,6 @@
 import Foundation
 
-// Judges a history that clients of real processes recorded: see docs/internals/chaos.md. It ends with 0 if the
+// Judges a history that clients of real processes recorded: see docs/contributing/chaos.md. It ends with 0 if the
 // history is right, with 1 if it is wrong, and with 2 if the file is no history.
 
 func refuse(_ reason: String) -> Never {

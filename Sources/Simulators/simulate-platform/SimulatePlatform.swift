@@ -8,7 +8,7 @@
 //   committed keys, runs, volumes ──▶ Checks
 //
 // The programs are the shipped ones. They meet the simulation in three places: `CVirtualOS` for time and threads,
-// `RPCClient.simulatedNetwork` for all calls, and `NodeServices` for an agent's machine. docs/internals/platform-simulator.md
+// `RPCClient.simulatedNetwork` for all calls, and `NodeServices` for an agent's machine. docs/contributing/platform-simulator.md
 // says how to use it.
 
 import ArgumentParser

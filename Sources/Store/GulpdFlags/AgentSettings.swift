@@ -96,7 +96,7 @@ public struct AgentSettings: Hashable, Sendable {
         ] + BuilderFlags.flags + IngressFlags.flags
 
     /// `--help` does not list it. It lets a test show that it is the probes that find a fault.
-    static let withoutProbes = Flag("agent-without-probes", .boolean, "false", "Test no ways of the traffic.")
+    static let withoutProbes = Flag("agent-without-probes", .boolean, "false", "Do not test the network paths.")
 
     /// The flags that need a member. An agent without one refuses them rather than ignore them.
     private static let memberFlags = [

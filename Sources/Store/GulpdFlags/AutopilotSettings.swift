@@ -1,4 +1,4 @@
-/// The settings of self-repair: see docs/operate/self-repair.md.
+/// The settings of self-repair: see docs/store/self-repair.md.
 public struct AutopilotSettings: Hashable, Sendable {
     /// Whether this gulpd repairs as a leader, offers itself as a proxy, and lets itself be rebuilt.
     public var isOn = true

@@ -5,7 +5,7 @@ import HostPort
 /// Any page can make its visitor's browser send a request to the visitor's own machine or network: by a form or a
 /// script (CVE-2018-1098), or under a name of the attacker's that resolves to the member (CVE-2018-1099). The browser
 /// then reports the page in `Origin` and the name in `Host`. Other clients send no `Origin`. See
-/// docs/decisions/etcd.md.
+/// docs/contributing/decisions/etcd.md.
 public struct BrowserPolicy: Hashable, Sendable {
     /// The origins whose pages may call, in lower case and without a default port. `*` stands for all.
     public var origins: Set<String> = ["*"]

@@ -1,5 +1,5 @@
 /// When members compare the hashes of their data. Unlike in etcd, all checks are on by default.
-/// See docs/operate/self-repair.md.
+/// See docs/store/self-repair.md.
 public struct CorruptionCheckSettings: Hashable, Sendable {
     /// Whether a member compares its data with its peers' when it starts.
     public var atStart = true

@@ -106,7 +106,7 @@ extension Flag {
     ]
 
     /// Flags that are safe to ignore: gulpd does it anyway, or has nothing for them to work on.
-    /// docs/reference/store.md lists them.
+    /// docs/store/store.md lists them.
     static let idle: [Flag] = [
         Flag("pre-vote", .boolean, "true", idle: "a member always asks before it starts an election"),
         Flag("initial-election-tick-advance", .boolean, "true", idle: "a member times its first election itself"),

@@ -10,7 +10,7 @@ import Release
 ///
 /// The flags, their defaults and their spelling are those of etcd 3.5 and 3.6, so that a unit file or a manifest written
 /// for etcd starts a member here. One table lists them all (`Flag.all`). A flag that has no effect here is accepted, and
-/// the log says why. A flag is refused only if ignoring it would be unsafe (docs/decisions/etcd.md).
+/// the log says why. A flag is refused only if ignoring it would be unsafe (docs/contributing/decisions/etcd.md).
 ///
 /// Paths are bytes and stay what they are, in whatever encoding (``SystemText``).
 ///

@@ -1,7 +1,7 @@
 import TextParsing
 import WebSignatures
 
-/// How a member hashes passwords and issues tokens. See docs/operate/logins.md.
+/// How a member hashes passwords and issues tokens. See docs/store/logins.md.
 public struct LoginSettings: Hashable, Sendable {
     /// The kind of token that a login gets.
     public enum Tokens: Hashable, Sendable {

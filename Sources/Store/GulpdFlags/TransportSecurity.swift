@@ -1,7 +1,7 @@
 import MemberIdentity
 import TLS
 
-/// The TLS settings of one side of a member: towards its clients, or towards its peers. See docs/operate/tls.md.
+/// The TLS settings of one side of a member: towards its clients, or towards its peers. See docs/store/tls.md.
 ///
 /// They take effect on the URLs whose scheme is `https` or `unixs`. No file has been read yet.
 public struct TransportSecurity: Hashable, Sendable {

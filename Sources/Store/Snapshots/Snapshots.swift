@@ -1,6 +1,6 @@
 /// Snapshot files: a store's revisions and leases, for backups and for moving between gulpd and etcd.
 ///
-/// There is one format, etcd's: a bbolt file and then its SHA-256 (docs/decisions/storage.md).
+/// There is one format, etcd's: a bbolt file and then its SHA-256 (docs/contributing/decisions/storage.md).
 ///
 ///     a member's state ─► SnapshotSource ─► bytes ─► PartialSnapshot ─► a file
 ///     a file ─► SnapshotFile ─► SnapshotSummary

@@ -3,7 +3,7 @@ import Raft
 
 /// A file of the log. It has its full size from the beginning, so that a sync need not make a new size durable, and is used
 /// again when the log has been trimmed beyond it: overwriting is twice as fast as appending
-/// (docs/decisions/storage.md).
+/// (docs/contributing/decisions/storage.md).
 ///
 /// Its header, before the records:
 ///

@@ -10,7 +10,7 @@ public final class StateFiles: Sendable {
     /// Compaction keeps up with one writer on few cores; the write buffer bounds memory and the flush's burst. It grows in small blocks, so that
     /// `size` does not count a megabyte for a few records.
     ///
-    /// Records of 8 KiB or more go to blob files, which merges leave alone: docs/decisions/storage.md.
+    /// Records of 8 KiB or more go to blob files, which merges leave alone: docs/contributing/decisions/storage.md.
     ///
     /// RocksDB logs nothing: Debian builds it with assertions, and one aborts the process when a full disk has refused a line.
     /// Its errors reach the member's log through the calls that fail.

@@ -14,7 +14,7 @@
 /// comes back from a crash at the end of some batch, with the applied index, term and membership of that same batch.
 /// Snapshots go in and out as streams of checked chunks, and are installed by one rename.
 ///
-/// The formats, the rules for crashes, and what becomes of each kind of damage: docs/internals/storage.md.
+/// The formats, the rules for crashes, and what becomes of each kind of damage: docs/contributing/storage.md.
 ///
 /// The caller decides which entries to write, when to trim, and what a record means. No decision about
 /// consensus is made here.

@@ -1,4 +1,4 @@
-/// etcd's v2 HTTP API, as a view on a prefix of the v3 store. docs/reference/v2.md describes it for users.
+/// etcd's v2 HTTP API, as a view on a prefix of the v3 store. docs/store/v2.md describes it for users.
 ///
 /// ```
 ///   HTTP ─► V2Service ─► KeyRequest ─► Lookup ─► Change ─► one transaction
@@ -10,7 +10,7 @@
 /// a node exists, its parent exists and is a directory. So a change has to compare only the nearest node that exists.
 ///
 /// The module keeps no data of its own and uses no leases. A node carries its TTL, and each voter's ``Expirer``
-/// removes it when it is due. docs/decisions/etcd.md has the reasons.
+/// removes it when it is due. docs/contributing/decisions/etcd.md has the reasons.
 ///
 /// - `Messages` reads requests and writes answers.
 /// - `Keys` decides, without I/O: the layout, the transaction for a change, the events of a wait, the due times.

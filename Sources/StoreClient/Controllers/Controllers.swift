@@ -7,4 +7,4 @@
 // ```
 //
 // Each program has one board, and gets its loops from it. Nothing is written while all of them succeed.
-// docs/decisions/development.md gives the reasons.
+// docs/contributing/decisions/development.md gives the reasons.

@@ -1,7 +1,7 @@
 import EtcdClient
 import Foundation
 
-/// Reads and writes the keys of self-repair. docs/operate/self-repair.md lists them.
+/// Reads and writes the keys of self-repair. docs/store/self-repair.md lists them.
 package struct RepairRecords: Sendable {
     /// Holds the repair under way. There is only this one key, so there are never two repairs at a time.
     static let current = "/gulp/repair"

@@ -8,4 +8,4 @@
 /// ``RepairRecords`` reads and writes the keys. ``VoterStatus`` sums them up for people and for the metrics.
 /// ``RoleChanges`` demotes and promotes one machine; each change can be interrupted and repeated.
 ///
-/// `Autopilot` decides what the leader does by itself. The manual is docs/operate/self-repair.md.
+/// `Autopilot` decides what the leader does by itself. The manual is docs/store/self-repair.md.

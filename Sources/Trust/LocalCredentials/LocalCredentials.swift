@@ -9,7 +9,7 @@
 // A machine that was admitted as a voter signs a certificate for each program, and renews it. A worker writes only the
 // public files. Programs use the credentials for the machine's own cluster, unless their flags say otherwise.
 //
-// The manual is docs/operate/connecting.md, and docs/decisions/secure-clusters.md gives the reasons.
+// The manual is docs/operate/connecting.md, and docs/contributing/decisions/secure-clusters.md gives the reasons.
 import Certificates
 
 extension Identity.Program {

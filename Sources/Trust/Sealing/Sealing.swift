@@ -9,7 +9,7 @@
 // `Scope` says which keys of the store are sealed. `Sealer` seals and opens their whole values inside an `EtcdClient`, so the
 // code above the client sees plain values, and the members see none. `Resealing` rewrites what is plain or has a former key.
 //
-// The manual is docs/reference/secrets.md, and docs/decisions/secrets.md gives the reasons.
+// The manual is docs/reference/secrets.md, and docs/contributing/decisions/secrets.md gives the reasons.
 import EtcdClient
 
 extension EtcdClientOptions {

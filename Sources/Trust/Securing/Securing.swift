@@ -9,7 +9,7 @@
 // No list of steps is stored. The planner derives each step from the store, so the command can end anywhere and go on later.
 // A stage begins only when every machine runs with the one before, and machines of neighbouring stages understand each other.
 //
-// The manual is docs/operate/securing.md, and docs/decisions/secure-clusters.md gives the reasons.
+// The manual is docs/operate/securing.md, and docs/contributing/decisions/secure-clusters.md gives the reasons.
 import Certificates
 
 /// The keys of `gulpctl secure`. They hold no secret, and are deleted at its end.

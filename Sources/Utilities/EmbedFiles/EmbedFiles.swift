@@ -1,7 +1,7 @@
 import Foundation
 import PackagePlugin
 
-/// Generates the lists of the module `EmbeddedFiles` (docs/decisions/gateway.md).
+/// Generates the lists of the module `EmbeddedFiles` (docs/contributing/decisions/gateway.md).
 @main
 struct EmbedFiles: BuildToolPlugin {
     func createBuildCommands(context: PluginContext, target: any Target) -> [Command] {

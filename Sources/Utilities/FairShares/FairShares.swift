@@ -3,7 +3,7 @@ import Synchronization
 /// # Shares: a bounded pool that no holder can use up
 ///
 /// A holder gets another slot only while it has fewer than are free. So one holder gets half of the pool, and the next
-/// one half of the rest. docs/decisions/isolation.md gives the reasons.
+/// one half of the rest. docs/contributing/decisions/isolation.md gives the reasons.
 package final class Shares: Sendable {
     /// A slot. It is free again when the last reference to it is gone.
     package final class Slot: Sendable {

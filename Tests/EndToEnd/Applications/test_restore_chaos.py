@@ -1,4 +1,4 @@
-"""Seeded faults strike restores. The instance must end on its old data or on the restored, as its request says: docs/internals/chaos.md.
+"""Seeded faults strike restores. The instance must end on its old data or on the restored, as its request says: docs/contributing/chaos.md.
 
     GULP_SEED      repeats the schedule (printed; the timing of processes is not repeated)
     GULP_STRIKES   the number of faults

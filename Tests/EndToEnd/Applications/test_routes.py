@@ -35,7 +35,7 @@ def test_a_fixed_port_that_a_door_holds_gets_a_warning(door: Door, tmp_path: Pat
     site, file = door.agent.site, tmp_path / "site.yaml"
     for command, port, is_held in [("plan", door.http, True), ("launch", door.http, True), ("update", door.https, True), ("plan", 1, False)]:
         file.write_text(f"name: site\ncomponents:\n  web: {{command: sleep 600, count: 0, ports: {{http: {port}}}}}\n")
-        assert (f"the doors hold port {port}, so web" in site.megam(command, file, expect=None).text) == is_held, command
+        assert (f"the ingress nodes hold port {port}, so web" in site.megam(command, file, expect=None).text) == is_held, command
 
 
 def test_a_door_serves_hosts_paths_and_ports_beside_a_route_that_it_cannot_serve(door: Door) -> None:
@@ -114,7 +114,7 @@ def test_an_old_run_serves_until_a_late_door_has_dropped_it(door: Door) -> None:
     door.agent.freeze()
     try:
         site.megam("scale", name, "web=1")
-        wait_until(lambda: "until the door on n2" in (text := site.megam("why", name, expect=None).text) or Complaint(text), "why")
+        wait_until(lambda: "until the ingress node on n2" in (text := site.megam("why", name, expect=None).text) or Complaint(text), "why")
         assert len(site.assignments(name)) == 2
     finally:
         door.agent.thaw()

@@ -1,4 +1,4 @@
-"""A seeded schedule breaks hosts while a visitor uses their application, and `megam status` is judged: docs/internals/chaos.md.
+"""A seeded schedule breaks hosts while a visitor uses their application, and `megam status` is judged: docs/contributing/chaos.md.
 
     GULP_SEED             repeats the schedule (printed; the timing of processes is not repeated)
     GULP_STRIKES          the number of faults

@@ -74,8 +74,8 @@ def test_an_instance_that_does_not_listen_holds_wait_up_and_is_written_once(door
     wait_until(lambda: site.keys(key)[key].value.get("ways"), "the door's report")
     written = site.keys(key)[key].mod_revision
     said = site.megam("update", file, "--wait", "--wait-timeout=25s", expect=4).text
-    assert f"the door on n1 does not reach {name}.web.0" in said and "refused" in said
-    assert "the door on n1 does not reach" in site.megam("why", name).out
+    assert f"the ingress node on n1 does not reach {name}.web.0" in said and "refused" in said
+    assert "the ingress node on n1 does not reach" in site.megam("why", name).out
     assert site.keys(key)[key].mod_revision == written
     site.megam("update", counter(door, listens=True), "--wait")
     door.wait_status(200, "shop.test")

@@ -189,7 +189,7 @@ def test_new_doors_are_public_and_those_of_0_3_only_by_a_word(direct: Laptop, cl
     assert template("--public --voters")["isPublic"]
     assert template("--labels disk=hdd")["labels"] == {"disk": "hdd", "door": "true"}
     assert "isPublic" not in template("--labels door=false")
-    assert "only doors" in direct("pools set doors --public", 2).err
+    assert "only ingress nodes" in direct("pools set doors --public", 2).err
 
 
 def test_a_laptop_keeps_a_cloud_for_itself(direct: Laptop, cloud: FakeCloud, site: Site) -> None:

@@ -258,7 +258,7 @@ def test_damaged_plans_forms_manifests_and_patches_get_an_answer(admin: Client) 
 
 
 def test_the_example_of_the_manual(platform: Platform, admin: Client, tmp_path: Path) -> None:
-    blocks = dict(re.findall(r"```(\w+)\n(.*?)```", (ROOT / "docs/reference/camp.md").read_text(), re.DOTALL))
+    blocks = dict(re.findall(r"```(\w+)\n(.*?)```", (ROOT / "docs/standards/camp.md").read_text(), re.DOTALL))
     (tmp_path / "camp.yaml").write_text(blocks["yaml"])
     subprocess.run(["sh", "-ec", blocks["sh"]], cwd=tmp_path, env={"PATH": os.environ["PATH"], "URL": platform.url, "KEY": admin.token}, check=True)
     await_value(admin, f"{ASSEMBLIES}/greeter/components/talk/sensors/running", "value", 3)

@@ -263,7 +263,7 @@ def test_a_plan_foresees_that_the_cluster_has_no_bucket(site: Site) -> None:
 
 
 def test_a_failing_controller_warns_and_is_an_incident_that_outlasts_the_leader(site: Site) -> None:
-    store, key, task = site.store.members[0].kv, b"/megam/upkeep/rollout", "go on with the rollout"
+    store, key, task = site.store.members[0].kv, b"/megam/upkeep/rollout", "go on with the upgrade or the reboots"
     first = site.leading_engine()
     store.Put(rpc_pb2.PutRequest(key=key, value=b"damaged"))
     try:

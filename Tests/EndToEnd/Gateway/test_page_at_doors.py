@@ -291,11 +291,11 @@ def test_only_admins_give_the_page_a_certificate_and_read_the_clouds_words(front
     upload = {"pem": own.cert.read_text() + own.key.read_text(), "organisation": "@admins"}
     trusting = ssl.create_default_context(cafile=own.ca)
     assert ann.post("/v2/certificates", json=upload).status_code == ann.put("/v2/domain", json={}).status_code == 403
-    assert "doors on worker" in str(ann.ok("POST", "/v2/certificates", json=upload | {"organisation": "default"})["warnings"])
+    assert "ingress nodes on worker" in str(ann.ok("POST", "/v2/certificates", json=upload | {"organisation": "default"})["warnings"])
     front.door.wait_status(200, f"{name}.corp.test", tls=trusting)
     assert front.door.get(PAGE, tls=trusting)[0] == 0 and not front.site.keys(f"/megam/agents/worker/certificates/{name}.")
-    assert "this door is a worker" in ann.get(f"/v2/assemblies/{name}/why").text
-    assert "doors on worker" in front.site.megam("domain", "set", "corp.test").err
+    assert "this ingress node is a worker" in ann.get(f"/v2/assemblies/{name}/why").text
+    assert "ingress nodes on worker" in front.site.megam("domain", "set", "corp.test").err
     admin.ok("POST", "/v2/certificates", json=upload)
     front.door.wait_status(200, PAGE, tls=trusting)
     link = f"https://{PAGE}:{front.door.https}/#/login"

@@ -54,7 +54,7 @@ def test_real_templates_give_what_their_index_says(check: Check) -> None:
 
 
 def test_the_example_of_the_manual(programs: Programs, check: Check, tmp_path: Path) -> None:
-    page = (ROOT / "docs/reference/tosca.md").read_text(encoding="utf-8").split("## Check a file")[1].split("\n## ")[0]
+    page = (ROOT / "docs/standards/tosca.md").read_text(encoding="utf-8").split("## Check a file")[1].split("\n## ")[0]
     template = page.split("```yaml\n")[1].split("```")[0]
 
     def run(text: str) -> subprocess.CompletedProcess[str]:

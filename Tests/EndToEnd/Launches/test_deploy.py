@@ -208,7 +208,7 @@ def test_a_first_release_that_never_listens_fails_and_its_fix_goes_on(server: Se
         assert "does not listen at the port of its route" in megam("deploy", expect=3).err
         megam.write({"megam.yaml": json.dumps({"components": {"web": web}})})
         fixed = megam("deploy --json").json
-        assert "no door is up" in str(fixed["warnings"]) and fixed["steps"][-1]["state"] == "unknown"
+        assert "no ingress node is up" in str(fixed["warnings"]) and fixed["steps"][-1]["state"] == "unknown"
 
 
 @pytest.mark.long("launches")

@@ -66,7 +66,7 @@ def test_the_tutorial_prints_what_it_shows(server: Server, programs: Programs, p
 
 def test_the_page_on_the_store_prints_what_it_shows(make_cluster: Callable[..., Cluster], gulpctl: str, processes: Processes) -> None:
     environment = {"PATH": path_with(gulpctl), "GULPCTL_ENDPOINTS": make_cluster(1).start().endpoints, "GULPCTL_COMMAND_TIMEOUT": "30s"}
-    check_page(DOCS / "reference/store.md", processes.directory, environment)
+    check_page(DOCS / "store/store.md", processes.directory, environment)
 
 
 def output(*argv: str) -> str:
@@ -94,4 +94,4 @@ def test_every_command_of_megam_is_listed(programs: Programs) -> None:
 def test_every_command_of_gulpctl_is_listed(gulpctl: str) -> None:
     commands = re.findall(r"^  ([a-z][a-z -]*?)   ", output(gulpctl, "--help"), re.MULTILINE)
     assert {"get", "member add"} <= set(commands)
-    assert unlisted([*commands, "member"], (DOCS / "reference/store.md").read_text().partition("\n## Commands")[2]) == ["member"]
+    assert unlisted([*commands, "member"], (DOCS / "store/store.md").read_text().partition("\n## Commands")[2]) == ["member"]

@@ -1,4 +1,4 @@
-"""Joining by an address, changes of role, and proxies whose members were replaced: docs/operate/members.md, docs/operate/proxies.md."""
+"""Joining by an address, changes of role, and proxies whose members were replaced: docs/store/members.md, docs/store/proxies.md."""
 
 import dataclasses
 import http.client

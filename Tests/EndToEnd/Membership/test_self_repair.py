@@ -1,4 +1,4 @@
-"""Dead voters are replaced, replaced ones return as proxies, and damaged ones are rebuilt: docs/operate/self-repair.md."""
+"""Dead voters are replaced, replaced ones return as proxies, and damaged ones are rebuilt: docs/store/self-repair.md."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""Roles change by one command, the leader keeps the wanted number of voters, and machines retire: docs/operate/self-repair.md."""
+"""Roles change by one command, the leader keeps the wanted number of voters, and machines retire: docs/store/self-repair.md."""
 
 import json
 import re

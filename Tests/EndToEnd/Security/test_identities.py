@@ -1,4 +1,4 @@
-"""Every identity of a secure cluster tries every call on a voter, a standby's proxy and a worker's proxy: docs/operate/logins.md.
+"""Every identity of a secure cluster tries every call on a voter, a standby's proxy and a worker's proxy: docs/store/logins.md.
 
 The running programs list their methods, so a new RPC fails here until `ROWS` says who may call it. test_secure_ports.py
 has the ports of peers, agents and the analytics, and gateway_rights.py the gateway's routes.

@@ -318,7 +318,7 @@ def test_the_page_on_logins_prints_what_it_shows(make_cluster: MakeCluster, gulp
         "GULPCTL_ENDPOINTS": start_one(make_cluster, "m").endpoint,
         "GULPCTL_COMMAND_TIMEOUT": "30s",
     }
-    check_page(ROOT / "docs/operate/logins.md", processes.directory, environment)
+    check_page(ROOT / "docs/store/logins.md", processes.directory, environment)
 
 
 def test_a_snapshot_and_a_streamed_range_stop_when_their_right_is_revoked(make_cluster: MakeCluster) -> None:

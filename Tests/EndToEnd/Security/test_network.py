@@ -192,7 +192,7 @@ def test_why_names_a_missing_handshake_and_its_port(fleet: NetworkFleet) -> None
     wait_until(explains, "the finding", seconds=240)
     print(f"why reports the closed port after {time.monotonic() - began:.0f} s")
     # Only the incident that opens first is kept, and the probes are usually quicker than the tunnel's report.
-    titles = ("a way on vm2 is broken", "the private network is broken")
+    titles = ("a network path on vm2 is broken", "the private network is broken")
     wait_until(lambda: any(title in fleet.megam("incidents", check=False) for title in titles), "the incident", seconds=240)
     inside(fleet.near, "nft", "delete table inet own")
     wait_until(lambda: "runs as wanted" in fleet.megam("why", "ours") and fleet.reached_from(fleet.near) == ALL, "the handshake")

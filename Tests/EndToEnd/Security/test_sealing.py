@@ -1,4 +1,4 @@
-"""A secure cluster stores no secret in plain text, and is restored only with its key: docs/reference/secrets.md and docs/operate/snapshots.md.
+"""A secure cluster stores no secret in plain text, and is restored only with its key: docs/reference/secrets.md and docs/store/snapshots.md.
 
 The tests share one cluster, and the restores come last.
 """

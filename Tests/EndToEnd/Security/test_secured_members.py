@@ -1,4 +1,4 @@
-"""gulpd's own clients on a cluster with mutual TLS and logins: docs/operate/self-repair.md, "A secured cluster"."""
+"""gulpd's own clients on a cluster with mutual TLS and logins: docs/store/self-repair.md, "A secured cluster"."""
 
 import subprocess
 

@@ -277,7 +277,7 @@ def test_a_copy_without_walls_and_agent_reaches_nothing(scene: CopyScene) -> Non
     wait_until(lambda: scene.reached("shop.worker", scene.places) == set(scene.places), "production's ways")
     assert scene.ask_megam("run", "-n", f"{scene.copy}.worker", "--", "cat", "/proc/sys/net/ipv4/ip_default_ttl").out.strip() == "1"
     pages = [f"http://{scene.places[place]}/" for place in ("other-node", "port", "container")]
-    log, warning = scene.processes.directory / f"{scene.near.name}.log", "lost their walls while gulpd was stopped"
+    log, warning = scene.processes.directory / f"{scene.near.name}.log", "lost their isolation while gulpd was stopped"
     assert warning not in log.read_text()
     agent = scene.agents[scene.near.name]
     agent.kill()

@@ -1,4 +1,4 @@
-"""Members and proxies whose addresses change: docs/operate/members.md. On loopback, new ports stand for a new address."""
+"""Members and proxies whose addresses change: docs/store/members.md. On loopback, new ports stand for a new address."""
 
 import dataclasses
 import shutil

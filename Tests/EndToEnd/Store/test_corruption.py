@@ -1,4 +1,4 @@
-"""Members compare their data. The one that differs from a quorum is stopped and rebuilt: docs/operate/self-repair.md."""
+"""Members compare their data. The one that differs from a quorum is stopped and rebuilt: docs/store/self-repair.md."""
 
 import contextlib
 import json

@@ -1,4 +1,4 @@
-"""gulpd on a data directory of etcd: docs/operate/snapshots.md, "Move from and to etcd"."""
+"""gulpd on a data directory of etcd: docs/store/snapshots.md, "Move from and to etcd"."""
 
 import fcntl
 import hashlib

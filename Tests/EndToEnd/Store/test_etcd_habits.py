@@ -1,4 +1,4 @@
-"""Procedures that etcd's operators know: docs/operate/members.md."""
+"""Procedures that etcd's operators know: docs/store/members.md."""
 
 import dataclasses
 import shutil

@@ -92,7 +92,7 @@ def test_every_flag_at_once_starts_a_member(make_cluster, processes, names, sour
 def test_the_manual_lists_every_flag_that_is_not_served(server):
     text = subprocess.run([server.binary, "--help"], capture_output=True, text=True, timeout=60).stdout
     unserved = re.findall(r"^  (--[a-z0-9-]+)", text[text.index("Flags of etcd that") :], re.MULTILINE)
-    manual = (Path(__file__).parents[3] / "docs/reference/store.md").read_text()
+    manual = (Path(__file__).parents[3] / "docs/store/store.md").read_text()
     assert len(unserved) > 30
     assert [flag for flag in unserved if f"`{flag}`" not in manual] == []
 

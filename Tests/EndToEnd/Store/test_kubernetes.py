@@ -1,4 +1,4 @@
-"""Kubernetes moves from etcd to gulpd and back by docs/operate/kubernetes.md, and meets faults of the store in between.
+"""Kubernetes moves from etcd to gulpd and back by docs/store/kubernetes.md, and meets faults of the store in between.
 
 Writers and informers run from the first test to the last. Each test ends with `Scene.judge`.
 """

@@ -1,4 +1,4 @@
-"""The programs are one file, whose name chooses among them: docs/decisions/packages.md."""
+"""The programs are one file, whose name chooses among them: docs/contributing/decisions/packages.md."""
 
 import re
 import shutil

@@ -1,4 +1,4 @@
-"""The v2 API on members and proxies: docs/reference/v2.md."""
+"""The v2 API on members and proxies: docs/store/v2.md."""
 
 import itertools
 import json
@@ -55,7 +55,7 @@ def summary(event: dict) -> tuple[str, str]:
 
 
 def test_the_manuals_example_prints_what_it_shows(v2: V2) -> None:
-    example = re.search(r"```console\n(.*?)```", (ROOT / "docs/reference/v2.md").read_text(), re.DOTALL)[1].splitlines()
+    example = re.search(r"```console\n(.*?)```", (ROOT / "docs/store/v2.md").read_text(), re.DOTALL)[1].splitlines()
     script = "\n".join(line[2:] for line in example if line.startswith("$ "))
     done = subprocess.run(["bash", "-ec", script], env=clean_environment(URL=v2.member.client_url), capture_output=True, text=True, timeout=120)
     shown = [line for line in example if not line.startswith("$ ")]

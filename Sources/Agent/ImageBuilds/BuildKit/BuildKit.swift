@@ -8,7 +8,7 @@
 ///
 /// The container runs Debian's Docker, and the scripts of `Files`. It holds no login and no key of the cluster: the node's
 /// engine pulls the base images, and the agent copies them in. A ``BuilderConnection`` and the ``KeptFolders`` outlast a
-/// build. docs/decisions/builds.md gives the reasons.
+/// build. docs/contributing/decisions/builds.md gives the reasons.
 enum BuildKit {
     static var dockerfile: [UInt8] { PackageResources.Dockerfile }
     static var daemonScript: String { String(decoding: PackageResources.daemon_sh, as: UTF8.self) }

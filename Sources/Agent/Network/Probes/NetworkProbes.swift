@@ -22,7 +22,7 @@ import Waiting
 /// - It goes only where the door, the container or the agent in whose place it runs may go.
 /// - A round has a bounded number of probes, and the report changes only when a way breaks or works again.
 ///
-/// docs/decisions/monitoring.md has the reasons.
+/// docs/contributing/decisions/monitoring.md has the reasons.
 package final class NetworkProbes: AgentService {
     private static let interval = Duration.seconds(10)
     /// The pause while a way is about to change its state.
@@ -63,7 +63,7 @@ package final class NetworkProbes: AgentService {
     package func run() async {
         var ledger = PathLedger()
         var engineAskedAt: ContinuousClock.Instant?
-        await ControlLoop(to: "test the ways", logger: context.logger).run(first: .after(Self.interval)) {
+        await ControlLoop(to: "test the network paths", logger: context.logger).run(first: .after(Self.interval)) {
             let observation = await survey.observation(doubtingRing: ledger.watches(.agent))
             let probes = observation.probes(for: .upkeep)
             var chosen = ledger.choose(among: probes.map(\.way), preferring: observation.failingAtIngress)

@@ -25,7 +25,7 @@ import Waiting
 ///   `MEGAM_PREVIEW_INTERNET`.
 /// - A node without copies keeps no table and no timer.
 ///
-/// docs/decisions/trial-copies.md gives the reasons.
+/// docs/contributing/decisions/trial-copies.md gives the reasons.
 package final class TrialIsolation: AgentService {
     /// The state of the disk and of the kernel.
     private struct Installed {
@@ -124,7 +124,7 @@ package final class TrialIsolation: AgentService {
     /// Throws if the instance is a copy's, and the kernel has not been given the walls. A reboot takes them away.
     static func requireIsolation(around instance: InstanceID, _ context: NodeContext) throws(AgentError) {
         guard instance.trial != nil, !context.tables.has(stem: notePath(context)) else { return }
-        throw AgentError("the walls around \(instance) are not in the node's packet filter; see gulpd's log there")
+        throw AgentError("the rules that isolate \(instance) are not in the node's packet filter; see gulpd's log there")
     }
 
     /// Puts a copy's run behind the walls, and closes any other run's ports and address to the copies.
@@ -194,7 +194,7 @@ package final class TrialIsolation: AgentService {
         let instance = run.key.instance
         guard instance.trial != nil else { return }
         let known: String? = walled.withLock { $0.all[instance]?.macAddress }
-        guard let known, known == run.macAddress else { throw AgentError("the walls around \(instance) are gone") }
+        guard let known, known == run.macAddress else { throw AgentError("the rules that isolate \(instance) are gone") }
     }
 
     // MARK: Upkeep
@@ -239,7 +239,7 @@ package final class TrialIsolation: AgentService {
             var members = state.saved
             members.noteLossOfIsolation()
             try install(members, &state)
-            context.logger.warning("trial copies have lost their walls while gulpd was stopped")
+            context.logger.warning("trial copies have lost their isolation while gulpd was stopped")
         }
     }
 
@@ -304,7 +304,7 @@ package final class TrialIsolation: AgentService {
             if losses != state.losses {
                 members.noteLossOfIsolation()
                 context.logger.warning(
-                    "another program has changed the packet filter, so trial copies had no walls for a moment")
+                    "another program has changed the packet filter, so trial copies were not isolated for a moment")
             }
             try install(members, &state)
             state.losses = losses

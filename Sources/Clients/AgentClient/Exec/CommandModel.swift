@@ -11,7 +11,7 @@ import LaunchRecords
 /// ```
 ///
 /// All are JSON. Only the agent keeps a command's state, so input may take any gateway.
-/// docs/decisions/agent.md gives the reasons.
+/// docs/contributing/decisions/agent.md gives the reasons.
 public enum CommandMethod {
     /// ``CommandOrder`` → stream of ``CommandEvent``. FAILED_PRECONDITION asks for a ticket.
     public static let start = "/megam.Commands/Start"

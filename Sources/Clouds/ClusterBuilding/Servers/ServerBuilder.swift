@@ -238,12 +238,12 @@ package struct ServerBuilder: Sendable {
         var roster = try await patiently { () throws(BuildProblem) in try await voter.roster() }
         // The store takes further voters only when told so. It must not shrink because some are down.
         if case let seats = ClusterOrder.seats(among: roster.liveVoters), seats > roster.wantedSlots {
-            try await voter.run("add a seat", "gulpctl member voters \(seats)")
+            try await voter.run("add a voter", "gulpctl member voters \(seats)")
         }
         try await poll(every: .seconds(1), atMost: Self.handOverLimit) {
             roster = try await patiently { () throws(BuildProblem) in try await voter.roster() }
             let waiting = new.filter { roster.seat(of: $0.name) == .coming }
-            for server in waiting { shell.onNews(server.name, .step("waiting for its seat in the store")) }
+            for server in waiting { shell.onNews(server.name, .step("waiting to become a voter of the store")) }
             return waiting.isEmpty
         }
         for server in new {

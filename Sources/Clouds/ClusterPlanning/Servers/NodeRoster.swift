@@ -66,14 +66,14 @@ extension NodeRoster.VoterSlot {
         switch self {
         case .taken: nil
         case .coming:
-            "it has no seat in the store yet, although one is free; megam nodes says what self-repair waits for"
+            "it does not vote in the store yet, although a voter's place is free; megam nodes says what self-repair waits for"
         case .heldBy(let other):
-            "it gets no seat in the store yet, because \(other) is down and keeps its own; if that one is gone for good, run megam nodes forget \(other)"
+            "it does not vote in the store yet, because \(other) is down and keeps its place; if that one is gone for good, run megam nodes forget \(other)"
         case .spare(1):
-            "it gets no seat in the store, because two seats would survive no loss either. So the cluster does not survive "
-                + "the loss of its one voter; megam nodes add --voter with a third server gives all three a seat"
+            "it does not vote in the store, because two voters would survive no loss either. So the cluster does not survive "
+                + "the loss of its one voter; megam nodes add --voter with a third server makes all three vote"
         case .spare(let seats):
-            "it gets no seat in the store, which keeps an odd number of at most five; it stands by to replace one of the \(seats) voters"
+            "it does not vote in the store, which keeps an odd number of at most five voters; it stands by to replace one of the \(seats) voters"
         }
     }
 }

@@ -2,7 +2,7 @@
 # gulp-setup: gives a machine the tools and settings of a node. The boot script, the package's postinst and people all run this file.
 #
 # It asks for packages, versions and files, and never for the system's name. Boot scripts of other releases call it, so its options stay.
-# A boot script may carry a copy without the comments and the indentation: see docs/decisions/clusters.md.
+# A boot script may carry a copy without the comments and the indentation: see docs/contributing/decisions/clusters.md.
 set -eu
 umask 022
 # On Ubuntu, needrestart would restart the owner's services after each run of apt.

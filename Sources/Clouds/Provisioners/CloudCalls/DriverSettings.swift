@@ -7,7 +7,7 @@ package struct DriverSettings: Sendable {
     /// The settings that every driver of a web API has.
     package static let common = [
         CloudSetting("allow-from", "the IPv4 ranges that reach SSH and the page, with commas; 0.0.0.0/0 by default"),
-        CloudSetting("routes-from", "the IPv4 ranges that reach the doors, with commas; 0.0.0.0/0 by default"),
+        CloudSetting("routes-from", "the IPv4 ranges that reach the ingress nodes, with commas; 0.0.0.0/0 by default"),
         CloudSetting("ca-certificates", "the PEM file, or text, of the authorities that sign the API's certificate"),
         CloudSetting("allow-http", "true lets credentials go unencrypted to an http address on another machine"),
     ]

@@ -10,7 +10,7 @@ package enum LocalCloud: ProvisionerKind {
         CloudSetting("default-image", "debian-12 (the default) or debian-13; with -bare it lacks gulp's dependencies."),
         CloudSetting("files", "A folder whose files are copied into the root of each new machine."),
         CloudSetting("allow-from", "The IPv4 ranges that reach SSH and the page. Default: all."),
-        CloudSetting("routes-from", "The IPv4 ranges that reach the doors. Default: all."),
+        CloudSetting("routes-from", "The IPv4 ranges that reach the ingress nodes. Default: all."),
         CloudSetting("subnet", "The machines' private IPv4 network. Default: 10.213.0.0/24."),
         CloudSetting("internet", "With true, the machines reach other networks by NAT. Default: false."),
         CloudSetting("token", "The secret with which a machine creates others. Default: a random one.", isSecret: true),

@@ -226,7 +226,7 @@ struct AssemblyWait: Sendable {
 
     private func failure(of record: AssemblyRecord) -> CommandFailure {
         CommandFailure(
-            .assemblyError, "\(name) is in \(record.state): \(record.reason ?? "megam show \(name) says more")")
+            .assemblyError, "\(name) \(record.state.phrase): \(record.reason ?? "megam show \(name) says more")")
     }
 
     private var goalText: String {

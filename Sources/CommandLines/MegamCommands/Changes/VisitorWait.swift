@@ -22,7 +22,7 @@ extension Session {
                 if blocker != nil, error.isNotFound, await isDestroyed(name) {
                     throw CommandFailure(.failed, "\(name) was destroyed meanwhile")
                 }
-                if blocker == nil, !error.isNotFound { warn(["the ways to \(name) were not tested: \(error)"]) }
+                if blocker == nil, !error.isNotFound { warn(["the network paths to \(name) were not tested: \(error)"]) }
                 return blocker == nil
             }
             if let first = check.broken.first {
@@ -56,6 +56,6 @@ extension Session {
     private func refuse(_ state: AssemblyState?, of name: String) throws {
         if state == .stopped { throw CommandFailure(.failed, "\(name) was stopped meanwhile") }
         guard let state, state == .preerror || state == .posterror else { return }
-        throw CommandFailure(.assemblyError, "\(name) is in \(state): megam why \(name) says more")
+        throw CommandFailure(.assemblyError, "\(name) \(state.phrase): megam why \(name) says more")
     }
 }

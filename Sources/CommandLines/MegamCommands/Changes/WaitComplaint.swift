@@ -15,7 +15,7 @@ struct WaitComplaint: Sendable {
         get async {
             guard let detail = try? await session.cluster.show(name) else { return "" }
             let state = detail.state
-            var text = state.map { "; " + ($0.reason ?? $0.state.phrase) } ?? ""
+            var text = state.map { "; " + ($0.reason ?? "it \($0.state.phrase)") } ?? ""
             if let rollout = state?.rollout { text += "; \(rollout)" }
             guard let (slot, report) = trouble(detail) else { return text }
             let why = report.unhealthy.map { "is unhealthy: \($0)" } ?? report.lastEnd?.text ?? report.reason
@@ -50,17 +50,6 @@ struct WaitComplaint: Sendable {
         }
         return lines.withLock { $0 }.suffix(Int(Self.lastLines)).map {
             Words.shortened(printable(String(decoding: $0.text, as: UTF8.self)), to: 200)
-        }
-    }
-}
-
-extension AssemblyState {
-    fileprivate var phrase: String {
-        switch self {
-        case .initializing, .initialized, .bootstrapped: "it is still starting"
-        case .preerror, .posterror: "it has failed"
-        case .running, .stopping, .stopped, .destroyed: "it is \(self)"
-        case .destroying: "it is being destroyed"
         }
     }
 }

@@ -56,7 +56,7 @@ struct PoolsCommand: ParsableCommand {
         @Flag(inversion: .prefixedNo, help: "Admit the machines as possible voters of the store.") var voters: Bool?
         @Flag(
             name: .customLong("public"), inversion: .prefixedNo,
-            help: "Open the firewall for the routes of these ingress nodes (doors).")
+            help: "Open the firewall for the routes of these ingress nodes.")
         var isPublic: Bool?
         @Option(help: "What voters also run: engine, gateway, analytics, or none.") var services: String?
         @Option(help: "Delete a machine without instances after this time (default: 10m).") var idleTimeout: String?

@@ -8,7 +8,7 @@ import LaunchModel
 import Operations
 
 /// A file is read twice: here, to find its errors and the files that it needs, and by the gateway, which alone knows
-/// the secret inputs of earlier revisions (docs/decisions/gateway.md).
+/// the secret inputs of earlier revisions (docs/contributing/decisions/gateway.md).
 extension RemoteCluster {
     func launch(_ file: GivenFile, organisation: String?, warn: Warn) async throws -> Launched {
         do { return try await launchExactly(file, organisation: organisation, warn: warn) } catch {

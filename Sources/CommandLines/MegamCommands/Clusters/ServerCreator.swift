@@ -212,7 +212,7 @@ struct ServerCreator {
     private func warnOfTwoVoters(seats: Int) {
         let risk =
             seats == 1
-            ? "of two voters only one gets a seat, so the cluster does not survive its loss"
+            ? "of two voters only one votes, so the cluster does not survive its loss"
             : "only two voters are left, so the store stops if either is lost"
         desk.console.complain("warning: \(risk); megam nodes add --voter adds a third")
     }

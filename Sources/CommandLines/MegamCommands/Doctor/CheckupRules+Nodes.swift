@@ -62,7 +62,7 @@ extension CheckupRules {
         let working = ways.count { $0.state == .ok }
         if working > 0 {
             findings.append(
-                Finding(.ok, .way, "\(node.name) has tested \(Words.count(working, "working way"))", node: node.name))
+                Finding(.ok, .way, "\(node.name) has tested \(Words.count(working, "working network path"))", node: node.name))
         }
         let unknown = ways.filter { $0.state == .unknown }
         for result in unknown {
@@ -115,13 +115,13 @@ extension CheckupRules {
     /// An owner may close a published port on purpose. A door that is closed to IPv4 serves nobody, except by a tunnel.
     private func finding(about port: ClusterCheck.Port, of node: ClusterCheck.Node) -> Finding? {
         let (name, place) = (node.name, port.verdict.place)
-        let holder = port.instance?.description ?? "the door"
+        let holder = port.instance?.description ?? "the ingress node"
         let subject = "port \(place.port) of \(holder)" + (place.address == nil ? "" : " for IPv6")
         if port.isClosedByCloud {
             return Finding(
                 .warning, .firewall,
                 "the cluster's firewall in the cloud does not open \(subject) on \(name) to the internet",
-                fix: "if visitors need it, give the component a route, which opens its port at the doors", node: name)
+                fix: "if visitors need it, give the component a route, which opens its port at the ingress nodes", node: name)
         }
         let belongsToIngress = port.instance == nil && place.address == nil
         let isNamedByPath = node.ways.contains {

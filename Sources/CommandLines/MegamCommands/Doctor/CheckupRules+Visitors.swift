@@ -47,7 +47,7 @@ extension CheckupRules {
             }
             return because(result, "the node's firewall has \(rule)", fix: fix)
         }
-        if isBehindProxies { return because(.unknown, "the doors may admit only their balancer") }
+        if isBehindProxies { return because(.unknown, "the ingress nodes may admit only their balancer") }
         if view.usesProxy { return because(.unknown, "it may need its proxy", fix: "try from another network") }
         if view.ips(of: ingress.address).allSatisfy({ ServerFacts.isPrivate($0) }) {
             return because(.unknown, "the address is private", fix: "try from that network")
@@ -91,7 +91,7 @@ extension CheckupRules {
         }
         func records(for addresses: [String]) -> String {
             guard !addresses.isEmpty, !isBehindProxies else {
-                return "point it at the cluster's doors or their balancer"
+                return "point it at the cluster's ingress nodes or their balancer"
             }
             let lines = PublicAddress(addresses: addresses, isLasting: false).dnsRecords(for: host)
             return "put this into DNS: " + lines.joined(separator: "; ")
@@ -194,7 +194,7 @@ extension CheckupRules {
         if let door = door(rejectedFor: .expired, .notYetValid, .wrongName, .wrongUsage, .badCertificate) {
             return Finding(
                 .failed, .certificate, "\(recorded), but \(door) shows one that is not valid for it now",
-                fix: "check this computer's clock, and that no other server has the door's port")
+                fix: "check this computer's clock, and that no other server has the ingress node's port")
         }
         if let door = door(rejectedFor: .unknownAuthority) {
             return Finding(
@@ -202,7 +202,7 @@ extension CheckupRules {
                 fix: "unless it is from a private authority, add it with its whole chain, or leave ACME's staging")
         }
         guard made.contains(where: { $0.outcome == .trusted }) else {
-            return Finding(.unknown, .certificate, "\(recorded), but no door has shown it to this computer")
+            return Finding(.unknown, .certificate, "\(recorded), but no ingress node has shown it to this computer")
         }
         return Finding(.ok, .certificate, "\(recorded); this computer trusts it")
     }

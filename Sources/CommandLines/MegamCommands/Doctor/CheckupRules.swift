@@ -26,7 +26,7 @@ struct CheckupRules {
             case .routes: (.route, "the routes")
             case .certificates: (.certificate, "the certificates")
             case .bucket: (.bucket, "the bucket")
-            case .nodes: (.node, "the nodes and their doors")
+            case .nodes: (.node, "the nodes and their ingress")
             }
         let start = "\(subject) could not be checked"
         if gap.status == 403 { return Finding(.unknown, topic, start, fix: "let an admin run megam doctor") }

@@ -12,7 +12,7 @@ import Operations
 /// ```
 ///
 /// `CheckupRules` decides without I/O. `ReadinessCheck` does the same for `clusters create` and `nodes add`.
-/// docs/decisions/monitoring.md has the reasons.
+/// docs/contributing/decisions/monitoring.md has the reasons.
 struct DoctorCommand: StoreCommand {
     /// The file of `--save`. It has only chosen fields, so a new field of a record cannot bring a secret into it.
     private struct SavedReport: Encodable {

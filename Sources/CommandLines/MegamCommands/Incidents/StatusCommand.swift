@@ -73,7 +73,7 @@ struct StatusCommand: StoreCommand {
             "\(status.assembliesRunning) of \(status.assemblies) assembl\(status.assemblies == 1 ? "y" : "ies") running"
         let address =
             status.addresses.prefix(mostRows).joined(separator: ", ") + (status.domain.map { " (*.\($0))" } ?? "")
-        var addressLines = [status.addresses.isEmpty ? "none, because no node is a door" : address]
+        var addressLines = [status.addresses.isEmpty ? "none, because no node is an ingress node" : address]
         if let notice = Words.untestedOutside(ofIngressAt: status.addresses) { addressLines.append(notice) }
         return [
             ("cluster", ["\(status.nodesUp) of \(Words.count(status.nodes, "node")) up, \(assemblies)"]),

@@ -33,7 +33,7 @@ extension LossForecast {
                 + ($0.staysDark ? "stays dark" : "is dark until its instances have moved")
         }
         let ingressLines =
-            (keepsDoor ? [] : ["no door is left"])
+            (keepsDoor ? [] : ["no ingress node is left"])
             + deadAddresses.map { "\($0) is in DNS, and leads nowhere until you take it out" }
         let data =
             volumes.map { volume in

@@ -84,7 +84,7 @@ struct NodesForgetCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "forget", abstract: "Forget a node that is permanently down.",
         discussion: """
-            Its record goes, so that nobody waits for it any longer. A secure cluster also frees its seat in the store and \
+            Its record goes, so that nobody waits for it any longer. A secure cluster also frees its place in the store and \
             revokes the machine, which can then return only with a new data directory and a join URL.
 
             \(CommandStatus.help)

@@ -7,7 +7,7 @@ struct NodesRetireCommand: StoreCommand {
     static let configuration = CommandConfiguration(
         commandName: "retire", abstract: "Take a machine out of the cluster permanently, whether it runs or is dead.",
         discussion: """
-            It is drained, a proxy takes its seat in the store if there is one, and it is forgotten. Nothing on its \
+            It is drained, a proxy takes its place in the store if there is one, and it is forgotten. Nothing on its \
             disk is deleted. The command waits until all is done; if it is interrupted, repeat it. \
             "megam nodes adopt" takes the machine back. A secure cluster revokes it in the last step; it then needs a new \
             data directory and a join URL first.

@@ -26,7 +26,7 @@ enum CommandStatus: Int32, Sendable {
           0  done
           1  failed: not found, exists, refused, an unreachable agent, output that cannot be written
           2  the command line or the file is wrong; nothing was done
-          3  the assembly is in an error state (preerror, posterror), or the request has failed
+          3  the assembly cannot be placed or is failing, or the request has failed
           4  not reached within --wait-timeout
           5  the store or the gateway cannot be reached
           130  ended by Ctrl-C

@@ -1,4 +1,4 @@
-/// Decides whom the platform may call on somebody's word. docs/decisions/isolation.md lists the calls.
+/// Decides whom the platform may call on somebody's word. docs/contributing/decisions/isolation.md lists the calls.
 ///
 /// The caller finds out whose an address is, and then asks ``allows(_:)``.
 package enum Reach: Hashable, Sendable {

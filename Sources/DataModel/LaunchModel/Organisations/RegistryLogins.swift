@@ -20,7 +20,7 @@ public struct RegistryCredentials: Record, CustomStringConvertible {
     }
 }
 
-/// An organisation's logins of `megam registries`. docs/decisions/secrets.md says how they reach nodes.
+/// An organisation's logins of `megam registries`. docs/contributing/decisions/secrets.md says how they reach nodes.
 public struct RegistryLogins: Record {
     /// A login with its last change.
     public struct Entry: Record {

@@ -1,6 +1,6 @@
 /// The variables and backups that a person has set on the cluster. They apply to whichever file comes next.
 ///
-/// They are part of the revision, so a rollback restores them with everything else (docs/decisions/updates.md).
+/// They are part of the revision, so a rollback restores them with everything else (docs/contributing/decisions/updates.md).
 public struct AssemblySettings: Record {
     /// Sorted by name and then by component; nil for none.
     public var variables: [VariableSetting]?

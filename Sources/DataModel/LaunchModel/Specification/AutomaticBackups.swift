@@ -7,7 +7,7 @@ package enum BucketOffer: Sendable {
 }
 
 /// The backups that no file asks for. They are part of the revision, so nothing after the launch treats them differently.
-/// docs/decisions/backups.md gives the reasons.
+/// docs/contributing/decisions/backups.md gives the reasons.
 extension AssemblySpecification {
     /// Decides the backups and archives that a file leaves to the cluster.
     ///

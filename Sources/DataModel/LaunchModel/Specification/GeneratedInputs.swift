@@ -1,5 +1,5 @@
 /// An input with `generate: true` has a placeholder as its default, so that a file can be checked without a cluster. A launch or
-/// an update reads the file again with the values (docs/decisions/secrets.md).
+/// an update reads the file again with the values (docs/contributing/decisions/secrets.md).
 public enum GeneratedInputs {
     /// A value has this many letters and digits.
     public static let length = 32

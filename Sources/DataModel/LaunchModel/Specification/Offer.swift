@@ -1,4 +1,4 @@
-/// The terms on which other assemblies, its *clients*, bind a component. docs/decisions/databases.md has the reasons.
+/// The terms on which other assemblies, its *clients*, bind a component. docs/contributing/decisions/databases.md has the reasons.
 public struct Offer: Record {
     /// The variables that a client gets in place of the usual ones. Each value is an ``EnvironmentTemplate``.
     public var environment: [String: String]?

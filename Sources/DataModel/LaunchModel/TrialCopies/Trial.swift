@@ -1,4 +1,4 @@
-/// An order to copy an assembly with those that it binds, and its progress. docs/decisions/trial-copies.md has the
+/// An order to copy an assembly with those that it binds, and its progress. docs/contributing/decisions/trial-copies.md has the
 /// reasons.
 ///
 /// A later release may add cases to its enumerations, which this one reads as `other`.

@@ -40,7 +40,7 @@ extension Cause {
         case .notAllRunning: "not all instances are running\(because)"
         case .severalStuck: "\(reason); \(number) more of \(Self.instances(whole)) cannot run either"
         case .healthSummary:
-            "changes of health since \(when) that got no event: \(number); now " + (facts.first ?? "it is \(named)")
+            "changes of health since \(when) that got no event: \(number); now " + (facts.first ?? "it \(statePhrase)")
         case .stopping: "it is being stopped: \(ending)"
         case .stopped: "nothing of it is running; its instances keep their places and data"
         case .neverPlaced: "it has not been placed"
@@ -55,7 +55,7 @@ extension Cause {
         case .unreadableWanted: "what is wanted of it cannot be read\(details)"
         case .braked:
             "some of its nodes are lost, and nothing is moved while more than half of all nodes seem dead; it goes on when they are back"
-        case .inState: "\(list) is \(named) since \(when)\(because)"
+        case .inState: "\(list) \(statePhrase) since \(when)\(because)"
         case .notSeenByEngine: "no engine has looked at \(named) yet"
 
         // The engine and the nodes
@@ -285,7 +285,7 @@ extension Cause {
         case .diskFull: "\(have) a full disk"
         case .notEnoughCpu: "\(haveAtMost) \(free ?? 0) of \(capacity ?? 0) millicores free"
         case .notEnoughMemory: "\(haveAtMost) \((free ?? 0) >> 20) of \((capacity ?? 0) >> 20) MiB of memory free"
-        case .doorHasPort: "\(have) a door on port \(port ?? 0)"
+        case .doorHasPort: "\(have) an ingress on port \(port ?? 0)"
         case .portTaken: (isPlural ? "have an instance" : "has \(other)") + " on port \(port ?? 0)"
 
         // Revisions
@@ -340,19 +340,19 @@ extension Cause {
         case .givenUp: "given up after \(number) attempts\(because)"
 
         // Doors
-        case .waitsForDoors: "\(subject) runs on until the door on \(list) has dropped it, for at most \(duration)"
-        case .doorsPassedOver: "\(subject) ends although the door on \(list) has not dropped it within \(duration)"
+        case .waitsForDoors: "\(subject) runs on until the ingress node on \(list) has dropped it, for at most \(duration)"
+        case .doorsPassedOver: "\(subject) ends although the ingress node on \(list) has not dropped it within \(duration)"
         case .routePasswordRepaired:
             "release 0.4 gave \(list) a password that anybody could compute; \(newRevision) now has the generated one, so check for visits by strangers"
-        case .noDoor: "no door is up to serve its routes; give a node the label door=true (gulp-join --door)"
-        case .doorFailed: "the door on \(place) has failed\(details)"
-        case .routeRefused: "the door on \(place) does not serve \(named) of \(list)\(because)"
-        case .serverRefused: "the door on \(place) cannot use the address of the node of \(who)\(details)"
-        case .certificateRefused: "the door on \(place) refuses the certificate of \(named)\(details)"
+        case .noDoor: "no ingress node is up to serve its routes; give a node the label door=true (gulp-join --door)"
+        case .doorFailed: "the ingress node on \(place) has failed\(details)"
+        case .routeRefused: "the ingress node on \(place) does not serve \(named) of \(list)\(because)"
+        case .serverRefused: "the ingress node on \(place) cannot use the address of the node of \(who)\(details)"
+        case .certificateRefused: "the ingress node on \(place) refuses the certificate of \(named)\(details)"
         case .doorPortClosed: "port \(port ?? 0) is not open to routes; choose another, or set --agent-door-tcp-ports"
         case .doorPortTaken: "it cannot listen at port \(port ?? 0)\(details)"
         case .firewallPortClosed:
-            "the cloud's firewall keeps port \(port ?? 0) closed, because not every public door serves it"
+            "the cloud's firewall keeps port \(port ?? 0) closed, because not every public ingress node serves it"
         case .entranceFailed: "the cloud has refused to move the cluster's address or to change its firewall"
 
         // Host names and their certificates
@@ -363,7 +363,7 @@ extension Cause {
         case .routeTaken:
             "\(port.map { "TCP port \($0)" } ?? named) is a route of \(names == nil ? "another assembly" : list) already"
         case .certificatePending: "\(named) waits for its certificate from the ACME service\(because)"
-        case .certificateNeedsDoor: "no door is up to answer the challenge"
+        case .certificateNeedsDoor: "no ingress node is up to answer the challenge"
         case .certificateFailed: "the order of a certificate for \(named) has failed, next try at \(when)\(because)"
         case .certificateMissing: "\(owner) has no valid certificate of its own for \(named)"
         case .certificateExpiring: "the certificate of \(named) expires at \(when)"
@@ -428,6 +428,7 @@ extension Cause {
     private var part: String { component ?? "" }
     private var rule: String { policy ?? "" }
     private var named: String { name ?? "" }
+    private var statePhrase: String { AssemblyState(rawValue: named)?.phrase ?? "is \(named)" }
     private var list: String { (names ?? []).joined(separator: ", ") }
     private var newRevision: String { revision.map { "revision \($0)" } ?? "a revision" }
     private var oldRevision: String { earlierRevision.map { "revision \($0)" } ?? "an earlier revision" }

@@ -1,7 +1,7 @@
 /// An event or a reason as a value: its kind, and the fields of that kind.
 ///
 /// Programs switch on ``kind``. People read ``fact`` or ``sentence``, and no code reads those. The JSON is flat, as in
-/// `{"kind": "crash-loop", "instance": "shop.web.0", "node": "n1", "count": 5}`. docs/decisions/engine.md has
+/// `{"kind": "crash-loop", "instance": "shop.web.0", "node": "n1", "count": 5}`. docs/contributing/decisions/engine.md has
 /// the reasons.
 public struct Cause: Record {
     public var kind: Kind

@@ -165,7 +165,7 @@ public struct NextStep: Record {
         case .showPool: "an admin sees more with \(command)"
         case .changeRoute: "change the route in the file"
         case .releaseHost: "its owner or an admin frees an unused one with \(command)"
-        case .pointHost: "point the name at the doors in DNS, and let the internet reach them on port 80"
+        case .pointHost: "point the name at the ingress nodes in DNS, and let the internet reach them on port 80"
         case .setDNS: "give the name only the DNS records that \(command) lists"
         case .showDomain: "an admin sees the cloud's answer with \(command)"
         case .setUpAcme: "an admin sets one up with \(command)"

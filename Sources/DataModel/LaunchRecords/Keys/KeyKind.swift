@@ -1,6 +1,6 @@
 /// The table of all keys under `/megam/`. ``Keys`` builds keys from it, and ``StoreKey`` parses them by it.
 ///
-/// A test holds docs/internals/data-model.md and the rights of a secure cluster's identities to this table.
+/// A test holds docs/contributing/data-model.md and the rights of a secure cluster's identities to this table.
 package enum KeyKind: Int, CaseIterable, Sendable {
     // Nodes
     case cluster, node, alive, assignment, deletion, preflight, refusal, adoption, doorCertificate, doorChallenge

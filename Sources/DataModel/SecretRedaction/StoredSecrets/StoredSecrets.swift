@@ -6,4 +6,4 @@
 //
 // A secret belongs to an assembly's name and to one organisation. It may be set before the first launch, and it stays
 // after a destroy, as a volume does. The module is pure: Operations writes the keys, the agent reads the value, and the
-// gateway and the analytics hide it. docs/decisions/secrets.md has the reasons.
+// gateway and the analytics hide it. docs/contributing/decisions/secrets.md has the reasons.

@@ -89,7 +89,7 @@ extension MetricsPage {
             backups.sorted(by: <).map { ([("of", $0.key)], $0.value / 1_000) })
         add(
             "megam_certificate_expiry_timestamp_seconds", .gauge,
-            "The end of the certificate that the doors serve for a host.",
+            "The end of the certificate that the ingress nodes serve for a host.",
             inventory.hosts.hosts.sorted { $0.key < $1.key }.compactMap { host, record -> (Labels, Int64)? in
                 record.served.flatMap {
                     record.unusedSince == nil ? ([("host", host)], $0.notAfter.milliseconds / 1_000) : nil

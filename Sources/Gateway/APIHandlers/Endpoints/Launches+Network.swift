@@ -5,25 +5,25 @@ import REST
 extension Launches {
     var networkRoutes: [Route] {
         [
-            .json(.get, "/v2/network", "Shows the private network, the walls, and what they cut.", access: .admin) {
+            .json(.get, "/v2/network", "Shows the private network, network isolation, and the connections that it blocks.", access: .admin) {
                 call in
                 try await explaining { try await self.store(as: call.caller).network() }
             },
             .json(
-                .patch, "/v2/network", "Switches the private network or the walls.", access: .admin,
+                .patch, "/v2/network", "Switches the private network or network isolation.", access: .admin,
                 body: NetworkOrder.self, handler: setNetwork
             ).described(
                 "A feature goes `on` only from a `preview` without problems or crossings, unless `force` is set."),
             .json(
                 .get, "/v2/checks",
-                "Lets all nodes test their ways, a container and the bucket, and shows their clocks, disks and ports.",
+                "Lets all nodes test their network paths, a container and the bucket, and shows their clocks, disks and ports.",
                 access: .admin
             ) {
                 call in
                 try await explaining { try await self.store(as: call.caller).checkNodes() }
             }.auditingReads(),
             .json(
-                .get, "/v2/assemblies/{name}/ways", "Tests the ways of an assembly's visitors now.",
+                .get, "/v2/assemblies/{name}/ways", "Tests the network paths of an assembly's visitors now.",
                 parameters: [Parameters.name], handler: checkVisitors),
         ]
     }

@@ -110,7 +110,7 @@ extension Launches {
     private func runTask(_ call: Call) async throws -> StoreTask.Answer {
         guard let task = StoreTask(rawValue: call[Self.errand]) else {
             throw Problem.missing(
-                .path, nil, "the errands are \(StoreTask.allCases.map(\.rawValue).joined(separator: ", "))")
+                .path, nil, "the tasks are \(StoreTask.allCases.map(\.rawValue).joined(separator: ", "))")
         }
         call.audit(subject: task.rawValue)
         return try await withClouds(call) { try await $0.run(task) }

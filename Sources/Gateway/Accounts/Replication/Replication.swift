@@ -4,7 +4,7 @@
 //     read ──▶ catch up with the log ─▶ the file ◀── replay ◀────────────────────────────────────────────┘
 //
 // The file changes only by replays, so it is always a prefix of the log, whenever a gateway dies.
-// docs/decisions/accounts.md has the reasons.
+// docs/contributing/decisions/accounts.md has the reasons.
 
 import EtcdClient
 import Logging

@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// The changes of a deployment's record during its rehearsal (docs/decisions/trial-copies.md).
+/// The changes of a deployment's record during its rehearsal (docs/contributing/decisions/trial-copies.md).
 extension Deployment {
     /// Begins the steps up to a phase of the trial. A leader that was away may not have seen each phase.
     package mutating func follow(_ phase: Trial.Phase, at now: Timestamp) {

@@ -103,7 +103,7 @@ package enum DeploymentPlanner {
     /// - Returns: nil while the test is to be repeated.
     package static func judge(checkError: String, since: Timestamp, now: Timestamp) -> Action? {
         guard now.milliseconds - since.milliseconds >= DeploymentLimits.checkMilliseconds else { return nil }
-        let text = "the revision runs, but its visitors' way could not be tested for two minutes: \(checkError)"
+        let text = "the revision runs, but its network paths could not be tested for two minutes: \(checkError)"
         return .end(.failed, Deployment.Reason(.timedOut, text))
     }
 
@@ -211,7 +211,7 @@ package enum DeploymentPlanner {
         guard let record = assembly.record, (record.revision ?? 1) == revision else { return .wait(nil) }
         if record.state == .preerror || record.state == .posterror {
             let cause = Cause.of(record.reason, stored: record.cause)
-            let text = record.reason ?? "the assembly is in state \(record.state.rawValue)"
+            let text = record.reason ?? "the assembly \(record.state.phrase)"
             return .end(.failed, Deployment.Reason(.rollout, text, cause: cause))
         }
         guard let rollout = record.rollout else { return record.state == .running ? .check : .wait(nil) }

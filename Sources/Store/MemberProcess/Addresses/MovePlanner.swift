@@ -3,7 +3,7 @@ import Replica
 /// Decides the next step of a member that has started at other peer URLs than its data names. It does no I/O.
 ///
 /// The process may also run on a copy of the member's directory, and two processes must never vote under one id.
-/// docs/decisions/membership.md explains the rules.
+/// docs/contributing/decisions/membership.md explains the rules.
 struct MovePlanner {
     /// A peer's answer in this round.
     struct Answer {

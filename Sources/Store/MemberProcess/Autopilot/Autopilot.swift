@@ -8,5 +8,5 @@
 /// another began. ``RepairRunner`` performs the steps through the public API, under the same checks as a person's
 /// commands. ``RepairMetrics`` shows how it goes. The keys are in `Voters`, because `gulpctl` and `megam` use them too.
 ///
-/// `MemberProcess` turns a proxy into a member and back. The manual is docs/operate/self-repair.md.
+/// `MemberProcess` turns a proxy into a member and back. The manual is docs/store/self-repair.md.
 @_exported import Voters

@@ -8,7 +8,7 @@
 /// ```
 ///
 /// The search writes no file. Each round reads the whole token and decides again, so a restart or a lost answer needs
-/// no case of its own. docs/decisions/membership.md says where this differs from etcd.
+/// no case of its own. docs/contributing/decisions/membership.md says where this differs from etcd.
 import GulpdFlags
 import MemberIdentity
 

@@ -4,7 +4,7 @@ import MemberIdentity
 /// The founders of a secure cluster, and the decisions that follow. A registration without a valid proof takes no seat.
 ///
 /// A service can still show each machine another order. So only the first founder goes by this list; the others learn
-/// theirs from it over TLS (docs/decisions/secure-clusters.md).
+/// theirs from it over TLS (docs/contributing/decisions/secure-clusters.md).
 struct SecureRoster: Equatable {
     enum Step: Equatable {
         case register

@@ -1,7 +1,7 @@
 import Replica
 
 /// Decides when a leader compares the members' hashes, and what follows from them. It does no I/O, and its times are
-/// nanoseconds of the monotonic clock. See docs/decisions/storage.md.
+/// nanoseconds of the monotonic clock. See docs/contributing/decisions/storage.md.
 ///
 /// A difference counts only if the next round finds it again, so that one wrong calculation costs no member.
 struct CorruptionCheck {

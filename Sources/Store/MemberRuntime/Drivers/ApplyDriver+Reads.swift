@@ -4,7 +4,7 @@ import Storage
 /// Answers the requests that need no log entry.
 extension ApplyDriver {
     /// How many keys and KiB a read may take here; larger ones are answered on threads of their own. About half a
-    /// millisecond: docs/decisions/threads.md.
+    /// millisecond: docs/contributing/decisions/threads.md.
     private static let effort = 1_024
 
     /// The limit for a read on an event loop. It is lower because other calls wait for the loop.

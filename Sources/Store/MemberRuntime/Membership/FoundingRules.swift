@@ -6,7 +6,7 @@ import Transport
 /// Decides by its peers' answers whether a founder without data may begin. It does no I/O.
 ///
 /// A cluster that is founded again with the same list and token has the ids of the old one, so no handshake keeps the
-/// two apart. docs/decisions/membership.md explains the rules.
+/// two apart. docs/contributing/decisions/membership.md explains the rules.
 struct FoundingRules {
     /// A peer's answer. A founder that waits for the others to lose their data reports no members.
     struct Answer {

@@ -1,5 +1,5 @@
 /// The rate at which a flush writes while nothing waits for it. In one burst it would hold up the log's syncs:
-/// docs/decisions/storage.md.
+/// docs/contributing/decisions/storage.md.
 struct FlushPace: Sendable {
     let bytesPerSecond: Double
 

@@ -10,7 +10,7 @@
 /// that the leader keeps finding late (``SicknessGauge``) reports itself as sick, and its driver sends the clients away.
 /// Followers that hear their leader only now and then elect another (``LeaderTrust``).
 ///
-/// docs/decisions/consensus.md has the reasons.
+/// docs/contributing/decisions/consensus.md has the reasons.
 
 /// The way in which a member falls short of the majority.
 public enum Sickness: String, Sendable, CaseIterable {

@@ -1,7 +1,7 @@
 /// Takes changes of the members to the leader, which judges one at a time by its ``MembershipRules``.
 ///
 /// Only answers that arrive during the judging count as signs of life, so a member that died a moment ago is not
-/// counted. Both verdicts go through the log: docs/decisions/membership.md.
+/// counted. Both verdicts go through the log: docs/contributing/decisions/membership.md.
 extension ConsensusMachine {
     /// Further requests are dropped, and their origins repeat them.
     private static let mostWaitingChanges = 64

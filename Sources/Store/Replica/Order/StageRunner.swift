@@ -19,7 +19,7 @@ public protocol StageRunner {
 
 extension StageRunner {
     /// Takes an event through all three stages on the calling thread, which waits for the disk.
-    /// An event loop does this while the member is calm (docs/decisions/threads.md).
+    /// An event loop does this while the member is calm (docs/contributing/decisions/threads.md).
     @inlinable public func runInline(_ event: consuming Event) {
         claim(.log)
         claim(.apply)

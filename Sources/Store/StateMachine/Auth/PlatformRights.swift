@@ -1,4 +1,4 @@
-/// The keys that each identity of a secure cluster reaches. docs/operate/logins.md has the same table.
+/// The keys that each identity of a secure cluster reaches. docs/store/logins.md has the same table.
 ///
 /// `LaunchModel` and `Trust` define these keys. Members apply the table to the log, so it may change only with a new
 /// protocol version.

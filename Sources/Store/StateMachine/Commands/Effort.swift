@@ -2,7 +2,7 @@
 ///
 /// The store's own thread answers small reads, which is fastest, and leaves those to others that would hold it up.
 struct Effort {
-    /// The added cost of a record that has to be read from the history: docs/decisions/threads.md.
+    /// The added cost of a record that has to be read from the history: docs/contributing/decisions/threads.md.
     static let ofColdRecord = 4
 
     /// The added cost of a record's bytes: one for each KiB.

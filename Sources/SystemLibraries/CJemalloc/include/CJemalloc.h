@@ -1,5 +1,5 @@
 /// Makes jemalloc the allocator of the program that links this: of its own code and of every library's. Nothing has to be called for that.
-/// Why, and by which settings: docs/decisions/threads.md.
+/// Why, and by which settings: docs/contributing/decisions/threads.md.
 #pragma once
 #include <stddef.h>
 

@@ -39,7 +39,7 @@ export function drawStatus(status) {
       channels === 0 && aside("Nobody is told. ", link("#/incidents", "Add a channel")),
       failingChannels.length > 0 && aside(link("#/incidents", `${count(failingChannels.length, "channel")} failing`)),
     ]),
-    fact("Address", [first(addresses, "No node is a door"), domain && aside(`*.${domain}`)]),
+    fact("Address", [first(addresses, "No node is an ingress node"), domain && aside(`*.${domain}`)]),
     addressProblems && fact("Network", first(addressProblems.map(text => state("warn", text)), "")),
     fact("Last backups", [first(backups.map(drawBackup), "None are set up"), first(unsaved, "")]),
     drills.length > 0 && fact("Drills", first(drills, "")),
@@ -114,7 +114,7 @@ function drawForecast({ voters, votersLeft, keepsQuorum, keepsEngine, keepsDoor,
     fact("Stays down", stranded.map(each => `${each.instance}${each.getsMachine ? ", until a new machine has joined" : ""}: ${each.text}`)),
     fact("Buys", machines.map(each => `${count(each.count, "machine")} of size ${each.size} for the pool ${each.pool}`)),
     fact("Routes", [
-      !keepsDoor && "No door is left", ...deadAddresses.map(each => `${each} is in DNS, and leads nowhere`),
+      !keepsDoor && "No ingress node is left", ...deadAddresses.map(each => `${each} is in DNS, and leads nowhere`),
       ...routes.map(each => `${each.address} ${each.staysDark ? "stays dark" : "is dark until its instances have moved"}`),
     ], "None goes dark"),
     fact("Data", [

@@ -79,7 +79,7 @@ function askPool(pool, clouds = []) {
         text("Labels", "labels", "NAME=VALUE, with commas between."),
         checkbox("The machines may vote in the store, and hold its keys", "voters", { checked: Boolean(texts.voters) }),
         pool?.template.labels.door === "true"
-          && checkbox("The firewall is open for the routes of these doors", "isPublic", { checked: Boolean(texts.isPublic) }),
+          && checkbox("The firewall is open for the routes of these ingress nodes", "isPublic", { checked: Boolean(texts.isPublic) }),
         text("Services", "services", "For voters: engine, gateway, analytics."),
         text("Idle timeout", "idleTimeout", "A machine without instances is deleted after this time."),
         text("Join timeout", "joinTimeout", "A machine that has not joined is replaced after this time."),

@@ -27,7 +27,7 @@ export function askDomain(present) {
       field("Domain", "domain", { value: present.domain, placeholder: "none" }, "Routes without a host get their names below it."),
       field("Wildcard DNS service", "service", { value: present.wildcardService }, "It gives the names while there is no domain."),
       field("Trusted proxies", "proxies", { value: present.trustedProxies?.join(", "), placeholder: "none" },
-        "The addresses and ranges of a balancer or CDN in front of the doors."),
+        "The addresses and ranges of a balancer or CDN in front of the ingress nodes."),
       checkbox("They speak the PROXY protocol", "proxyProtocol", { checked: present.proxyProtocol }),
       present.page.length > 0 && aside(`This page moves to megam.DOMAIN at once. It also stays at ${present.page.at(-1)}.`),
     ],
@@ -49,7 +49,7 @@ export function drawDomain(domain) {
   return section("Domain", [
     h("div.sheet.padded", {},
       ending ? ["A route without a host is named ", h("code", {}, `ASSEMBLY.${ending}`), "."] : "There is no domain.",
-      addresses.length > 0 && aside(`The doors are at ${addresses.join(", ")}.`),
+      addresses.length > 0 && aside(`The ingress nodes are at ${addresses.join(", ")}.`),
       trustedProxies && aside(`They trust the proxies at ${trustedProxies.join(", ")}.`),
       page.map(url => aside("This page: ", webLink(url))), dnsRecords(dns)),
     [...messages, ...warnings, cloudFailure].map(text => text && warning(plain(text))),

@@ -61,7 +61,7 @@ function routeTable(routes, namesAssemblies) {
   const release = (/** @type {string} */ host) => confirmLoss("Release", host,
     "Any organisation may then take this host name. Take it out of your DNS first.", () => change("POST", path`hosts/${host}/release`));
   const remove = (/** @type {RouteRow} */ { assembly = "", address }) => confirmLoss("Remove", `the route ${address}`,
-    "The doors stop serving it. The instances go on.", () => change("DELETE", withQuery(path`assemblies/${assembly}/routes`, { address })));
+    "The ingress nodes stop serving it. The instances go on.", () => change("DELETE", withQuery(path`assemblies/${assembly}/routes`, { address })));
   return table(routes, each => `${each.address} ${each.assembly}`, {
     "Address.roomy": each => [webLink(each.url ?? each.address), each.rules && aside(`It ${each.rules.join("; ")}.`), dnsRecords(each.dns),
       each.messages.map(text => h("div.small.warned", {}, plain(text)))],
@@ -173,7 +173,7 @@ export function routesView(visit) {
   const own = () => (organisations.value?.items ?? []).map(each => each.name).filter(name => may("operator", name));
   const saveAuthority = () => report(get("route-authority").then(({ certificate }) => save(new Blob([certificate]), "routes-ca.crt")));
   return () => [
-    head("Routes", "The addresses at which the doors serve your components."),
+    head("Routes", "The addresses at which the ingress nodes serve your components."),
     drawRoutes(),
     loaded(domain, "the domain", drawDomain),
     section("Certificates", loaded(certificates, "the certificates", certificateTable), row(

@@ -60,9 +60,9 @@ export function drawSeats({ store, security }) {
   const seats = eligible >= 5 ? 5 : eligible >= 3 ? 3 : 1;
   const raise = () => report(change("POST", `errands/${seats === 5 ? "five" : "three"}-voters`), `The store takes ${seats} voters.`);
   return store && seats > store.wanted && h("div.need", {},
-    h("div", {}, `${eligible} servers may vote, and the store has only ${count(store.wanted, "seat")}.`,
+    h("div", {}, `${eligible} servers may vote, and the store has only ${count(store.wanted, "voter")}.`,
       aside(`With ${seats} it survives the loss of ${count((seats - 1) / 2, "server")}.`)),
-    button(`Give it ${seats} seats`, raise));
+    button(`Raise it to ${seats} voters`, raise));
 }
 
 /** @param {string} name @param {Retiring} retiring */

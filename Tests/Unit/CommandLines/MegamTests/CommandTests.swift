@@ -158,7 +158,7 @@ extension WithStore {
                 try await store.enter("bad", .preerror, launch: launch, event: 1, reason: "no node has 9 cores")
             }
             #expect(bad.status == .assemblyError)
-            #expect(bad.errors.contains("megam: bad is in preerror: no node has 9 cores"))
+            #expect(bad.errors.contains("megam: bad cannot be placed: no node has 9 cores"))
             #expect(bad.output.isEmpty && bad.errors.contains("now preerror"))
 
             // Longer each time, until it is long enough for this machine to see the assembly's state.
@@ -168,7 +168,7 @@ extension WithStore {
                     ["launch", file, "--wait", "--name", name, "--wait-timeout", "\(seconds)s"], for: name
                 ) { launch in try await store.enter(name, .initialized, launch: launch, event: 1) }
                 #expect(slow.status == .timedOut)
-                if slow.errors.contains("it is still starting") { break }
+                if slow.errors.contains("it is starting") { break }
                 #expect(seconds < 64, "\(slow.errors)")
             }
 

@@ -7,7 +7,7 @@
 // ```
 //
 // The module does no I/O and reads no clock. The cloud is the truth about the address and the rules, so a new leader begins
-// by asking it. docs/decisions/ingress.md has the reasons.
+// by asking it. docs/contributing/decisions/ingress.md has the reasons.
 import CloudModel
 
 /// A call to a cloud. Each may be repeated.

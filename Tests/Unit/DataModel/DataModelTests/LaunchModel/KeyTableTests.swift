@@ -50,7 +50,7 @@ extension KeyKind {
     }
 
     @Test func theManualHasARowForEachKey() throws {
-        let manual = try String(contentsOfFile: TestFiles.root + "/docs/internals/data-model.md", encoding: .utf8)
+        let manual = try String(contentsOfFile: TestFiles.root + "/docs/contributing/data-model.md", encoding: .utf8)
         var values: [String: Substring] = [:]
         for line in manual.split(separator: "\n") where line.hasPrefix("| `/megam/") {
             let cells = line.split(separator: "|")
