@@ -49,7 +49,8 @@ def test_the_start_and_the_guides_stay_short() -> None:
 
 
 def test_the_guide_to_drills_and_rehearsals_has_at_most_600_words() -> None:
-    text = (ROOT / "docs/guides/drills.md").read_text()
+    page = (ROOT / "docs/guides/database.md").read_text()
+    text = page.partition("\n## Drills and rehearsals\n")[2].partition("\n## ")[0]
     assert "megam backups drill" in text and "megam deploy --rehearse" in text
     assert len(text.split()) <= 600
 
