@@ -4,7 +4,7 @@ import LaunchModel
 import Logging
 import Prometheus
 
-/// # Analytics: follows all agents, and answers questions about what they told
+/// # Analytics: collects the logs and metrics of all agents, and answers queries about them
 ///
 /// ```
 ///  store ── nodes ──► NodeFollower ─┬─ LineIntake ───┐

@@ -2,6 +2,7 @@ import EmbeddedFiles
 import Foundation
 import REST
 
+/// The routes that serve the web UI's files.
 public enum Page {
     /// The directory to serve has no page.
     public struct Missing: Error, CustomStringConvertible {

@@ -46,7 +46,7 @@ public final class AnalyticsClient: Sendable {
         return try await ask(.text, query)
     }
 
-    /// Puts the kept past of a launch before the frames that its agents gave, for the replay of a policy.
+    /// Puts the archived samples of a launch before the frames that its agents gave, for the replay of a policy.
     ///
     /// - Returns: a warning if the cluster has an analytics that cannot give it.
     public func addPast(

@@ -20,9 +20,9 @@ public struct Retention: Sendable {
     }
 
     /// Returns the kinds that may lose their oldest segment, first choice first; none if the archive is small enough.
-    /// Samples are sure of a quarter of the room, so that a flood of lines does not wipe out the graphs.
+    /// Samples are guaranteed a quarter of the space, so that a flood of lines does not wipe out the graphs.
     public func kindsToShrink(lineBytes: Int64, sampleBytes: Int64) -> [Kind] {
-        // Leave room for the next write and its journal.
+        // Leave space for the next write and its journal.
         guard lineBytes + sampleBytes > bytes - min(bytes / 4, 32 << 20) else { return [] }
         return sampleBytes * 3 > lineBytes ? [.samples, .lines] : [.lines, .samples]
     }

@@ -1,3 +1,4 @@
+// AnalyticsProgram has the flags and the startup of `megam-analytics`.
 import Analytics
 import ArgumentParser
 import EtcdClient

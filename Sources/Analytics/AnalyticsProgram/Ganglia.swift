@@ -25,7 +25,7 @@ struct GangliaFlags: ParsableArguments {
     var gangliaNodesOnly = false
 }
 
-/// The ways to Ganglia that the flags ask for.
+/// The exports to Ganglia that the flags ask for: a push to gmond, a port for gmetad, or both.
 struct Ganglia: Sendable {
     private struct CannotListen: Error, CustomStringConvertible { let description: String }
 

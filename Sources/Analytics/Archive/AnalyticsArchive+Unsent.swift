@@ -40,7 +40,7 @@ public enum Unsent: Sendable {
 }
 
 extension AnalyticsArchive {
-    /// Returns how many rows wait, and whether they have used up half of the room or the time that retention gives them.
+    /// Returns how many rows wait, and whether they have used up half of the space or the time that retention gives them.
     public func backlog(of kind: Retention.Kind) -> (count: Int64, isAtRisk: Bool) {
         guard let outbox = series(kind).outbox else { return (0, false) }
         let (sent, segments) = (outbox.sent, series(kind).segments)

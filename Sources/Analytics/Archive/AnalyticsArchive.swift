@@ -79,7 +79,7 @@ public final class AnalyticsArchive: Sendable {
     }
 
     private func applyRetention() throws {
-        // Deletions come first, because a new segment needs room.
+        // Deletions come first, because a new segment needs space.
         try lines.dropSegments(before: oldestMillisecond * 1_000_000)
         try samples.dropSegments(before: oldestMillisecond / 60_000)
         while try retention.kindsToShrink(lineBytes: lines.bytes, sampleBytes: samples.bytes)

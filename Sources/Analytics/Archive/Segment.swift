@@ -4,7 +4,7 @@ internal import GRDB
 import LaunchModel
 import Synchronization
 
-/// One SQLite file of the archive. Its one connection serves the writer and the readers in turn, and needs no room on
+/// One SQLite file of the archive. Its one connection serves the writer and the readers in turn, and needs no space on
 /// the disk to read.
 final class Segment: Sendable {
     /// The version of the tables, in `PRAGMA user_version`.

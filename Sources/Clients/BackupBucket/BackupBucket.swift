@@ -1,4 +1,4 @@
-// # Offsite: the cluster's bucket, from which one key brings everything back
+// # BackupBucket: the cluster's backups in an S3 bucket, which the recovery key opens
 //
 // ```
 //   PREFIX/backups/NUMBER-SNAPSHOT          a BackupLabel for each backup, sealed by the recovery key

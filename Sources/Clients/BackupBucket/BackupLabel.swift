@@ -49,7 +49,7 @@ package struct BackupLabel: Record {
     package var owner: CloudOwner?
     package var cloud: Cloud?
     package var voters: Pool?
-    /// The addresses of its page.
+    /// The addresses of its web UI.
     package var addresses: [String] = []
     package var hasAccounts = true
 

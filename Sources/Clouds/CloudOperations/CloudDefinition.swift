@@ -3,7 +3,7 @@ import LaunchModel
 import Operations
 import Provisioners
 
-/// All that is needed to add a cloud. Its description hides the credentials.
+/// The request to add a cloud. Its description hides the credentials.
 package struct CloudDefinition: Codable, Sendable, CustomStringConvertible {
     package var kind: Cloud.Kind
     package var settings: [String: String]?

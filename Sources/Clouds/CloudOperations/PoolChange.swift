@@ -19,7 +19,8 @@ package struct PoolChange: Codable, Sendable {
     package var zones: [String]?
     package var labels: [String: String]?
     package var voters: Bool?
-    /// Whether the firewall lets the outside reach these doors. A pool that gets the label `door=true` is public by default.
+    /// Whether the firewall lets the outside reach these ingress nodes. A pool that gets the label
+    /// `door=true` is public by default.
     package var isPublic: Bool?
     package var services: [MachineTemplate.Service]?
     /// These three are durations, such as `10m`.

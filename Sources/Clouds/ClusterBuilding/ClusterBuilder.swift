@@ -66,7 +66,7 @@ package struct ClusterBuilder: Sendable {
         if start.plan != nil, !start.step.isFinal { _ = try await machines(of: start) }
         var progress = ClusterProgress(start, habits: cloud.habits)
         var saved = start
-        // This clock stands still while a laptop sleeps.
+        // This clock stops while a laptop sleeps.
         let began = SuspendingClock.now
         while !progress.hasEnded {
             let finding: ClusterProgress.Finding
@@ -228,7 +228,7 @@ package struct ClusterBuilder: Sendable {
         var request = MachineRequest(
             name: record.founderName, pool: Handover.voters, template: try require(record.plan).voterTemplate,
             zone: record.founderZone, userData: userData)
-        // Without doors the gateway itself listens at 443.
+        // Without ingress nodes the gateway itself listens at 443.
         request.publicPorts = request.doorPorts == nil ? [22, 443] : [22]
         request.sharesAddress = record.address == nil ? nil : true
         request.role = record.delegation?.role

@@ -1,7 +1,7 @@
 import CloudModel
 import ClusterPlanning
 
-/// Finds the way to a machine of a cluster whose machines and addresses may have changed since its creation.
+/// Finds the SSH target for a machine of a cluster whose machines and addresses may have changed since its creation.
 package struct MachineFinder {
     private let shell: SecureShell
     private let listMachines: () async throws -> [CloudMachine]
@@ -32,7 +32,7 @@ package struct MachineFinder {
         hasWayIn = false
     }
 
-    /// Returns the way to a machine; for nil, to the first one, or else to another voter that answers.
+    /// Returns the SSH target of a machine; for nil, that of the first machine, or else of another voter that answers.
     package func target(_ name: String?) async throws -> ShellTarget {
         if let servers = entry.servers { return try await target(name, among: servers) }
         guard let name else { return await answeringVoter() ?? ShellTarget(entry) }

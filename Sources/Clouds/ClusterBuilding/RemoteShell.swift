@@ -52,7 +52,7 @@ package struct RemoteShell: Sendable {
         try await run("forget the node \(node)", "\(Self.localMegam) nodes forget \(node.quotedForShell)")
     }
 
-    /// Lets DNS and the page name a server that has joined.
+    /// Lets DNS and the web UI name a server that has joined.
     func advertise(_ handover: ServerHandover) async throws(BuildProblem) {
         try await run("advertise \(handover.server.name)", "\(Self.megam) advertise", input: handover.json)
     }

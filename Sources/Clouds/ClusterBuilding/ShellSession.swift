@@ -1,4 +1,4 @@
-/// The way by which a script gets past the login shell of a person's own server.
+/// Passes a script through the login shell of a person's own server.
 ///
 /// sshd gives its command to that shell, which may be fish or tcsh and runs the user's start-up files first. So the command is
 /// always the same, and means the same in all shells. It reads the scripts from standard input, byte by byte, and leaves the rest to them:

@@ -1,6 +1,6 @@
 import ClusterPlanning
 
-/// A machine of a cluster, and the way by which SSH reaches it.
+/// A machine of a cluster, and how SSH reaches it.
 package struct ShellTarget: Sendable {
     var machine: String
     var address: String

@@ -20,7 +20,7 @@ package struct ClusterEntry: Record {
     package var jump: String?
     /// The voters at the creation.
     package var voters: [KnownMachine]?
-    /// The addresses for DNS; nil in a cluster without public doors.
+    /// The addresses for DNS; nil in a cluster without public ingress nodes.
     package var addresses: [String]?
     /// The further ones of IPv6, once a report has named them.
     package var ipv6Addresses: [String]?
@@ -63,7 +63,7 @@ package struct ClusterEntry: Record {
         hasAcme = report.hasAcme
     }
 
-    /// The page's URL below the domain.
+    /// The web UI's URL below the domain.
     package var page: String? { DomainSettings(domain: domain).pageHost.map(ClusterRecord.url) }
 
     /// The records that the domain needs, as lines of a zone file.

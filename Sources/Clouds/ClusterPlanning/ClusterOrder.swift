@@ -24,11 +24,11 @@ package struct ClusterOrder: Record {
     package var joinSeconds: Int?
     /// The size of each machine's disk. Nil: 30 GiB.
     package var diskBytes: Int64?
-    /// With false the voters serve no routes, and the first machine has the page at an address of its own.
+    /// With false the voters serve no routes, and the first machine has the web UI at an address of its own.
     package var doors: Bool?
     /// Whether WireGuard joins the machines; nil for false.
     package var privateNetwork: Bool?
-    /// The page and the routes without a host get names below it.
+    /// The web UI and the routes without a host get names below it.
     package var domain: String?
     /// The person agrees to the terms of the ACME service. Without that the cluster contacts none.
     package var agree: Bool?
@@ -50,7 +50,7 @@ package struct ClusterOrder: Record {
 
     package var voterCount: Int { Self.seats(among: machineCount) }
 
-    /// The seats in the store. An even number would survive no more losses, and more than five only slow it down.
+    /// Returns the number of voters. An even number would survive no more losses, and more than five only slow it down.
     package static func seats(among machines: Int) -> Int {
         min(5, machines.isMultiple(of: 2) ? machines - 1 : machines)
     }

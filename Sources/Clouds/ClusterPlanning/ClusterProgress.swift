@@ -142,7 +142,7 @@ package struct ClusterProgress: Sendable {
         if let listed { record.founder = listed }
         switch listed?.state {
         case .running where record.host != nil: record.step = .connecting
-        // EC2 accepts such a machine and then ends it, so the state does not tell.
+        // EC2 accepts a machine for which it has no capacity and then terminates it, so check the fault and not the state.
         case _ where listed?.fault?.kind == .capacity && hasAnotherZone: record.step = .discarding
         case .stopped, .failed, .deleting, .gone:
             fail(BuildProblem(.died, machine: record.founderName, error: listed?.fault))
@@ -177,7 +177,8 @@ package struct ClusterProgress: Sendable {
         }
     }
 
-    /// An engine may have ordered a machine just before its own was deleted, and the cloud may list that one late.
+    /// Waits until the cloud's list stays empty. An engine may have ordered a machine just before the engine's own machine
+    /// was deleted, and the cloud may list the new one late.
     private mutating func followDeletion(of machines: [CloudMachine]) {
         let left = machines.filter { $0.state != .gone }
         if left.isEmpty {

@@ -1,7 +1,7 @@
 import CloudModel
 import LaunchRecords
 
-/// All that a creator knows about a cluster. It holds secrets, so its description shows only the name.
+/// The state that a creator saves about a cluster. It holds secrets, so its description shows only the name.
 package struct ClusterRecord: Record, CustomStringConvertible {
     package enum Step: String, Codable, Sendable, CaseIterable {
         case checking, creating, booting
@@ -34,7 +34,7 @@ package struct ClusterRecord: Record, CustomStringConvertible {
         package var architecture: String?
         /// The driver's warnings about the account.
         package var warnings: [String]?
-        /// Whether the voters are public doors, and serve the page.
+        /// Whether the voters are public ingress nodes, and serve the web UI.
         package var hasDoors: Bool?
         /// Whether the cluster gets a public address of its own.
         package var wantsAddress: Bool?

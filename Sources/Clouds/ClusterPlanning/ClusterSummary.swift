@@ -14,7 +14,7 @@ package struct ClusterSummary: Record {
     /// The number that was ordered. The cluster's own pools may have changed it since.
     package var machines: Int
     package var url: String?
-    /// The addresses for DNS. With a domain also its records, and the page's URL below it.
+    /// The addresses for DNS. With a domain also its records, and the web UI's URL below it.
     package var addresses: [String]?
     package var dns: [String]?
     package var page: String?

@@ -77,7 +77,7 @@ package struct GrowthReport: Record {
     package var machines: [KnownMachine]?
     /// The addresses for DNS.
     package var addresses: [String]?
-    /// In a cluster of servers, the doors' further addresses of IPv6.
+    /// In a cluster of servers, the ingress nodes' further addresses of IPv6.
     package var ipv6Addresses: [String]?
     package var domain: String?
     package var hasAcme: Bool?

@@ -38,7 +38,7 @@ package struct ShellTranscript: Sendable {
     /// The last lines, without the steps, and without those from before the script's start.
     package var lines: [String] { finished + (unfinished.isEmpty ? [] : [String(decoding: unfinished, as: UTF8.self)]) }
 
-    /// Returns the news in the lines that these bytes complete.
+    /// Returns the messages in the lines that these bytes complete.
     package mutating func add(_ bytes: [UInt8]) -> [ShellMessage] {
         var news: [ShellMessage] = []
         for byte in bytes {

@@ -23,7 +23,7 @@ struct BootScript {
     /// The script gives up waiting after this long.
     var patienceSeconds: Int
     var mayVote = false
-    /// Whether its gateway serves the page through the doors, with the accounts from the store.
+    /// Whether its gateway serves the web UI through the ingress nodes, with the accounts from the store.
     var joinsGateways = false
     var cloud: Cloud.Kind?
     /// Set on a person's own server: the address at which the others reach it, or empty if gulp-join is to find that.
@@ -57,7 +57,7 @@ struct BootScript {
     private func variables(packages: [PackageFile] = [], urls: [String] = []) throws(CloudError) -> String {
         try MachineBoot.check(labels: labels)
         let services = MachineTemplate.Service.allCases.filter(services.contains)
-        // User data has little room, so it carries the script only for packages that lack it.
+        // The size of user data is limited, so it carries the script only for packages that lack it.
         let needsSpare = packages.isEmpty || !packages.allSatisfy(\.hasSetupScript)
         return ShellFile.assignments([
             "folder": MachineBoot.standardFolder,

@@ -122,7 +122,7 @@ package actor MachineBoot {
         let addresses = voters.map { HostAndPort(host: $0.host, port: $0.port).description }
         let script = BootScript(
             name: machine.name, zone: machine.zone,
-            // The URL has the labels, but the agent must know at its start whether it is a door.
+            // The URL has the labels, but the agent must know at its start whether it is an ingress node.
             labels: machine.nodeLabels.filter { url == nil || $0.key == NodeRecord.doorLabel },
             services: machine.template.services, patienceSeconds: joinSeconds,
             // In an open cluster any machine may become a voter.

@@ -72,7 +72,7 @@ package enum Provisioners {
             let value = given.settings[name] ?? stored[name]
             cloud.settings[name] = value == "" ? nil : value
         }
-        // The user's own groups take the place of the doors' rules.
+        // The user's own groups take the place of the ingress nodes' rules.
         if given.settings["security-groups"]?.isEmpty == false {
             cloud.settings["routes-from"] = given.settings["routes-from"]
         }

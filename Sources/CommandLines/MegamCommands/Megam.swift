@@ -38,8 +38,7 @@ struct Megam: ParsableCommand {
         return words
     }
 
-    /// Throws for a word that stands where a command should and is none, which the parser would call unexpected, or, after
-    /// `help`, pass over.
+    /// Throws for an unknown command. The parser would only call the word unexpected or, after `help`, ignore it.
     static func checkCommand(_ arguments: [String]) throws {
         // These may follow a group whose default command takes them, as in `megam env --name shop`.
         var words = words(in: arguments, skippingValuesOf: ["--name", "--organisation", "--email"])

@@ -10,11 +10,11 @@ import Release
 ///   flags, environment, saved login ──▶ Destination ──▶ Session ──▶ a command ──▶ Cluster ──▶ the store, or a gateway
 /// ```
 ///
-/// A command has its flags and what it prints. It asks a `Cluster`, and does not know which way that goes.
+/// A command has its flags and what it prints. It asks a `Cluster`, and does not know whether that calls the store or a gateway.
 ///
 /// Everything goes through a ``Console``, so that tests run the commands in their own process. A command's result goes
 /// to standard output: a table for people, or a document (`-o json`, `-o yaml`) whose shape is part of the interface.
-/// Warnings and errors are one line on standard error. How it went is the ``CommandStatus``.
+/// Warnings and errors are one line on standard error. The exit code is a ``CommandStatus``.
 public enum MegamCommands {
     /// The version that `megam --version` prints.
     public static let version = Release.version

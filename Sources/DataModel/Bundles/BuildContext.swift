@@ -74,7 +74,7 @@ package final class BuildContext {
 
     package var dockerfile: [UInt8] { kept[dockerfilePath] ?? [] }
 
-    /// Whether a path travels. The last pattern that matches it, or a folder above it, decides.
+    /// Whether a path is part of the build context. The last pattern that matches it, or a folder above it, decides.
     package func includes(_ path: String) throws -> Bool {
         if kept[path] != nil { return true }
         let names = path.split(separator: "/").map { Array($0.utf8) }
@@ -229,7 +229,7 @@ package final class BuildContext {
         try budget.spend(exceptionSteps)
         let names = folder.split(separator: "/")
         if kept.keys.contains(where: { $0.hasPrefix(folder + "/") }) { return true }
-        // An exception that ends at this folder or above it has had its say about the folder already.
+        // Only a deeper exception counts: one that ends at this folder or above it was applied to the folder already.
         return exceptions.contains { exception in
             guard exception.depth > names.count else { return false }
             return exception.folders.starts(with: names) || names.starts(with: exception.folders)

@@ -3,7 +3,7 @@ import Glibc
 
 /// Collects the entries of a tree in any order, within limits, and packs them.
 package struct BundleDraft: Sendable {
-    /// Where a file's content waits.
+    /// The place from which a file's content is read when the bundle is packed.
     package enum Source: Sendable {
         case path(String)
         case part(of: OpenFile, offset: Int)

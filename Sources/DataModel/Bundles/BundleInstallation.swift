@@ -174,7 +174,7 @@ public struct BundleInstallation: Sendable {
     }
 
     private func moveAside(_ name: String, in parent: OpenFile) throws {
-        // The stem leaves room for the suffix in a name of 255 bytes.
+        // The stem leaves space for the suffix in a name of 255 bytes.
         let stem = String(decoding: name.utf8.prefix(230), as: UTF8.self)
         var number = 1
         while try parent.status(of: "\(stem).kept-\(number)") != nil { number += 1 }

@@ -13,7 +13,7 @@
 ///
 /// A large context of a build is several such bundles and a ``PartList``, so that a release moves only what has changed.
 ///
-/// Contents pass through memory a mebibyte at a time. Everything here blocks on the disk. The module Archives reads tar and
+/// Contents pass through memory a mebibyte at a time. Everything here blocks on the disk. AssemblySources reads tar and
 /// zip files, and BundleTransfer carries bundles between machines.
 enum Bundles {
     static let signature = Array("gulp files 1\n".utf8)

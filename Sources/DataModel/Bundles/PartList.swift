@@ -23,7 +23,7 @@ package struct PartList: Record {
 
     init(parts: [FileBundle]) { self.parts = parts }
 
-    /// Reads untrusted bytes. Returns nil for anything but a sound list; a malformed one then fails as a damaged tree.
+    /// Reads untrusted bytes. Returns nil for anything but a valid list; a malformed one then fails as a damaged tree.
     package init?(in packed: PackedBundle) throws {
         let start = Self.signature.count
         guard Self.mayBe(packed.bundle), try packed.file.read(0..<start) == Self.signature else { return nil }

@@ -12,7 +12,7 @@ package struct CloudAddress: Record {
     }
 }
 
-/// The record of a cluster's public address. The creator writes it, and the engine keeps the address on a live door.
+/// The record of a cluster's public address. The creator writes it, and the engine keeps the address on a live ingress node.
 package struct ClusterAddress: Record {
     package var cloud: String
     package var ip: String

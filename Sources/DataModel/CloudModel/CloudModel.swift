@@ -1,4 +1,4 @@
-// # CloudModel: clouds, pools and machines, and the one door to a cloud
+// # CloudModel: the records of clouds, pools and machines, and the protocol of cloud drivers
 //
 // ```
 //   an admin ──▶ Cloud, CloudCredentials, Pool ──▶ the leading engine ──▶ PoolMachine, PoolStatus

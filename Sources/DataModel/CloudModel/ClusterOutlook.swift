@@ -27,7 +27,7 @@ package struct ClusterOutlook: Record {
     package init(zones: [String]) { self.zones = zones }
 }
 
-/// The way in which a new cluster calls its cloud. It holds nothing secret.
+/// Says how a new cluster calls its cloud. It holds nothing secret.
 package struct Delegation: Record {
     /// The cloud's settings inside the cluster.
     package var settings: [String: String]

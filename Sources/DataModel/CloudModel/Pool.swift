@@ -58,14 +58,14 @@ package struct MachineTemplate: Record {
     /// Whether the machines are admitted as possible voters, and not as workers.
     package var mayVote = false
     package var services: [Service] = []
-    /// Whether the cloud's firewall lets the outside reach the routes of these doors. Pools of 0.3 lack it, so an
+    /// Whether the cloud's firewall lets the outside reach the routes of these ingress nodes. Pools of 0.3 lack it, so an
     /// upgrade opens no port.
     package var isPublic: Bool?
 
     /// It holds the system, the store's quota and backups, the analytics' archive, and some images.
     package static let standardDiskBytes: Int64 = 30 << 30
 
-    /// Whether its machines run gateways behind their doors. Those share their database through the store.
+    /// Whether its machines are ingress nodes with gateways behind them. These gateways share their database through the store.
     package var servesPage: Bool { services.contains(.gateway) && labels[NodeRecord.doorLabel] == "true" }
 
     package init(size: String, image: String) {
@@ -89,7 +89,7 @@ package struct PoolStatus: Record {
 
     package init() {}
 
-    /// Returns why the pool makes no machine now; nil if nothing is in its way.
+    /// Returns why the pool makes no machine now; nil if nothing blocks it.
     package func reason(of pool: Pool) -> PoolReason? {
         if brakedAt == pool.generation { return PoolReason(.braked, pool: pool.name, failure: failures.last) }
         if let problem { return PoolReason(.cloud, pool: pool.name, error: problem) }

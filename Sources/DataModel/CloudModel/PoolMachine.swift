@@ -9,7 +9,7 @@ package struct PoolMachine: Record {
         /// The cloud has it, and its node has not registered yet.
         case booting
         case ready
-        /// Its instances and its seat in the store are moving away.
+        /// Its instances and its place as a voter are moving away.
         case draining
         case deleting
         /// It has the cluster's id, but had no record, as after a restore. Only a person's order ends this state.

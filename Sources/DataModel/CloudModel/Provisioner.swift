@@ -1,6 +1,7 @@
 import LaunchRecords
 
-/// The one door to a cloud, for one cluster. It sees and touches only what has that cluster's ``CloudOwner`` id.
+/// The driver through which one cluster makes all its calls to a cloud. It sees and touches only what has
+/// that cluster's ``CloudOwner`` id.
 ///
 /// A driver follows pages, renews its tokens and repeats a throttled call a few times. It never repeats a creation
 /// whose answer was lost, unless the cloud honours tokens.
@@ -22,7 +23,7 @@ package protocol Provisioner: Sendable {
     func list() async throws(CloudError) -> [CloudMachine]
     /// Asks for one machine by its id. Nil: the cloud does not know it, or it is not this cluster's.
     func machine(id: String) async throws(CloudError) -> CloudMachine?
-    /// Begins to delete a machine and its disks. One that is gone counts as deleted, and a foreign one is refused.
+    /// Begins to delete a machine and its disks. A missing machine counts as deleted, and a machine of another owner is refused.
     func delete(id: String) async throws(CloudError)
     /// Returns the end of a machine's console output, which may be empty.
     func console(id: String) async throws(CloudError) -> String
@@ -34,7 +35,7 @@ package protocol Provisioner: Sendable {
     func architecture(ofSize size: String) async throws(CloudError) -> String?
     /// Refuses a cluster that is known to fail, as by a quota, and changes nothing.
     func assess(_ needs: ClusterNeeds) async throws(CloudError) -> ClusterOutlook
-    /// Prepares the way in which a new cluster calls the cloud by itself. Nil: with a copy of the creator's settings and
+    /// Prepares the access with which a new cluster calls the cloud by itself. Nil: with a copy of the creator's settings and
     /// credentials, which were made for that purpose. It may be repeated.
     func delegate() async throws(CloudError) -> Delegation?
 
@@ -137,7 +138,7 @@ package struct CloudFacts: Record {
     }
 }
 
-/// All that a cloud needs to make one machine. Its description hides the user data, which holds a secret.
+/// The request to create one machine. Its description hides the user data, which holds a secret.
 package struct MachineRequest: Record, CustomStringConvertible {
     /// The host name, the tag and the token.
     package var name: String
@@ -151,7 +152,7 @@ package struct MachineRequest: Record, CustomStringConvertible {
     package var userData: String
     /// The TCP ports that the ranges of `allow-from` must reach. The cluster's machines reach each other at every port.
     package var publicPorts: [Int] = []
-    /// Set for a public door: the TCP ports that the ranges of `routes-from` must reach from the start. All doors share
+    /// Set for a public ingress node: the TCP ports that the ranges of `routes-from` must reach from the start. All ingress nodes share
     /// their rules, so a creation closes no port that ``Provisioner/setDoorPorts(_:)`` has opened.
     package var doorPorts: [Int]?
     /// The outside reaches it through the cluster's address, so it needs no floating address of its own.
@@ -173,7 +174,7 @@ package struct MachineRequest: Record, CustomStringConvertible {
         self.userData = userData
     }
 
-    /// The ports that are open on every public door.
+    /// The ports that are open on every public ingress node.
     package static let webPorts = [80, 443]
 
     package var description: String { "\(name) (\(size), \(image))" }

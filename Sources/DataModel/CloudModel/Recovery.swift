@@ -115,14 +115,14 @@ package struct OffsiteStatus: Record {
         return drill
     }
 
-    /// Takes the result of a drill. One that found no room must not hide a failure before it.
+    /// Records a drill's result. A drill without a verdict, such as one that found no capacity, must not hide an earlier failure.
     package mutating func record(drill result: TrialSummary) {
         let isVerdict = result.outcome == .checked || result.outcome == .failed
         earlierDrill = isVerdict ? nil : drillVerdict
         drill = result
     }
 
-    /// Returns the time until the next drill of the cluster's own backup; nil if none is in sight.
+    /// Returns the time until the next drill of the cluster's own backup; nil if none is scheduled.
     package func millisecondsUntilDrill(at now: Timestamp) -> Int64? {
         if awaitsDrill { return 0 }
         guard let drillSeconds, let number else { return nil }

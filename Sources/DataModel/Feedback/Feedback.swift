@@ -1,6 +1,6 @@
-/// # Feedback: the figures that agents measure, as plain values
+/// # Feedback: the metrics that agents sample, as plain values
 ///
-/// Telemetry makes them on each node, FeedbackClient fetches them, and Policy decides by them. They never pass the store.
+/// Telemetry makes them on each node, FeedbackClient fetches them, and PolicyPlanning decides by them. They never pass the store.
 ///
 /// A frame holds one node's means over a span of time. Times are milliseconds since 1970.
 public struct Frame: Hashable, Sendable {

@@ -9,7 +9,7 @@ public struct Sample: Hashable, Sendable {
     public var token: Int64
     /// The start of the run, in milliseconds since 1970.
     public var startedAt: Int64
-    /// The metrics' names. They lie apart from the values, so that a run's samples can share them in memory.
+    /// The metrics' names. They are stored apart from the values, so that a run's samples can share them in memory.
     public let names: [String]
     public let values: [Double]
 
@@ -21,7 +21,7 @@ public struct Sample: Hashable, Sendable {
         self.values = values
     }
 
-    /// Makes a sample of the metrics whose values are sound.
+    /// Makes a sample of the metrics whose values are valid.
     public init(token: Int64 = 0, startedAt: Int64 = 0, _ metrics: [String: Double]) {
         let sound = metrics.filter { Self.soundValues ~= $0.value }.sorted { $0.key < $1.key }
         self.init(token: token, startedAt: startedAt, names: sound.map(\.key), values: sound.map(\.value))

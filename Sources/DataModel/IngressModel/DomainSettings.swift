@@ -1,6 +1,6 @@
 import LaunchRecords
 
-/// The names that a cluster gives to its page and to routes without a host, and the proxies in front of its doors. Its
+/// The names that a cluster gives to its web UI and to routes without a host, and the proxies in front of its ingress nodes. Its
 /// creator or an admin writes it.
 public struct DomainSettings: Record {
     /// The names end with this. Nil: they come from a wildcard DNS service.
@@ -8,12 +8,12 @@ public struct DomainSettings: Record {
     /// The domain of a service that answers `NAME.203-0-113-7.SERVICE` with that address; nil for ``standardService``.
     public var wildcardService: String?
 
-    /// The addresses and ranges of the balancers in front of the doors. A change that lacks the field keeps them.
+    /// The addresses and ranges of the balancers in front of the ingress nodes. A change that lacks the field keeps them.
     public var trustedProxies: [String]?
     /// These balancers speak the PROXY protocol. A change that lacks the field keeps the setting.
     public var proxyProtocol: Bool?
 
-    /// The doors also listen on IPv6. A new cluster has it on. A change that lacks the field keeps the setting.
+    /// The ingress nodes also listen on IPv6. A new cluster has it on. A change that lacks the field keeps the setting.
     public var ipv6: Bool?
 
     /// The most entries of ``trustedProxies``.
@@ -22,7 +22,7 @@ public struct DomainSettings: Record {
 
     public init(domain: String? = nil) { self.domain = domain }
 
-    /// The page's host name. Without a domain the page has only the cluster's IP addresses.
+    /// The web UI's host name. Without a domain the web UI has only the cluster's IP addresses.
     public var pageHost: String? { domain.map { "megam." + $0 } }
 
     /// Whether a host is a wildcard over the names that the cluster gives to all organisations.

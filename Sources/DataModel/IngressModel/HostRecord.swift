@@ -2,16 +2,16 @@ import LaunchRecords
 
 /// The owner and the certificates of a host name, written by the leading engine.
 public struct HostRecord: Record {
-    /// A host stays its organisation's for this long after its last route, because DNS still leads to the doors. Its
+    /// A host stays its organisation's for this long after its last route, because DNS still leads to the ingress nodes. Its
     /// certificate stays too, so that a relaunch does not count against the weekly limits of ACME.
     private static let reservedSeconds: Int64 = 7 * 86_400
-    /// Browsers keep a session of 14 days under the page's former name, where an application could read it.
+    /// Browsers keep a session of 14 days under the web UI's former name, where an application could read it.
     private static let reservedSecondsOfPage: Int64 = 15 * 86_400
 
     public var organisation: String
     /// Set while no route has the host.
     public var unusedSince: Timestamp?
-    /// The certificate that the doors get.
+    /// The certificate that the ingress nodes get.
     public var served: CertificateFacts?
     /// The certificates that ACME and the authority have issued, served or not.
     public var acme, authority: CertificateFacts?
@@ -27,8 +27,8 @@ public struct HostRecord: Record {
 
     public init(organisation: String) { self.organisation = organisation }
 
-    /// Returns the record with which another organisation, or the same after a release, begins. It has the limits of this
-    /// one, and nothing that tells of its owner.
+    /// Returns the first record for the host's next owner, which may be the same organisation after it has released the
+    /// host. It keeps the attempts that count against limits, and nothing about the former owner.
     package func passed(to organisation: String) -> HostRecord {
         var next = HostRecord(organisation: organisation)
         next.attempts = attempts

@@ -22,22 +22,23 @@ package struct HostState: Sendable {
 
     package init() {}
 
-    /// Whether the cluster has routes, an ACME service, a page with a name, or a setting for the doors, even a revoked one.
+    /// Whether the cluster has routes, an ACME service, a page with a name, or a setting for the ingress
+    /// nodes, even a revoked one.
     package var isInUse: Bool {
         !claims.isEmpty || !hosts.isEmpty || settings != nil || pageName != nil || domain.trustedProxies != nil
             || domain.ipv6 != nil
     }
 
-    /// Whether clients reach the doors through a balancer or a CDN.
+    /// Whether clients reach the ingress nodes through a balancer or a CDN.
     package var isBehindProxies: Bool { domain.trustedProxies?.isEmpty == false }
 
-    /// The host name under which the doors serve the page.
+    /// The host name under which the ingress nodes serve the web UI.
     package var pageName: String? { gateways.isEmpty ? nil : domain.pageHost }
 
-    /// The IP addresses under which the doors serve the page.
+    /// The IP addresses under which the ingress nodes serve the web UI.
     package var pageAddresses: [String] { gateways.isEmpty ? [] : entrance?.addresses ?? [] }
 
-    /// The hosts that no route may have. The page's name is kept free also for a gateway that comes later.
+    /// The hosts that no route may have. The web UI's name is kept free also for a gateway that comes later.
     package var pageHosts: [String] { (domain.pageHost.map { [$0] } ?? []) + pageAddresses }
 
     /// Returns the number of addresses that count against an organisation's quota. Those of its previews do not.

@@ -1,18 +1,19 @@
 import LaunchRecords
 
-/// Where the outside reaches a cluster's doors. The leading engine writes it while the cluster has public doors in a cloud, and `megam` for a cluster of servers.
+/// Where the outside reaches a cluster's ingress nodes. The leading engine writes it while the cluster has public ingress
+/// nodes in a cloud, and `megam` for a cluster of servers.
 public struct PublicAddress: Record {
-    /// The IP addresses to put into DNS: the cluster's own, or else one for each public door, the oldest first.
+    /// The IP addresses to put into DNS: the cluster's own, or else one for each public ingress node, the oldest first.
     public var addresses: [String]
     /// Whether the only address is the cluster's own, which outlasts every machine.
     public var isLasting: Bool
-    /// The door to which that address leads.
+    /// The ingress node to which that address leads.
     public var holder: String?
-    /// The ranges that may reach the page, from the cloud's setting `allow-from`; nil for all.
+    /// The ranges that may reach the web UI, from the cloud's setting `allow-from`; nil for all.
     public var allowFrom: [String]?
     /// The ports of TCP routes that the firewall is to open.
     public var openPorts: [Int]?
-    /// The ports of TCP routes that the firewall keeps closed, because not every public door serves them.
+    /// The ports of TCP routes that the firewall keeps closed, because not every public ingress node serves them.
     public var closedPorts: [Int]?
     /// The cloud's refusal to move the address or to change the firewall, as a sentence for admins.
     public var cloudFailure: String?

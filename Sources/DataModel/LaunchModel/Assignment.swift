@@ -30,7 +30,7 @@ public struct Assignment: Record {
     public var registryLogin: RegistryCredentials?
     /// Set if the assignment is one run of a scheduled job.
     public var scheduled: ScheduledStart?
-    /// The content that its volumes get before the first run. The engine removes it when they have it.
+    /// The content that its volumes get before the first run. The engine clears this field when the volumes are filled.
     public var seed: VolumeSeed?
     /// The run is the primary, and is to run its command `hand-over`; nil for false.
     public var handsOver: Bool?
@@ -39,7 +39,7 @@ public struct Assignment: Record {
     /// The image's `HEALTHCHECK` may be meant for another component, so it counts only once the run has passed it; nil for
     /// false. The engine keeps this up to date, which restarts nothing.
     public var doubtsImageCheck: Bool?
-    /// The run is on trial in an update, so each port with a route must accept a connection before its own check counts;
+    /// The run is on probation in an update, so each port with a route must accept a connection before its own check counts;
     /// nil for false. The engine keeps this up to date, which restarts nothing.
     public var provesRoutes: Bool?
     public var notes: Notes?

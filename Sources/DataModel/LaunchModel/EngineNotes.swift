@@ -9,7 +9,7 @@ extension Assignment {
         public var hasServedRestore: Bool?
         /// The run is about to end, so its address is no longer published.
         public var isWithdrawn: Bool?
-        /// The assembly's revision that has begun to end the instance, because it no longer wants it.
+        /// The assembly's revision that has begun to end the instance, because the instance is not part of that revision.
         public var dismissedBy: Int?
         /// The last ``Assignment/boundVersion`` that needed a restart.
         public var restartingVersion: Int?

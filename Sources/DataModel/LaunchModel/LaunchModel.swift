@@ -1,6 +1,6 @@
 @_exported import LaunchRecords
 
-/// # LaunchModel: what the agents, the engine and the command line tell each other through the store
+/// # LaunchModel: the records that the agents, the engine and the command line exchange through the store
 ///
 /// This module has the specification of an assembly, and the records that hold one. It exports `LaunchRecords`, which has the
 /// keys, the causes and the other records.

@@ -22,7 +22,7 @@ public struct Steering: Record {
         }
     }
 
-    /// An order to heal one assignment. It means nothing for any other.
+    /// An order to heal the assignment with this token. It does not apply to any other assignment.
     public struct Remedy: Record {
         public var token: Int64
         /// The assignment's ``Assignment/restart`` must reach this number.

@@ -18,7 +18,7 @@ public struct Wanted: Record {
     }
 }
 
-/// Where an assembly stands.
+/// The state of an assembly.
 public enum AssemblyState: String, Codable, Sendable, CaseIterable {
     /// Accepted, not placed yet.
     case initializing
@@ -30,12 +30,12 @@ public enum AssemblyState: String, Codable, Sendable, CaseIterable {
     case running
     /// On its way to ``stopped``.
     case stopping
-    /// Nothing of it runs; it keeps its places.
+    /// No instance runs, but each keeps its node.
     case stopped
     case destroying
-    /// Nothing of it is left. Its keys are deleted next.
+    /// No instance is left. The assembly's keys are deleted next.
     case destroyed
-    /// It could not be placed, or its specification is not sound.
+    /// It could not be placed, or its specification is invalid.
     case preerror
     /// It was placed, but not every instance runs, and waiting will not solve that.
     case posterror
@@ -62,7 +62,7 @@ public struct AssemblyRecord: Record {
     public var cause: Cause?
     /// When the state began.
     public var since: Timestamp
-    /// The revision that created the specification: which launch of this name it is about.
+    /// The store's revision that created the specification. It distinguishes launches of the same name.
     public var launch: Int64
     /// The ``Wanted/generation`` that it is about.
     public var generation: Int

@@ -25,13 +25,13 @@ public struct Capability: Hashable, Sendable {
 
     // These depend on the agent's machine and flags.
 
-    /// The agent runs a door. Only an agent with the door's label lists this.
+    /// The agent runs the ingress. Only an agent with the label `door=true` lists this.
     public static let doors = Capability(name: "doors", program: .agent)
     /// The agent may change the packet filter and mount files. Only such a node gets a component with names.
     public static let servesNames = Capability(name: "serves-names", program: .agent)
     /// The agent can bound a process by a cgroup. Only an agent that has cgroup v2, and may use it, lists this.
     public static let limits = Capability(name: "limits", program: .agent)
-    /// The agent tests the ways of its traffic, also on request.
+    /// The agent tests its network paths, also on request.
     public static let probes = Capability(name: "probes", program: .agent)
     /// The agent can isolate a copy. Only an agent that is root in a secure cluster, with a packet filter that works, lists this.
     public static let trialWalls = Capability(name: "trial-walls", program: .agent)

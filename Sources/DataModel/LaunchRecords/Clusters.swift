@@ -17,7 +17,7 @@ public struct NodeRefusal: Record {
     public var ownCluster: String?
     /// Why, and what to do.
     public var reason: String
-    /// Where the agent is.
+    /// The agent's address.
     public var address: String
     public var since: Timestamp
 

@@ -3,7 +3,7 @@ extension Report {
     ///
     /// Only a crash changes this value, so an idle cluster writes nothing. A reader chooses what is recent.
     public struct Crashes: Record {
-        /// One such end. It has neither a code nor a signal if the run never started or was lost.
+        /// A run's unexpected end. It has neither an exit code nor a signal if the run never started or was lost.
         public struct Crash: Record {
             public var time: Timestamp
             public var code: Int32?

@@ -80,6 +80,7 @@ package struct MaintenanceOrder: Record {
     package var mayRaiseFormats: Bool
 }
 
+/// The result of a ``MaintenanceOrder``.
 package struct MaintenanceOutcome: Record {
     /// The ``MaintenanceOrder/id``.
     package var order: String

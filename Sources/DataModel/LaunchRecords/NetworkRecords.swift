@@ -44,7 +44,7 @@ public struct IsolationTag: RawRepresentable, Codable, Hashable, Comparable, Sen
 
 /// A node's report on its network.
 public struct NetworkReport: Record {
-    /// Connections that the walls have cut in the last day, or would have.
+    /// Connections that the isolation rules have cut in the last day, or would have.
     public struct Crossing: Record {
         public var caller, owner: IsolationTag
         /// nil for a port that no file declares, and for a container's own address.

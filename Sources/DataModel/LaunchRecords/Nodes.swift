@@ -25,19 +25,19 @@ public struct NodeRecord: Record {
     public var fullDisk: FullDisk?
     /// A disk that has little space left. It is only a warning.
     public var fillingDisk: FullDisk?
-    /// The TCP ports that the node's door holds, and no instance can have.
+    /// The TCP ports that the node's ingress holds, and no instance can have.
     public var doorPorts: [Int]?
-    /// The machine's public IPv6 address, while its door listens there.
+    /// The machine's public IPv6 address, while its ingress listens there.
     package var doorIPv6: String?
     /// nil unless its gulpd runs as root from the Debian package, of release 0.4 or later.
     public var system: NodeSystem?
-    /// nil while the private network and the walls are off, or if its gulpd cannot follow them.
+    /// nil while the private network and network isolation are off, or if its gulpd cannot follow them.
     public var network: NetworkReport?
     /// nil unless its gulpd can route containers' addresses, which release 0.4 cannot.
     package var addresses: AddressReport?
     /// The agent's loops that keep failing; nil if there are none.
     package var failingControllers: [ControllerFailure]?
-    /// The ways that its probes find broken; nil while all is well, and from release 0.4.
+    /// The network paths that its probes find broken; nil while all is well, and from release 0.4.
     package var ways: PathReport?
     /// Its observations of the trials that it runs, by their ids; nil for none.
     package var trials: [String: TrialObservation]?
@@ -63,8 +63,7 @@ public struct NodePresence: Record {
     public var since: Timestamp
     /// The agent's process.
     public var pid: Int32
-    /// A random name of that process, by which two agents that were given one lease (a data directory was copied) see
-    /// each other.
+    /// A random name of that process. It lets two agents detect that they share one lease because a data directory was copied.
     public var process: String?
 
     public init(since: Timestamp, pid: Int32, process: String? = nil) {

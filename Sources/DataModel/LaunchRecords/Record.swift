@@ -3,7 +3,7 @@ import Foundation
 /// A value in the store: JSON with sorted keys.
 public protocol Record: Codable, Sendable, Hashable {}
 
-/// A value in the store that is not what its key promises.
+/// A value in the store that is not a valid record of its key's type.
 public struct RecordError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Says what is wrong and names the field.
     public var description: String

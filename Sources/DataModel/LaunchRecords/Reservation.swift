@@ -6,7 +6,7 @@ public struct Reservation: Hashable, Sendable, Comparable, Codable, CustomString
     /// The label of a reserved node.
     public static let label = "megam.reserved-for"
 
-    /// The machine's name stands in the place of a component's.
+    /// An instance's id, with the machine's name in place of the component's.
     private let id: InstanceID
 
     package init(assembly: String, machine: String, index: Int) {

@@ -68,7 +68,7 @@ package struct RollingMaintenance: Record {
             id: "\(id)-\(orders)", job: step.job, packages: packages, mayRaiseFormats: mayRaiseFormats)
     }
 
-    /// Says how it stands, for people.
+    /// A sentence about the progress, for people.
     package var sentence: String {
         let subject = packages.map { "the upgrade to \($0.version)" } ?? "the round of reboots"
         switch state {

@@ -24,6 +24,6 @@ package enum StoreTask: String, Record, CaseIterable {
     /// A pasted line stays in the shell's history, so its join URL ends soon.
     package static let briefSeconds: Int64 = 3_600
 
-    /// The agent's method. It takes an errand and gives an ``Answer``, both in JSON.
+    /// The agent's method. It takes a task and gives an ``Answer``, both in JSON.
     package static let method = "/megam.Maintenance/Errand"
 }

@@ -27,7 +27,7 @@ public struct VolumeRecord: Record {
     /// The volume from which a drain with data has copied this one.
     public struct Original: Record {
         public var node: String
-        /// Its token then. With another one it has been used since.
+        /// The original's token at the time of the copy. A different token means that it has been used since.
         public var token: Int64
 
         public init(node: String, token: Int64) {
@@ -66,7 +66,7 @@ public struct VolumeRecord: Record {
     public var user: InstanceID?
     /// Its disk use when it was last measured.
     public var bytes: Int64?
-    /// The node's disk does not have it any more. Its instance does not start until it is back or a person deletes it.
+    /// The volume is missing from the node's disk. Its instance does not start until the volume is back or a person deletes it.
     public var isMissing: Bool?
     /// nil if its component has never had `backup` on this node.
     public var backups: BackupStatus?
@@ -276,7 +276,7 @@ public struct VolumeSeed: Record {
     public var id: String?
     /// The ``id`` of an order. The volumes that it has filled get their former content back, and all others stay as they are.
     public var undoes: String?
-    /// For the undoing of a replay: a volume with a later token has the restored data, also if it was copied there since.
+    /// To undo a point-in-time restore: a volume with a later token has the restored data, also if it was copied there since.
     public var undoesAfter: Int64?
     /// Empty if a person has called off an earlier seed.
     public var sources: [Source]

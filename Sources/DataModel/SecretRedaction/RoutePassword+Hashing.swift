@@ -2,7 +2,7 @@ import Digests
 import LaunchModel
 
 extension RoutePassword {
-    /// Hashes a password as the doors do.
+    /// Hashes a password as the ingress nodes do.
     package init(user: String, password: String, salt: String) {
         self.init(user: user, hash: "\(salt):\(Digest.sha256(Array((password + salt).utf8)).hexadecimal)")
     }

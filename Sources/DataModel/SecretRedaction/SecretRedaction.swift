@@ -1,4 +1,4 @@
-// # SecretHiding: which inputs are secret, and texts without them
+// # SecretRedaction: finds the secret inputs, and removes their values from texts
 //
 //   declaration in the file ──┐
 //                             ├─ SecretInputs ──▶ secret values ──▶ SecretFilter ──▶ text with "(secret)"

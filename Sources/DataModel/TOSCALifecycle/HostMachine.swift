@@ -22,9 +22,9 @@ public struct HostMachine: Sendable {
         case run(Call)
         /// End the processes that the node's scripts have left.
         case endProcesses(node: String)
-        /// Wait for news. The text says for what; nil if nothing is missing.
+        /// Wait for a change. The text says for what; nil if nothing is missing.
         case wait(String?)
-        /// Wait for news, but call ``stopWaiting(for:)`` after ``StopPatience/peerSeconds``.
+        /// Wait for a change, but call ``stopWaiting(for:)`` after ``StopPatience/peerSeconds``.
         case waitForSources(node: String)
         case exit(Ending)
     }
@@ -307,7 +307,7 @@ public struct HostMachine: Sendable {
         return nil
     }
 
-    /// Whether a value that the step has read is another now, and the hosts that it waits for are ready.
+    /// Whether a value that the step has read has changed since, and the hosts that the step waits for are ready.
     private func isOutdated(_ step: HostPlan.Step) -> Bool {
         guard let entry = journal.entries[step.name], !entry.facts.isEmpty else { return false }
         return facts(of: entry.script).contains { entry.facts[$0.key] ?? $0.value != $0.value }

@@ -1,6 +1,6 @@
 import LaunchRecords
 
-/// The memory of one instance on one machine. It must be durable before an action of the machine is performed.
+/// The saved progress of one instance. It must be on disk before an action of the ``HostMachine`` is performed.
 public struct Journal: Record {
     /// A script that has begun.
     struct Entry: Record {

@@ -1,5 +1,6 @@
 import LaunchRecords
 
+/// The paths and format versions of the files that a TOSCA host's runner uses.
 public enum LifecycleLayout {
     /// The runner's folder within an instance's working directory.
     public static let folder = ".lifecycle"

@@ -1,4 +1,4 @@
-// # Lifecycle: which script of a TOSCA host runs next
+// # TOSCALifecycle: decides which script of a TOSCA host runs next
 //
 // Each host of a template is one component. Its process is a runner, which performs the operations of all node
 // templates on that host. This module holds the runner's decisions and does no I/O. "Node" means a node template here.

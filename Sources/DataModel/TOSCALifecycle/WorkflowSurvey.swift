@@ -34,7 +34,7 @@ public struct WorkflowSurvey: Sendable {
     private struct Arrivals {
         var isPending = false
         var isReached = false
-        /// The failed steps that have cut a way of `on_success` to here.
+        /// The failed steps that have broken a chain of `on_success` to this step.
         var blockers: Set<String> = []
         /// The failed steps whose `on_failure` has led here.
         var handled: Set<String> = []

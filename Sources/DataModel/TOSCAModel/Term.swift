@@ -18,7 +18,7 @@ public struct AttributeReference: Hashable, Sendable, Codable {
     }
 }
 
-/// A value that the template does not tell.
+/// A value that is known only at run time.
 public enum Unknown: Hashable, Sendable, Codable {
     /// `get_attribute`. ``Topology/initialValues`` has its value until an operation or the platform sets it.
     case attribute(AttributeReference)

@@ -39,6 +39,7 @@ package struct YAMLSyntaxError: Sendable {
     package var context: (text: String, line: Int)?
 }
 
+/// Reads a YAML text as a sequence of events, with libyaml.
 package enum YAMLEvents {
     /// Passes each event to `handle`, which can end the reading by an error. Returns the syntax error, if there is one.
     package static func read<Failure>(_ text: String, handle: (YAMLEvent) throws(Failure) -> Void) throws(Failure)

@@ -1,4 +1,4 @@
-// # LaunchRoutes: everything that `megam` does, as REST
+// # APIHandlers: the REST API's handlers for everything that `megam` does
 //
 // ```
 //   route ──▶ Grant (organisation, role) ──┬─ reads ───▶ LiveView, agents ─┬─▶ Redaction ──▶ answer

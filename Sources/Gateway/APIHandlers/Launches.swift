@@ -6,6 +6,7 @@ import MachineBoot
 import Operations
 import REST
 
+/// The handlers of the REST API for assemblies and the cluster, and the state that they share. `Endpoints` has the routes.
 public final class Launches: Sendable {
     let client: EtcdClient
     let view: LiveView

@@ -1,6 +1,6 @@
-// # LaunchRequests: the bodies that megam and the gateway exchange
+// # APIRequests: the bodies that megam and the gateway exchange
 //
-// LaunchRoutes decodes these types and ClusterAccess encodes them, so the compiler keeps the two sides alike. The
+// APIHandlers decodes these types and megam encodes them, so the compiler keeps the two sides alike. The
 // results of Operations serve as answers as they are; only answers that exist for REST alone are declared here.
 //
 // A released field keeps its name and meaning. A new field is optional, and a client leaves it out unless it needs

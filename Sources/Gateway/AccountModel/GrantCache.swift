@@ -8,7 +8,7 @@ public struct Grant: Sendable {
     public var limits: KeyLimits?
     /// True for a session whose person must set up a second factor first.
     public var needsSecondFactor = false
-    /// True for a session of `megam-gateway login-link`, which is the owner's way back in.
+    /// True for a session of `megam-gateway login-link`, by which the owner regains access.
     public var outlastsSuspension = false
 
     public init(person: Person, expiresAt: Timestamp?, limits: KeyLimits? = nil) {

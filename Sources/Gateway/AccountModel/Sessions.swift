@@ -8,7 +8,7 @@ public struct Login: Codable, Sendable, Exemplified {
     public var token: String?
     public var email: String?
     public var password: String?
-    /// The secret whose code a person has approved on the page.
+    /// The secret whose code a person has approved on the web UI.
     public var approval: String?
     /// The code of the person's app, or a recovery code. Send it after the refusal `code-needed`.
     public var code: String?
@@ -53,7 +53,7 @@ public struct CurrentSession: Codable, Sendable {
     }
 }
 
-/// The way in which a session has begun.
+/// The method by which a person has logged in.
 public enum LoginMethod: String, Codable, Sendable, CaseIterable {
     case password, link, provider
     /// A link that `megam-gateway login-link` has printed. Its maker could change the database anyway.

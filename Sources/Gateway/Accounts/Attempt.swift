@@ -3,7 +3,7 @@ import REST
 
 /// A try of a password. It counts as wrong from its start, so that tries in parallel gain nothing.
 ///
-/// Gateways that share their database through the store count separately, so that a stranger's tries need no room there.
+/// Gateways that share their database through the store count separately, so that a stranger's tries need no space there.
 struct Attempt {
     /// A digest, because people sometimes type their password in place of their email.
     private let account: String

@@ -10,7 +10,7 @@ private let firstRunMark = "first run"
 extension Accounts {
     /// Returns a link that logs in once within a day. Without an email it is for the oldest admin.
     ///
-    /// The link needs no second factor, so it is the way back in for an owner who has lost theirs.
+    /// The link needs no second factor, so an owner who has lost theirs can regain access.
     public func loginLink(email: String?, baseURL: String) async throws -> String {
         try await database.write { sql in
             let person = try email.map(sql.personID) ?? sql.oldestAdmin()

@@ -8,7 +8,7 @@ private enum Proof: Sendable {
     case link(digest: String)
 }
 
-/// Every session begins here, so that no way in can miss the second factor.
+/// Every session begins here, so that no login method can skip the second factor.
 extension Accounts {
     private static let wrongPassword = Problem.unauthorized(
         "the email or the password is wrong", cause: .init(.wrongPassword))
@@ -200,7 +200,7 @@ extension Transaction {
         let client = head.headers["user-agent"]?.printable(limit: 200)
         try attach(LoginNote(way: origin.way, address: head.peer, client: client), to: session.digest)
         if origin.approverEndsAt == nil, origin.way == .link || origin.way == .machine {
-            // A link is the way back for a person who has forgotten their password.
+            // A link restores access for a person who has forgotten their password.
             try run("UPDATE credentials SET may_reset_until = \(now + 60 * minute) WHERE digest = \(session.digest)")
         }
         try spareReserve(unlessBy: person(id).email)

@@ -16,7 +16,7 @@ private let budgetBytes = Int64(UploadBudget.totalBytes)
 private let unitBytes: Int64 = 64 << 10
 
 /// Uploads are stored in the database, because a balancer may give each piece to another gateway. They are too large
-/// for the store, so the doors keep a client at one gateway.
+/// for the store, so the ingress nodes keep a client at one gateway.
 extension Accounts: UploadStore {
     var uploadRoute: Route {
         Route.json(

@@ -114,7 +114,7 @@ private func assemble(_ settings: Settings, _ client: EtcdClient, _ logger: Logg
     parts.routes += search.routes
     parts.probes[.analytics] = { await search.health() }
 
-    // The page.
+    // The web UI.
     parts.routes += try Page.routes(directory: settings.pageDirectory)
 
     // This comes last, because the streams tell what all probes find.

@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 import StandardLog
 
-/// The program `megam-gateway`.
+/// The program `megam-gateway`. This module has its flags, its commands and its startup.
 package enum GatewayProgram {
     /// Returns the exit code.
     package static func main() async -> Int32 {

@@ -8,8 +8,8 @@ struct HealthReport: Codable {
 
     enum Status: String, Codable, CaseIterable { case ok, degraded }
 
-    /// Each door asks with `strict` every two seconds. The analytics does not decide that answer's status, and its probe costs a TLS
-    /// handshake on two machines.
+    /// Each ingress node asks with `strict` every two seconds. The analytics does not decide that answer's status, and its
+    /// probe costs a TLS handshake on two machines.
     private static let strictAnalyticsAge = Duration.seconds(30)
 
     let status: Status

@@ -11,9 +11,9 @@ import Synchronization
 import Trust
 import Waiting
 
-/// Announces the gateway to the voters' doors, and keeps the keys by which both sides recognise each other.
+/// Announces the gateway to the ingress nodes among the voters, and keeps the keys by which both sides recognise each other.
 ///
-/// A restart takes the stored keys again, so it writes nothing and no door reloads.
+/// A restart takes the stored keys again, so it writes nothing and no ingress node reloads.
 final class IngressAnnouncer: Sendable {
     private static let usualPort = 9_000
     private static let checkInterval = Duration.seconds(5)
@@ -38,7 +38,7 @@ final class IngressAnnouncer: Sendable {
         folder = try KeyFolder(for: "--behind-doors")
     }
 
-    /// The page's host name, while it has a certificate that browsers trust.
+    /// The web UI's host name, while it has a certificate that browsers trust.
     var certifiedName: String? { state.withLock { $0.certifiedName } }
 
     /// The public addresses of a person's own servers that have a gateway. A worker's is never among them: it could show
@@ -68,7 +68,7 @@ final class IngressAnnouncer: Sendable {
         }
     }
 
-    /// Follows a restored store, a rotated authority and the page's name, until the task is cancelled.
+    /// Follows a restored store, a rotated authority and the web UI's name, until the task is cancelled.
     func keepOpen(at address: HostAndPort, on controllers: ControllerBoard) async {
         await controllers.loop(.gatewayRecord).run {
             try await announce(address)

@@ -16,7 +16,7 @@ struct OwnHosts {
     private let client: EtcdClient
     private let logger: Logger
 
-    /// Returns nil if it has no name to reserve. The doors keep the names of a gateway behind them free.
+    /// Returns nil if it has no name to reserve. A gateway behind ingress nodes reserves none, because they keep its names free.
     init?(_ settings: Settings, client: EtcdClient, logger: Logger) {
         let named = [settings.server.publicURL.flatMap { URL(string: $0)?.host }].compactMap(\.self)
         hosts = Set((named + settings.certifiedHosts.map { "\($0)" }).map { $0.lowercased() })

@@ -66,7 +66,7 @@ extension Settings {
         return accounts
     }
 
-    /// Returns when a shared database has its accounts, so that the doors send nobody to a gateway that knows nobody.
+    /// Returns when a shared database has its accounts, so that the ingress nodes send nobody to a gateway that knows nobody.
     func waitForSharedAccounts(_ logger: Logger, store: EtcdClient) async throws {
         guard try await sharing() != nil else { return }
         let accounts = try await openAccounts(logger, store: store)

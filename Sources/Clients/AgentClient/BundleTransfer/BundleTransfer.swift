@@ -5,7 +5,7 @@
 /// ```
 ///
 /// The store holds neither content nor a list of holders. Everybody ranks the live nodes in the same order for a digest
-/// (``Peer``), and the first three keep the bundle. This is the client's side; the module NodeFiles is the agent's.
+/// (``Peer``), and the first three keep the bundle. This is the client's side; `NodeFiles` is the agent's.
 package enum BundleTransfer {
     /// The number of nodes that keep a bundle whether or not they run it.
     package static let copies = 3

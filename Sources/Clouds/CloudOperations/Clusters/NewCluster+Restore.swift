@@ -15,7 +15,7 @@ extension NewCluster {
     package func revive(on machine: String) async throws {
         guard try await client.get(.key(CloudKeys.machine(machine))).first == nil else { return }
         let store = LaunchStore(client: client, caller: "the restore")
-        // A server has no such record, but it is advertised once this is done.
+        // A person's own server has no machine record. Its entry in the public address shows that this step is done.
         guard try await entrance()?.servers?[machine] == nil else { return }
         let admitted = try await client.get(.prefix(TrustKeys.machines)).kvs.map {
             $0.keyText.dropFirst(TrustKeys.machines.count)
@@ -127,7 +127,7 @@ extension NewCluster {
                 report.refusals["\(instance)"] = error.description
             }
         }
-        // A replay takes the assignments away before the engine gives new ones, which may wait for a machine.
+        // A point-in-time restore removes the assignments before the engine gives new ones, which may wait for a machine.
         let assigned = Set(cluster.assignments.keys.map(\.instance))
         for instance in Set(cluster.volumes.values.joined().map(\.key.instance)).subtracting(assigned).sorted() {
             let wanted = try await stored(Wanted.self, at: Keys.wanted(instance.assembly))

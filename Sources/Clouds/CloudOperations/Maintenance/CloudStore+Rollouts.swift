@@ -122,7 +122,7 @@ extension CloudStore: MaintenanceAccess {
                     || (order.waiting == true && node.record.system?.needsReboot == true))
         }
         guard !chosen.isEmpty else {
-            // The record of the last rollout stays.
+            // The record of the last upgrade or round of reboots stays.
             var news = MaintenanceStatus(nil)
             news.message = "no machine waits for a reboot"
             return news
@@ -150,9 +150,9 @@ extension CloudStore: MaintenanceAccess {
             cause: .init(.upgradeNeeded))
     }
 
-    /// Writes a new rollout. An order for the one that is under way returns that.
+    /// Starts an upgrade or a round of reboots. An order for the one that is under way returns that one.
     ///
-    /// - Parameter writes: commit in the new rollout's transaction, or alone if the order joins. A refusal skips them.
+    /// - Parameter writes: commit in the transaction that starts it, or alone if the order joins. A refusal skips them.
     private func begin(
         alsoWriting writes: [Transaction.Operation] = [], _ describe: (inout RollingMaintenance) -> Void
     ) async throws -> MaintenanceStatus {

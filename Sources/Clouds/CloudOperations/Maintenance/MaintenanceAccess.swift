@@ -2,19 +2,19 @@ import CloudModel
 import LaunchModel
 import MachineBoot
 
-/// An admin's calls that keep a cluster going: upgrades, reboots, backups off site, and errands in the store.
+/// An admin's calls that maintain a cluster: upgrades, reboots, backups off site, and tasks in the store.
 package protocol MaintenanceAccess: Sendable {
     func rollout() async throws -> MaintenanceStatus
     func upgrade(_ order: UpgradeOrder) async throws -> MaintenanceStatus
     func reboot(_ order: RebootOrder) async throws -> MaintenanceStatus
-    /// The rollout ends after the node that is at work.
+    /// The upgrade or round of reboots ends after the node that is at work.
     func cancelRollout() async throws -> MaintenanceStatus
 
     func offsite() async throws -> OffsiteReport
     func setOffsite(_ order: OffsiteOrder) async throws -> OffsiteReport
     /// Asks for a backup outside the schedule. It has ended when `answered` reaches this answer's `asked`.
     func backUpOffsite() async throws -> OffsiteReport
-    /// Says whether launches and updates get backups without asking. Those that have one keep it.
+    /// Sets whether launches and updates get backups automatically. Components that already have a backup keep it.
     func setAutomaticBackups(_ isOn: Bool) async throws -> OffsiteReport
     /// Asks for a drill of the cluster's own backup. It has ended when `drillsAnswered` reaches this answer's `drillsAsked`.
     func drillOffsite() async throws -> OffsiteReport
@@ -30,7 +30,7 @@ package protocol MaintenanceAccess: Sendable {
 package struct MaintenanceStatus: Codable, Sendable {
     /// Nil if the cluster has never had one.
     package var rollout: RollingMaintenance?
-    /// How it stands, for people.
+    /// A sentence about the progress, for people.
     package var message: String
     package var warnings: [String] = []
     /// The fingerprint of the key whose packages the cluster takes; nil while it knows none.
@@ -50,7 +50,7 @@ package struct UpgradeOrder: Codable, Sendable {
     /// A folder with the packages and `SHA256SUMS`.
     package var url: String?
     package var files: [PackageSet.File]?
-    /// The admin accepts that no way leads back but a restore.
+    /// The admin accepts that only a restore can undo the upgrade.
     package var raiseFormats: Bool?
     /// The signature of `files`. That of a URL is fetched from there.
     package var signed: SignedSums?

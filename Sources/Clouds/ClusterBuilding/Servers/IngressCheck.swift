@@ -8,7 +8,7 @@ import NIOPosix
 package struct IngressCheck: Sendable {
     private let shell: SecureShell
     private let jump: String?
-    /// How long a door that has just been installed may take to listen.
+    /// How long an ingress node that has just been installed may take to listen.
     package var patienceSeconds = 0
 
     package init(shell: SecureShell, jump: String?) {
@@ -16,7 +16,7 @@ package struct IngressCheck: Sendable {
         self.jump = jump
     }
 
-    /// Returns a sighting for each port of each server that DNS should name.
+    /// Returns an observation for each port of each server that DNS should name.
     ///
     /// Only a server with a closed port is asked by SSH, for the facts from which the cause follows.
     package func look(at servers: [Server]) async -> [WebPortObservation] {
@@ -35,7 +35,7 @@ package struct IngressCheck: Sendable {
         }
         var facts = ServerFacts(of: server.destination, answer: answer, asked: 0...0)
         facts.dialled = try? await shell.dialledAddress(of: target)
-        // The door may have begun to listen meanwhile.
+        // The ingress node may have begun to listen meanwhile.
         return await Self.knock(at: server).map { $0.explained(by: facts) }
     }
 

@@ -12,7 +12,7 @@ package struct ServerBuilder: Sendable {
         package var lines: [String]
     }
 
-    /// The time for the store to free a former node's seat, and for a new voter to catch up.
+    /// The time for the store to free a former node's place as a voter, and for a new voter to catch up.
     private static let handOverLimit = Duration.seconds(180)
 
     /// Where a destroyed cluster's data stays on each server.
@@ -73,7 +73,8 @@ package struct ServerBuilder: Sendable {
         return (facts, complaints)
     }
 
-    /// The newcomers must reach only the servers that are up. One that is down or retired must not keep its successor out.
+    /// The new servers must reach only the servers that are up, so that a server that is down or retired does
+    /// not block its successor.
     ///
     /// - Parameter complaints: those about the servers that have not answered.
     private func survey(
@@ -101,8 +102,8 @@ package struct ServerBuilder: Sendable {
         }
     }
 
-    /// Takes a new cluster to its first login. Returns that, the doors as this computer finds them, and the recovery key if
-    /// this call has made the cluster ready.
+    /// Takes a new cluster to its first login. Returns that, the ingress nodes as this computer finds them, and the recovery
+    /// key if this call has made the cluster ready.
     ///
     /// - Parameter examine: checks the installed cluster through a voter.
     package mutating func create(examine: (RemoteShell, [WebPortObservation]) async -> Void) async throws -> (
@@ -125,7 +126,8 @@ package struct ServerBuilder: Sendable {
             try await awaitNodes(servers, voters: record.order.voterCount, asking: voter)
             try advance(to: .loggingIn)
         }
-        // All that takes time comes before the key, which a repeated command would not print.
+        // Do the slow checks before making the recovery key: if the command is interrupted and repeated, it
+        // does not print the key.
         let doors = await checkIngressNodes(of: servers)
         await examine(RemoteShell(target, shell), doors)
         let visit = try await logIn(at: target, mayRepeat: doors.contains { $0.answer == .accepted })
@@ -209,7 +211,7 @@ package struct ServerBuilder: Sendable {
         try save(record)
     }
 
-    /// Frees the name and the seat that a forgotten or retired node may have left.
+    /// Frees the name and the voter's place that a forgotten or retired node may have left.
     private func clearPlace(of former: Predecessor, for destination: String, through voter: RemoteShell) async throws {
         let deadline = SuspendingClock.now + Self.handOverLimit
         if servers.contains(where: { $0.name == former.name && $0.hasJoined }) {
@@ -232,7 +234,7 @@ package struct ServerBuilder: Sendable {
         }
     }
 
-    /// Lets new voters take the seats that there are, and warns of each one that gets none.
+    /// Waits until the new voters have taken the free places in the store, and warns of each one that gets no place.
     private func seat(_ new: [Server], through voter: RemoteShell) async throws {
         guard !new.isEmpty else { return }
         var roster = try await patiently { () throws(BuildProblem) in try await voter.roster() }
@@ -344,7 +346,7 @@ package struct ServerBuilder: Sendable {
         }
     }
 
-    /// The doors need a moment to serve the page. A computer that reaches only SSH gets no session.
+    /// The ingress nodes need a moment to serve the web UI. A computer that reaches only SSH gets no session.
     private func logIn(at target: ShellTarget, mayRepeat: Bool) async throws -> GatewayVisitor.Visit {
         let visitor = GatewayVisitor(try entry(), at: target, shell: shell)
         let first = try await patiently { () throws(BuildProblem) in try await visitor.visit() }

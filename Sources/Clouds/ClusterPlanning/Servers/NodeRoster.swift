@@ -1,6 +1,7 @@
 import LaunchRecords
 
-/// The nodes and the seats of a cluster: the part of `megam nodes -o json` that adding servers needs. Release 0.4 prints it too.
+/// The nodes and the voters' places of a cluster: the part of `megam nodes -o json` that adding servers
+/// needs. Release 0.4 prints it too.
 package struct NodeRoster: Record {
     struct Node: Record {
         struct Identity: Record { var name, address: String }
@@ -19,11 +20,11 @@ package struct NodeRoster: Record {
     /// The place in the store of a server that may vote.
     package enum VoterSlot: Hashable, Sendable {
         case taken
-        /// A seat is free, and the leader has not filled it yet.
+        /// A voter's place is free, and the leader has not filled it yet.
         case coming
-        /// All seats are given, one of them to this voter that is down.
+        /// All voters' places are taken, one of them by the named voter, which is down.
         case heldBy(String)
-        /// All seats are given to voters that run.
+        /// All voters' places are taken by running voters.
         case spare(seats: Int)
     }
 

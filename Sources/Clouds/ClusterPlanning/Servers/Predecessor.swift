@@ -39,7 +39,7 @@ package struct Predecessor: Hashable, Sendable {
             return nil
         }
         let hasVoted = recorded?.isVoter == true && recorded?.hasJoined == true
-        // Release 0.4 leaves a forgotten voter its seat.
+        // In release 0.4 a forgotten voter keeps its place in the store.
         let hasVoterSlot = roster.hasFreeVoterSlot || roster.seat(of: name) == .taken
         // An interrupted command has put the server's own entry in the former node's place.
         let hasInherited = recorded?.inheritsVote == true && recorded?.hasJoined == false

@@ -10,9 +10,9 @@ package struct Server: Record {
     package var name: String
     /// The address at which the other servers reach it.
     package var address: String
-    /// The address for DNS and the page; nil if clients do not reach it.
+    /// The address for DNS and the web UI; nil if clients do not reach it.
     package var publicAddress: String?
-    /// A voter also is a door, and runs the engine, a gateway and the analytics.
+    /// A voter also is an ingress node, and runs the engine, a gateway and the analytics.
     package var isVoter: Bool
     package var hasJoined = false
     /// Set once its node is forgotten or retired. It still has the packages and its data, so `destroy` must know it.

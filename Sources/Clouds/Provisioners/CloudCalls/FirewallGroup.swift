@@ -5,7 +5,7 @@ import HostPort
 /// A security group that a driver makes.
 ///
 /// All machines of a cluster share one group, in which they reach each other. A machine with public ports gets a second.
-/// Its name follows from its first rules, so a creation never takes a rule away. The public doors share a third,
+/// Its name follows from its first rules, so a creation never takes a rule away. The public ingress nodes share a third,
 /// whose rules follow the routes.
 package struct FirewallGroup: Sendable {
     package enum Rule: Hashable, Sendable {
@@ -14,11 +14,11 @@ package struct FirewallGroup: Sendable {
         case tcp(port: Int, from: String)
     }
 
-    /// The IPv4 ranges that reach the doors. They have no host bits, so they equal those that a cloud lists.
+    /// The IPv4 ranges that reach the ingress nodes. They have no host bits, so they equal those that a cloud lists.
     package struct IngressRanges: Sendable {
         /// From `routes-from`.
         let routes: [String]
-        /// These also reach the page's port, or a narrow `routes-from` would lock the admins out.
+        /// These also reach the web UI's port, or a narrow `routes-from` would lock the admins out.
         let admins: [String]
     }
 
@@ -28,7 +28,7 @@ package struct FirewallGroup: Sendable {
     package let name: String
     package let rules: [Rule]
 
-    /// Returns the groups of a machine apart from that of the doors.
+    /// Returns the groups of a machine apart from that of the ingress nodes.
     package static func all(of owner: CloudOwner, publicPorts: [Int], from ranges: [String]) -> [FirewallGroup] {
         let shared = FirewallGroup(name: "megam-\(owner.id)", rules: [.members])
         let ports = Set(publicPorts).sorted()
@@ -39,7 +39,7 @@ package struct FirewallGroup: Sendable {
         return [shared, FirewallGroup(name: "\(shared.name)-public-\(digest)", rules: rules)]
     }
 
-    /// Returns the group of the public doors. Its name is the same for any ports and ranges.
+    /// Returns the group of the public ingress nodes. Its name is the same for any ports and ranges.
     ///
     /// A creation only adds these rules. ``Provisioner/setDoorPorts(_:)`` also deletes the group's other ones.
     package static func doors(of owner: CloudOwner, ports: [Int], from ranges: IngressRanges) -> FirewallGroup {
@@ -75,7 +75,7 @@ package struct FirewallGroup: Sendable {
         Set(try ranges(name, in: settings).map(withoutHostBits)).sorted()
     }
 
-    /// Returns the warnings for the person who adds the cloud. The doors read `allow-from` too, so it is not refused
+    /// Returns the warnings for the person who adds the cloud. The ingress nodes read `allow-from` too, so it is not refused
     /// beside the user's own groups.
     package static func warnings(about settings: DriverSettings) -> [String] {
         if settings["routes-from"] != nil, settings["allow-from"] == nil {

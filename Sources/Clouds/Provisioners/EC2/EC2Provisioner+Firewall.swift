@@ -89,7 +89,7 @@ extension EC2Provisioner {
         if let fullGroup { throw fullGroup }
     }
 
-    /// One duplicate fails a whole call, so each rule has its own.
+    /// A duplicate rule fails a whole call, so each rule is sent in its own call.
     private func authorize(_ rule: FirewallGroup.Rule, in id: String) async throws(CloudError) {
         _ = try await client.call(
             "AuthorizeSecurityGroupIngress", Self.fields(of: rule, in: id), tolerating: ["InvalidPermission.Duplicate"])

@@ -62,7 +62,7 @@ extension EC2Provisioner {
         return subnets.indices.map { subnets[($0 + offset) % subnets.count] }
     }
 
-    /// Whether the internet can reach a door in this subnet.
+    /// Whether the internet can reach an ingress node in this subnet.
     func isPublic(_ subnet: Subnet) -> Bool {
         asksForPublicAddress(in: subnet, isExposed: true) ?? (subnet.givesPublicAddresses && subnet.exit != .translated)
     }

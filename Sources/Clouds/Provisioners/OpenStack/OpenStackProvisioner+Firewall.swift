@@ -15,7 +15,7 @@ extension OpenStackProvisioner {
             try await add(sourceRanges.map { .tcp(port: Self.sshPort, from: $0) }, to: group.id, deletingOthers: true)
         }
         let ingressNodes = FirewallGroup.doors(of: owner, ports: ports, from: ingressRanges)
-        // Two makers may have raced, so doors may be in several groups of this name.
+        // Two callers may have created the group at once, so ingress nodes may be in several groups of this name.
         var ids = groups.filter { $0.name == ingressNodes.name }.map(\.id)
         if ids.isEmpty, !ports.isEmpty { ids = [try await provideGroup(named: ingressNodes.name)] }
         for id in ids { try await add(ingressNodes.rules, to: id, deletingOthers: true) }

@@ -10,7 +10,7 @@ struct AssemblyWait: Sendable {
         /// Every instance runs this revision, or the assembly is stopped. An error state is a failure.
         case settled(revision: Int)
         case stopped
-        /// Nothing of it is left.
+        /// The assembly has been destroyed completely.
         case gone
     }
 
@@ -151,7 +151,7 @@ struct AssemblyWait: Sendable {
         return true
     }
 
-    /// Takes in what happens, from where the view stands, until `isDone`.
+    /// Applies the assembly's progress to the view, from the view's revision on, until `isDone` returns true.
     private func follow(_ view: View, until isDone: @Sendable (View) throws -> Bool) async throws -> View {
         var view = view
         try await session.cluster.followProgress(of: name, launch: launch, after: view.revision) { progress in

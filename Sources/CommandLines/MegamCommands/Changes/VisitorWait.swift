@@ -4,10 +4,10 @@ import Waiting
 
 extension Session {
     private static let pauseBetweenChecks = Duration.seconds(1)
-    /// A way that opens within this time is not worth a word.
+    /// The command prints nothing about a network path that starts to work within this time.
     private static let quietTime = Duration.seconds(3)
 
-    /// Waits until no probe finds the way of a running assembly's visitors broken, and says what it waits for.
+    /// Waits until no probe finds a broken network path between visitors and a running assembly, and says what it waits for.
     ///
     /// - Parameter began: the start of the whole wait, which `limit` counts from.
     func awaitVisitors(of name: String, since began: ContinuousClock.Instant, limit: Duration) async throws {
@@ -31,7 +31,7 @@ extension Session {
                 if quietUntil < .now, exchange(&shown, with: text) != text { progress("waiting, because \(text)") }
                 return false
             }
-            // An instance that has ended has no broken way either.
+            // A path also stops counting as broken when its instance ends, so check that the assembly still runs.
             if blocker != nil, check.state != .running {
                 try refuse(check.state, of: name)
                 return false

@@ -5,7 +5,7 @@ import GatewayClient
 import LaunchModel
 import Operations
 
-/// # ClusterAccess: one way to a cluster, with or without a gateway
+/// # ClusterAccess: one interface to a cluster, with or without a gateway
 ///
 /// ```
 ///                         ┌─ LaunchStore ───────────────────────────────────────────┐

@@ -23,7 +23,7 @@ public protocol DeploymentAccess: Sendable {
 
     /// Returns a deployment, and its log from a line on.
     ///
-    /// - Parameter position: that of the last answer. If given, it waits a while for news, also through outages.
+    /// - Parameter position: that of the last answer. If given, it waits a while for a change, also through outages.
     func progress(of id: DeploymentID, fromLine line: Int, after position: Int64?) async throws -> DeploymentProgress
 
     /// Orders the end of a deployment, and does not wait for it.

@@ -7,7 +7,7 @@ import LaunchModel
 import Operations
 import Waiting
 
-/// The direct way. Operations has the other methods already.
+/// Direct access to the store, without a gateway. Operations has the other methods already.
 extension LaunchStore: Cluster {
     public func hasLeadingEngine() async throws -> Bool {
         try await inventory(Inventory.engineRanges).engineLeader != nil

@@ -22,7 +22,7 @@ private struct RemoteNetwork: NetworkAccess {
 }
 
 extension Session {
-    /// Lets all nodes test their ways now. Through a gateway it is for admins.
+    /// Lets all nodes test their network paths now. Through a gateway it is for admins.
     func checkNodes() async throws -> ClusterCheck {
         if let gateway { return try await gateway.get(["checks"]) }
         guard let directStore else { preconditionFailure("a session has a gateway or a store") }

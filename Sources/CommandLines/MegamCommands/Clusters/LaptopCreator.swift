@@ -189,7 +189,7 @@ struct LaptopCreator: ClusterCreator {
             if savesReadiness || record.step != .ready { try save(record) }
             show(record)
         } warn: { problem in
-            // A machine that boots refuses connections, which is no news.
+            // A booting machine refuses connections, so that error is not printed.
             if let error = problem.error, error.kind != .busy { tell("trying again: \(error)") }
         }
         if let blocker = record.blocker {

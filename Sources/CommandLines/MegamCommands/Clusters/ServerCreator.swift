@@ -208,7 +208,7 @@ struct ServerCreator {
         }
     }
 
-    /// Both have a seat if they are left of three.
+    /// Warns that two voters cannot survive a loss. Both vote only if they are the remainder of three; otherwise one votes.
     private func warnOfTwoVoters(seats: Int) {
         let risk =
             seats == 1

@@ -3,7 +3,7 @@ import LaunchModel
 import Waiting
 
 extension Session {
-    /// Shows a deployment's log on standard error, and returns the deployment when it has ended in any way.
+    /// Shows a deployment's log on standard error, and returns the deployment when it has ended, whatever the outcome.
     ///
     /// - Parameters:
     ///   - limit: nil to wait for as long as it takes.
@@ -36,7 +36,7 @@ extension Session {
     func inform(_ line: String) { console.writeError(printable(line) + "\n") }
 }
 
-/// Asks for the news of a deployment until its log is complete.
+/// Asks for the progress of a deployment until its log is complete.
 private actor DeploymentFollower {
     private let session: Session
     private let id: DeploymentID

@@ -30,7 +30,7 @@ struct Checkup: Encodable, Sendable {
         var fix: String?
         /// The node that it is about, or that is at fault.
         var node: String?
-        /// The node that has tested a way.
+        /// The node that has tested a network path.
         var from: String?
         /// The words of a program that handles credentials. A saved report lacks them.
         var detail: String?
@@ -73,7 +73,7 @@ struct Checkup: Encodable, Sendable {
         let distinct = all.map { $0.cleaned }.filter { seen.insert($0).inserted }
         findings = Topic.allCases.flatMap { topic in distinct.filter { $0.topic == topic } }
         let own = distinct.filter { $0.topic.isOfServers }
-        // Some ways and rules stay unknown on a sound server, such as a resolver in a network without one.
+        // Some network paths and rules stay unknown on a healthy server, such as a resolver in a network without one.
         let essentialTopics: [Topic] = [.node, .engine, .container]
         let isBlind = own.contains { $0.result == .unknown && ($0.isEssential || essentialTopics.contains($0.topic)) }
         let hasNode = own.contains { $0.topic == .node }

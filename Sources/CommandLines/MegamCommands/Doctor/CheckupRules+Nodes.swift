@@ -8,7 +8,7 @@ extension CheckupRules {
     private static let mostClockSeconds = 30.0
     /// Beyond this, the logs of two nodes are in a misleading order.
     private static let noticedClockSeconds = 2.0
-    /// A sound server can always test these.
+    /// A healthy server can always test these hops.
     private static let essentialHops: [NetworkPath.Hop] = [.door, .route, .store, .engine]
 
     var nodes: [Finding] {
@@ -47,7 +47,7 @@ extension CheckupRules {
     }
 
     private func ways(of node: ClusterCheck.Node) -> [Finding] {
-        // The verdict on a door's port says more than a way that is not plainly broken.
+        // Prefer the verdict on an ingress node's port to the probe of its inbound path, unless that path is broken.
         let ways = node.ways.filter { result in
             result.way.hop != .entrance || result.state == .broken
                 || verdict(onIngressOf: node, at: result.way.port) == nil
@@ -103,7 +103,7 @@ extension CheckupRules {
         return [Finding(result, .container, text, fix: fix, node: name)]
     }
 
-    /// Returns the verdict on a port of a node's door; nil if the node has given none.
+    /// Returns the verdict on an ingress port of a node; nil if the node has given none.
     func verdict(onIngressOf node: ClusterCheck.Node, at port: Int?, ipv6: Bool = false) -> PortVerdict? {
         let verdicts = node.ports.filter { $0.instance == nil }.map(\.verdict)
         return verdicts.first { verdict in
@@ -112,7 +112,7 @@ extension CheckupRules {
         }
     }
 
-    /// An owner may close a published port on purpose. A door that is closed to IPv4 serves nobody, except by a tunnel.
+    /// An owner may close a published port on purpose. An ingress node that is closed to IPv4 serves nobody, except by a tunnel.
     private func finding(about port: ClusterCheck.Port, of node: ClusterCheck.Node) -> Finding? {
         let (name, place) = (node.name, port.verdict.place)
         let holder = port.instance?.description ?? "the ingress node"
@@ -150,7 +150,7 @@ extension CheckupRules {
         return finding
     }
 
-    /// Whether the node's probe or this computer has found a way in at a port of the node's door.
+    /// Whether the node's probe or this computer has found this ingress port of the node open.
     private func isSeenOpen(port: Int, on node: ClusterCheck.Node) -> Bool {
         if node.ways.contains(where: { $0.way.hop == .entrance && $0.state == .ok && $0.way.port == port }) {
             return true

@@ -5,9 +5,9 @@ import LaunchModel
 import Operations
 import TLS
 
-/// A visitor's way from outside: names, doors and certificates.
+/// The checks of a visitor's network path from outside: names, ingress nodes and certificates.
 extension CheckupRules {
-    // MARK: Doors
+    // MARK: Ingress nodes
 
     var ingressNodes: [Finding] {
         (facts.check?.doors ?? []).filter { !view.skipped.contains($0.address) }.flatMap { ingress in
@@ -185,7 +185,7 @@ extension CheckupRules {
         }
     }
 
-    /// The records say only what the doors should show.
+    /// Judges a host's certificate by the TLS handshakes, because the records say only what the ingress nodes should serve.
     private func finding(aboutServing host: String, _ recorded: String) -> Finding {
         let made = view.handshakes.filter { $0.host == host }
         func door(rejectedFor reasons: TLSError.Reason...) -> String? {

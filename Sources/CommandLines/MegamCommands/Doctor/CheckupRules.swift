@@ -1,7 +1,7 @@
 import LaunchModel
 import Operations
 
-/// Turns observations into findings, without I/O. Its extensions judge the nodes, the way from outside and the bucket.
+/// Turns observations into findings, without I/O. Its extensions judge the nodes, the network path from outside and the bucket.
 struct CheckupRules {
     typealias Finding = Checkup.Finding
 

@@ -7,7 +7,7 @@ import Operations
 /// # Doctor: a cluster's checks, and the view from the user's computer
 ///
 /// ```
-///   the gateway, the store, or a voter by SSH ──▶ CheckupFacts ──┬──▶ Judgement ──▶ Checkup ──▶ a table, JSON, a report
+///   the gateway, the store, or a voter by SSH ──▶ CheckupFacts ──┬──▶ CheckupRules ──▶ Checkup ──▶ a table, JSON, a report
 ///   this computer's resolver and connections ──▶ OutsideView ────┘
 /// ```
 ///

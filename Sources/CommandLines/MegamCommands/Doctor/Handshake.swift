@@ -2,12 +2,12 @@ import NIOCore
 import NIOPosix
 import TLS
 
-/// A TLS handshake with a door, as a browser on this computer would make it. No request follows.
+/// A TLS handshake with an ingress node, as a browser on this computer would make it. No request follows.
 struct Handshake: Hashable, Sendable {
     enum Outcome: Hashable, Sendable {
         case trusted
         case rejected(TLSError.Reason)
-        /// The connection failed or ended, or the door took too long.
+        /// The connection failed or ended, or the ingress node took too long.
         case unfinished
     }
 
@@ -27,7 +27,7 @@ struct Handshake: Hashable, Sendable {
 
     /// The name of the certificate, which may have a star.
     var host: String
-    /// The door's address, as the cluster names it.
+    /// The ingress node's address, as the cluster names it.
     var door: String
     var outcome = Outcome.unfinished
 

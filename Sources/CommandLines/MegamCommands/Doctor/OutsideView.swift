@@ -14,10 +14,10 @@ struct OutsideView: Sendable {
     var askedAt, answeredAt: Timestamp
     /// The addresses of each name. One is missing if no name server has answered in time.
     var addresses: [String: [String]] = [:]
-    /// The connections that were tried, each under its door's own address.
+    /// The connections that were tried, each under its ingress node's own address.
     var doors: [WebPortObservation] = []
     var handshakes: [Handshake] = []
-    /// The doors' addresses that the caller tries and explains itself.
+    /// The ingress nodes' addresses that the caller tries and explains itself.
     var skipped: Set<String> = []
     /// Whether this computer needs a proxy, so that a direct connection may fail for that alone.
     var usesProxy = false
@@ -37,7 +37,7 @@ extension OutsideView {
     private static let closedNetworks: [IPNetwork] =
         (["169.254.0.0/16", "fe80::/10", "0.0.0.0", "::"] + HostAddresses.ofCloudMetadata).compactMap { IPNetwork($0) }
 
-    /// Looks the cluster's names up, and connects to its doors.
+    /// Looks the cluster's names up, and connects to its ingress nodes.
     ///
     /// - Parameter isLocal: the cluster runs on this computer, so an address of loopback means the same to both.
     mutating func look(at facts: CheckupFacts, isLocal: Bool, environment: [String: String]) async {
@@ -100,10 +100,10 @@ extension OutsideView {
         -> [Handshake]
     {
         guard !hosts.isEmpty, !ingressNodes.isEmpty, let client = try? TLSClient() else { return [] }
-        // With many hosts, one door for each comes before the others.
+        // Connections are limited, so try every host at one ingress node before the next ingress node.
         let pairs = ingressNodes.lazy.flatMap { ingress in hosts.lazy.map { (door: ingress, host: $0) } }.prefix(mostConnections)
         var made: [Handshake] = []
-        // A door limits the connections of one caller.
+        // An ingress node limits the connections of one caller.
         await withTaskGroup(of: Handshake.self) { group in
             for (index, pair) in pairs.enumerated() {
                 if index >= handshakesAtOnce, let done = await group.next() { made.append(done) }

@@ -4,7 +4,7 @@ import LaunchModel
 import Operations
 import Waiting
 
-/// The checkup at the end of `clusters create` and `nodes add`. It asks a voter by SSH, because the doors may be closed.
+/// The checkup at the end of `clusters create` and `nodes add`. It asks a voter by SSH, because the ingress nodes may be closed.
 struct ReadinessCheck {
     /// New nodes need a moment for their tunnels and their first probes.
     private static let patience = Duration.seconds(45)
@@ -12,7 +12,7 @@ struct ReadinessCheck {
     let desk: ClusterCommandContext
     /// The nodes that are new; nil for all.
     var nodes: [String]?
-    /// The doors' addresses that the caller has tried itself.
+    /// The ingress nodes' addresses that the caller has tried itself.
     var triedAddresses: Set<String> = []
 
     /// Never fails, because the cluster exists either way. The facts are nil if the voter has given none.

@@ -132,7 +132,7 @@ struct NotifyCommand: ParsableCommand {
 }
 
 extension Session {
-    /// The engine sends the test, so that it takes the way of every later message.
+    /// The engine sends the test, so that it takes the same network path as every later message.
     fileprivate func awaitTest(of tested: TestedChannel) async throws {
         let channel = tested.channel
         if await cluster.engineWarning() != nil { warn(["no megamd leads, so the test message waits"]) }

@@ -2,7 +2,7 @@ import AccountModel
 import GatewayClient
 import Waiting
 
-/// Logs in by a person's approval on the page. The browser may be on another machine, so megam opens no port.
+/// Logs in by a person's approval on the web UI. The browser may be on another machine, so megam opens no port.
 struct BrowserLogin {
     let gateway: GatewayClient
     let environment: [String: String]

@@ -165,7 +165,7 @@ struct NodesRebootCommand: StoreCommand {
     }
 }
 
-/// Follows a rollout to its end.
+/// Follows an upgrade or a round of reboots to its end.
 struct MaintenanceFollower: ParsableArguments {
     /// The machine with the cluster's address, or its only gateway, may be at work.
     private static let longestOutage = Duration.seconds(900)

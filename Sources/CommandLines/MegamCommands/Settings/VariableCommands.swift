@@ -74,7 +74,7 @@ struct ImportVariablesCommand<Options: VariableChangeOptions>: StoreCommand {
             content: content, component: change.scope.component, isSecret: secrecy.isSecret)
         lines.file = change.scope.envFile
         if lines.file == nil, file != "-" {
-            // The last folders suffice to tell a project's files apart, and the others are the user's own affair.
+            // Store only the end of the path. It tells a project's files apart, and the folders above it are private to the user.
             lines.importedFrom = file.split(separator: "/").suffix(4).joined(separator: "/")
         }
         let changes = try SettingChanges(envFile: lines).resolved(file: Words.file(file))

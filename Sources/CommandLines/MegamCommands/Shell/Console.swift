@@ -1,6 +1,6 @@
 import Foundation
 
-/// Where a command's words go: the process's own streams, or a test's.
+/// The streams of a command: those of the process, or those of a test.
 protocol Console: Sendable {
     /// Standard output, at once and unbuffered.
     ///
@@ -13,7 +13,7 @@ protocol Console: Sendable {
     var width: Int? { get }
 }
 
-/// Nobody reads the output any longer, as in `megam logs hello | head`.
+/// The reader of standard output has closed it, as in `megam logs hello | head`.
 struct OutputClosed: Error {}
 
 extension Console {

@@ -61,7 +61,7 @@ struct Table {
         if !notes.isEmpty { self.notes[rows.count - 1] = notes.map(printable) }
     }
 
-    /// Leaves out a column that has nothing to tell.
+    /// Removes the column with this title, if the table has it.
     mutating func remove(column title: String) {
         guard let column = rows.first?.firstIndex(of: title) else { return }
         for index in rows.indices { rows[index].remove(at: column) }

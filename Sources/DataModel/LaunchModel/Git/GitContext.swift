@@ -23,7 +23,7 @@ package struct GitContext: Hashable, Sendable {
         folder = steps.isEmpty ? "." : steps.joined(separator: "/")
     }
 
-    /// The ways to find ``ref``, in the order in which they are tried. A commit's id needs none.
+    /// The lookups that can find ``ref``, in the order in which they are tried. A commit's id needs none.
     package var choices: [GitChoice] {
         if GitCommit.isID(ref) { return [] }
         if ref.isEmpty { return [.defaultBranch] }

@@ -1,8 +1,9 @@
-/// Decides whom the platform may call on somebody's word. docs/contributing/decisions/isolation.md lists the calls.
+/// Decides whom the platform may call at an address that a user has given.
+/// docs/contributing/decisions/isolation.md lists the calls.
 ///
-/// The caller finds out whose an address is, and then asks ``allows(_:)``.
+/// The caller finds the owner of an address, and then asks ``allows(_:)``.
 package enum Reach: Hashable, Sendable {
-    /// A door or a check calls a port that a component names as its own.
+    /// An ingress node or a check calls a port that a component names as its own.
     case port(Confinement)
     /// restic or the container engine calls a bucket or a registry.
     case transfer(Confinement)

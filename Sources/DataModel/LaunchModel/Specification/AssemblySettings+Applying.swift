@@ -100,7 +100,8 @@ extension AssemblySpecification {
         return found.map(\.name).filter { !excluded.contains($0) }
     }
 
-    /// Notes the components that must keep a variable although the reason for which they got it ends.
+    /// Records the components that must keep a variable when the file changes: the assembly's only component, and those that
+    /// got the variable in place of a missing `env_file`.
     private func notingReceivers(of setting: VariableSetting, use: VariableUse) -> VariableSetting {
         guard setting.isOfAssembly else { return setting }
         var noted = setting

@@ -55,7 +55,7 @@ public struct BuildOrder: Record {
     public var seenLines: [String: Int]?
     /// Whether the build should stop; nil for false. Only an agent with ``Capability/buildControl`` may get it.
     public var isCancelled: Bool?
-    /// Whether it is a preview's, with a cache of its own and no way into the cluster; nil for false. Only an agent with
+    /// Whether it is a preview's, with a cache of its own and no network access to the cluster; nil for false. Only an agent with
     /// ``Capability/git`` may get it.
     public var isPreview: Bool?
     /// Whether a preview's builder may be outside a user namespace; nil for false.

@@ -131,7 +131,7 @@ public struct UpdateRule: Record {
     public var stableForMilliseconds: Int64?
     /// nil: the old run stops first only if it must. See ``ComponentSpecification/stopsFirst``.
     public var order: Order?
-    /// How long an old run may finish the requests that the doors have passed to it; nil for the default.
+    /// How long an old run may finish the requests that the ingress nodes have passed to it; nil for the default.
     public var finishWithinMilliseconds: Int64?
 
     /// The default of ``finishWithinMilliseconds``.

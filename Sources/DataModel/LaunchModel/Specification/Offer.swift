@@ -77,7 +77,7 @@ public struct ForeignComponent: Hashable, Sendable, Comparable, CustomStringConv
     }
 }
 
-/// The organisations that may pass the walls to an instance, and the ports that they may call.
+/// The organisations that the isolation rules admit to an instance, and the ports that they may call.
 public struct Guests: Record {
     public var organisations: [String]
     /// The names of the component's ports.

@@ -20,7 +20,8 @@ public struct Policy: Record {
 
 /// Chooses a component's count so that the mean of a metric over its instances stays near a target.
 public struct ScaleRule: Record {
-    /// Other bounds for a span of time. After it the count is what it was before, unless the metric needs more.
+    /// Other bounds of the count for a span of time. Afterwards the count returns to its former value, unless
+    /// the metric needs more.
     public struct Schedule: Record {
         /// `HH:MM` for a daily span, or RFC 3339 for a single one.
         public var from: String
@@ -85,7 +86,7 @@ public struct HealRule: Record {
 /// Says where instances run in relation to each other.
 public struct PlaceRule: Record {
     public enum Kind: String, Codable, Sendable, CaseIterable {
-        /// As evenly as room allows.
+        /// Instances are spread as evenly as capacity allows.
         case spread
         /// Instances with the same index share a place. Indexes wrap around at the smallest count.
         case together

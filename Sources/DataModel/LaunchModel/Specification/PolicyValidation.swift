@@ -1,4 +1,4 @@
-/// Checks the policies of an assembly whose components are sound.
+/// Checks the policies of an assembly whose components are valid.
 extension AssemblySpecification {
     /// The most policies of one assembly.
     public static let maximumPolicies = 256

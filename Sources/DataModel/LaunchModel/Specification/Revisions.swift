@@ -144,7 +144,7 @@ extension ComponentSpecification {
     /// The time that a new run has to become healthy. A deadline that no run could meet counts from `ready-after`.
     public var healthDeadlineMilliseconds: Int64 {
         let written = (update ?? UpdateRule()).healthyWithinMilliseconds
-        // A job may complete sooner and a check may pass sooner, so there the user's deadline is meant as it stands.
+        // A job may complete sooner and a check may pass sooner, so in these cases the user's deadline is used unchanged.
         let isMeant = update != nil && (restart.when != .always || health != nil)
         return isMeant || written > readyAfterMilliseconds ? written : written + readyAfterMilliseconds
     }

@@ -8,7 +8,7 @@ extension AssemblySpecification {
         return policy.map { "policies.\($0.name).scale" }
     }
 
-    /// Checks the scheduled jobs of an assembly whose components are otherwise sound.
+    /// Checks the scheduled jobs of an assembly whose components are otherwise valid.
     func checkSchedules() throws(SpecificationComplaint) {
         let jobs = components.filter { $0.schedule != nil }
         guard jobs.count <= JobSchedule.maximumJobs else {

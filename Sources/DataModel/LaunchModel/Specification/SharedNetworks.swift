@@ -41,7 +41,7 @@ extension ComponentSpecification {
     /// Refuses the fields that need a network of the container's own.
     func checkNetwork() throws(SpecificationComplaint) {
         guard let container, container.networkOwner != nil || container.hasNoNetwork == true else { return }
-        // The permissions and the walls treat such a container as one on a bridge.
+        // The permissions and the isolation rules treat such a container as one on a bridge.
         try require(
             container.network == .bridge && (container.networkOwner == nil || container.hasNoNetwork != true),
             "network", "has two values; launch with megam")

@@ -1,6 +1,6 @@
 /// A set of components that a user launches together. The inputs are already substituted into them.
 ///
-/// A value of this type is sound if ``complaint`` finds nothing; a reader of the store checks it before use.
+/// A value of this type is valid if ``complaint`` finds nothing; a reader of the store checks it before use.
 public struct AssemblySpecification: Record {
     public var name: String
     /// The inputs of the launch, including defaults.
@@ -100,15 +100,15 @@ public struct ComponentSpecification: Record {
     public var secrets: [SecretReference]?
     public var ports: [PortSpecification]?
     public var binds: [Binding]?
-    /// The addresses of its ports at the doors. A change of them restarts nothing.
+    /// The addresses of its ports at the ingress nodes. A change of them restarts nothing.
     public var routes: [RouteSpecification]?
     /// nil for the defaults.
     public var update: UpdateRule?
     /// The process is the agent's own gulpd, which follows a plan among the files. See ``LifecycleContract``.
     public var runsLifecycle: Bool?
-    /// That plan has Ansible playbooks.
+    /// The plan of ``runsLifecycle`` has Ansible playbooks.
     public var runsPlaybooks: Bool?
-    /// That plan has a part in workflows.
+    /// The plan of ``runsLifecycle`` takes part in workflows.
     public var runsWorkflows: Bool?
     /// `kind: job`: an instance is ready only when it has ended with exit code 0. ``kind`` says how it runs.
     public var isJob: Bool?

@@ -1,5 +1,5 @@
 extension AssemblySpecification {
-    /// The first thing that is wrong with it; nil when it is sound.
+    /// Returns the specification's first error; nil if it is valid.
     ///
     /// - Parameter name: what the key says its name is; nil when there is no key yet.
     public func complaint(named key: String? = nil) -> SpecificationComplaint? {

@@ -3,7 +3,7 @@ package struct PreviewShape: Sendable {
     package var key: String
     /// The name of the assembly in production.
     package var original: String
-    /// The domain below which its hosts are; nil if the cluster has none, and no door.
+    /// The domain below which its hosts are; nil if the cluster has no domain and no ingress node.
     package var ending: String?
     /// nil for a public preview.
     package var password: RoutePassword?

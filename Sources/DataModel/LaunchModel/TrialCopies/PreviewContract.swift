@@ -1,6 +1,6 @@
 /// The names on which the engine, the agents and the components of a preview agree.
 ///
-/// The walls go by these variables. So every copy loses those of its file, and only the engine sets them.
+/// The isolation rules depend on these variables. So every copy loses those of its file, and only the engine sets them.
 public enum PreviewContract {
     /// The preview's key, such as the number of its pull request.
     public static let variable = "MEGAM_PREVIEW"

@@ -7,13 +7,14 @@ public enum TrialContract {
     public static let sourceVariable = "TRIAL_FROM"
     public static let clientsVariable = "TRIAL_CLIENTS"
     public static let allClients = "*"
-    /// The DNS server of a copy's containers. No network routes this address, and the walls count each question as a refused call.
+    /// The DNS server of a copy's containers. No network routes this address, and the isolation rules count
+    /// each question as a refused call.
     public static let nameServer = "242.255.255.255"
     static let latchVariable = "GULP_TRIAL_WALLS"
 
     /// Returns the secret that every component of a copy has. No component can write its key, and the engine never does.
     ///
-    /// An agent of release 0.4 has no walls for copies. It cannot read this secret, and so starts nothing.
+    /// An agent of release 0.4 has no network isolation for copies. It cannot read this secret, and so starts nothing.
     public static func latch(of copy: String) -> SecretReference {
         SecretReference(variable: latchVariable, source: .key, location: Keys.binding(copy, "_walls"))
     }

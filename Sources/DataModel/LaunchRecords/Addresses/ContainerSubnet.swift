@@ -31,7 +31,7 @@ package struct ContainerSubnet: Record, Comparable, CustomStringConvertible {
     package var gateway: IPAddress { address(1) }
     /// The addresses that containers get.
     package var containers: ClosedRange<IPAddress> { address(2)...address(252) }
-    /// The node sends a datagram for this address back to its sender, by the way that a container's packet takes.
+    /// The node sends a datagram for this address back to its sender, along the network path that a container's packet takes.
     package var mirror: IPAddress { address(253) }
     /// The node's own address towards the containers of other nodes.
     package var link: IPAddress { address(254) }

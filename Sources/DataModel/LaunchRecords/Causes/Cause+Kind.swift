@@ -283,7 +283,7 @@ extension Cause {
         case blocked
         case givenUp = "given-up"
 
-        // Doors. A wait names them in `names`; a route's cause has its address in `name` and its assembly in `names`.
+        // Ingress nodes. A wait names them in `names`; a route's cause has its address in `name` and its assembly in `names`.
         case waitsForDoors = "waits-for-doors"
         case doorsPassedOver = "doors-passed-over"
         case routePasswordRepaired = "route-password-repaired"
@@ -316,7 +316,7 @@ extension Cause {
         case acmeRateLimited = "acme-rate-limited"
         case acmeInterrupted = "acme-interrupted"
 
-        // Probes. A broken way has its hop in `name`, and one of the next six as its cause.
+        // Probes. A broken network path has its hop in `name`, and one of the next six as its cause.
         case wayBroken = "way-broken"
         case filterDrops = "filter-drops"
         case forwardingOff = "forwarding-off"

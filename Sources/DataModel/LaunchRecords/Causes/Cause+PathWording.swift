@@ -1,4 +1,4 @@
-/// The sentence and the advice for each hop of a broken way.
+/// The sentence and the advice for each hop of a broken network path.
 extension Cause {
     private var hop: NetworkPath.Hop { name.flatMap(NetworkPath.Hop.init(rawValue:)) ?? .other }
 
@@ -26,7 +26,7 @@ extension Cause {
         }
     }
 
-    /// The advice for a way whose reason has none of its own.
+    /// The advice for a path whose reason has none of its own.
     var stepsForHop: [NextStep] {
         guard causes?.allSatisfy(\.nextSteps.isEmpty) ?? true else { return [] }
         let isRefused = first(.nothingListens) != nil

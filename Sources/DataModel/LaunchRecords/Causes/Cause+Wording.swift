@@ -8,7 +8,7 @@ extension Cause {
         return fact + (log ?? "") + (steps.isEmpty ? "" : "; " + NextStep.describe(steps))
     }
 
-    /// Describes the cause alone. The page shows this, and draws the log and the next steps itself.
+    /// Describes the cause alone. The web UI shows this, and draws the log and the next steps itself.
     public var fact: String { text ?? wording }
 
     private var controllerFailure: String {
@@ -339,7 +339,7 @@ extension Cause {
         case .blocked: "\(who): \(reason)"
         case .givenUp: "given up after \(number) attempts\(because)"
 
-        // Doors
+        // Ingress nodes
         case .waitsForDoors: "\(subject) runs on until the ingress node on \(list) has dropped it, for at most \(duration)"
         case .doorsPassedOver: "\(subject) ends although the ingress node on \(list) has not dropped it within \(duration)"
         case .routePasswordRepaired:

@@ -220,7 +220,7 @@ public struct NextStep: Record {
         }
     }
 
-    /// Joins advice into a sentence. The ways to make a node fit come first, and are alternatives.
+    /// Joins advice into a sentence. The steps that make a node fit come first, and are alternatives.
     public static func describe(_ steps: [NextStep]) -> String {
         let fixes = steps.filter(\.makesNodeFit).map(\.text)
         let choice = [fixes.dropLast().joined(separator: ", "), fixes.last ?? ""].filter { !$0.isEmpty }

@@ -16,7 +16,7 @@ public enum Keys {
 
     /// Prefix of all agents.
     public static let agents = KeyKind.alive.key()
-    /// Prefix of what concerns one agent: the one range that it watches.
+    /// Prefix of the keys for one agent. It is the only range that the agent watches.
     public static func agent(_ node: String) -> String { "\(agents)\(node)/" }
     /// ``NodePresence``, under the agent's lease.
     public static func alive(_ node: String) -> String { KeyKind.alive.key(node) }
@@ -148,11 +148,11 @@ public enum Keys {
     public static let routes = KeyKind.routes.key()
     /// ``PublishedRoutes``, by the leading engine.
     public static func routes(_ assembly: String) -> String { KeyKind.routes.key(assembly) }
-    /// Prefix of the doors' reports.
+    /// Prefix of the ingress nodes' reports.
     public static let doors = KeyKind.door.key()
-    /// ``IngressStatus``, under the lease of the door's agent.
+    /// ``IngressStatus``, under the lease of the ingress node's agent.
     public static func door(_ node: String) -> String { KeyKind.door.key(node) }
-    /// Prefix of one door's certificates. It is under the door's own prefix, so no other worker can read or open them.
+    /// Prefix of one ingress node's certificates. It is under that node's own prefix, so no other worker can read or open them.
     public static func doorCertificates(_ node: String) -> String { KeyKind.doorCertificate.key(node) }
     /// ``IngressCertificate``.
     public static func doorCertificate(_ node: String, _ host: String) -> String {

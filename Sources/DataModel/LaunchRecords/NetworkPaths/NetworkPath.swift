@@ -2,13 +2,13 @@
 package struct NetworkPath: Record {
     /// The kinds of hops, in the order in which a visitor's request takes them.
     package enum Hop: String, Codable, Sendable, CaseIterable {
-        /// From outside through the node's packet filter to a port of its door.
+        /// From outside through the node's packet filter to one of its ingress ports.
         case entrance
         /// From the node to its own HAProxy.
         case door
         /// From a published port of the node into its container.
         case port
-        /// From a door to an instance.
+        /// From an ingress node to an instance.
         case route
         /// From a container to another component of its assembly.
         case name
@@ -49,7 +49,7 @@ package struct NetworkPath: Record {
         self.port = port
     }
 
-    /// The kinds of a door's ports.
+    /// The kinds of an ingress node's ports.
     package enum Scheme: String, Sendable {
         case http, https, tcp
 

@@ -12,7 +12,7 @@ package struct PathReport: Record {
         }
     }
 
-    /// A stored report has at most this many ways.
+    /// A stored report has at most this many paths.
     package static let longestList = 32
 
     package var broken: [PathResult]
@@ -24,13 +24,13 @@ package struct PathReport: Record {
     }
 }
 
-/// An agent's answer when it is asked to test its ways now.
+/// An agent's answer when it is asked to test its network paths now.
 package struct NodeCheck: Record {
     /// The request.
     package struct Query: Record {
-        /// Limits the test to the ways of this assembly's visitors; nil for all ways, the disks and a container.
+        /// Limits the test to the paths of this assembly's visitors; nil for all paths, the disks and a container.
         package var assembly: String?
-        /// A door first waits a moment until it has the routes of this revision of the store.
+        /// An ingress node first waits a moment until it has the routes of this revision of the store.
         package var routesRevision: Int64?
         /// The ports that the node is to judge by its owner's firewall.
         package var ports: [PortVerdict.Place]?
@@ -61,13 +61,13 @@ package struct NodeCheck: Record {
 
     /// The agent's method. Both messages are JSON.
     package static let method = "/megam.Ways/Check"
-    /// An answer has at most this many ways.
+    /// An answer has at most this many paths.
     package static let mostPaths = 256
 
     /// The node's clock when the request came, and when the answer left.
     package var askedAt, answeredAt: Timestamp
     package var ways: [PathResult] = []
-    /// The number of further ways, which were not tested.
+    /// The number of further paths, which were not tested.
     package var omitted = 0
     package var barriers: [PathReport.Barrier] = []
     package var disks: [Disk] = []
@@ -77,7 +77,7 @@ package struct NodeCheck: Record {
     package var container: ContainerTest?
     /// nil unless the node is a voter, and the cluster has a bucket.
     package var bucket: BucketTest?
-    /// True if a tunnel on the node, such as cloudflared, may bring visitors to its door.
+    /// True if a tunnel on the node, such as cloudflared, may bring visitors to its ingress.
     package var hasLocalTunnel: Bool?
 
     package init(at time: Timestamp) { (askedAt, answeredAt) = (time, time) }

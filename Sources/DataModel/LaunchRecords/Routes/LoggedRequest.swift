@@ -1,8 +1,8 @@
-/// A request that a door has answered for a route with `log: true`.
+/// A request that an ingress node has answered for a route with `log: true`.
 public struct LoggedRequest: Record {
     /// When the request began.
     public var time: Timestamp
-    /// The door's node.
+    /// The name of the ingress node.
     public var door: String?
     /// The client's IP address.
     public var client: String
@@ -15,7 +15,7 @@ public struct LoggedRequest: Record {
     /// The size of the answer, with its headers.
     public var bytes: Int64
     public var milliseconds: Int64
-    /// Absent if the door itself has answered.
+    /// Absent if the ingress node itself has answered.
     public var instance: String?
 
     public init(
@@ -35,7 +35,7 @@ public struct LoggedRequest: Record {
 
 /// The latest requests to the routes of an assembly.
 public struct RequestLog: Record {
-    /// Asks a door's agent for the log of one launch.
+    /// Asks an ingress node's agent for the log of one launch.
     public struct Query: Record {
         public var assembly: String
         /// The revision that created the assembly's specification.
@@ -49,7 +49,7 @@ public struct RequestLog: Record {
 
     /// The agent's method. It takes a ``Query`` and answers with a log, both in JSON.
     public static let method = "/megam.Door/Requests"
-    /// A door keeps this many requests of each assembly.
+    /// An ingress node keeps this many requests of each assembly.
     public static let capacity = 1_000
 
     /// The oldest first.

@@ -1,7 +1,7 @@
 /// The login in front of a route, for HTTP's Basic scheme.
 ///
-/// The doors check it at every request, so its hash is a quick one: a slow one would let one route stall a whole door. The
-/// password's length has to make up for that.
+/// The ingress nodes check it at every request, so its hash is a quick one: a slow one would let one route stall a whole
+/// ingress node. The password's length has to make up for that.
 public struct RoutePassword: Record {
     public var user: String
     /// `SALT:DIGEST` in hexadecimal. The digest is the SHA-256 of the password followed by the salt's text.

@@ -1,4 +1,4 @@
-/// Gives one of a component's ports an address at the doors: a host name with a path, or a TCP port.
+/// Gives one of a component's ports an address at the ingress nodes: a host name with a path, or a TCP port.
 public struct RouteSpecification: Record {
     /// Says where the host's certificate comes from.
     public enum TLS: String, Codable, Sendable, CaseIterable {
@@ -11,7 +11,7 @@ public struct RouteSpecification: Record {
         case off
     }
 
-    /// The protocol in which a door speaks to the component.
+    /// The protocol in which an ingress node speaks to the component.
     public enum BackendProtocol: String, Codable, Sendable, CaseIterable {
         /// HTTP/1.1.
         case http
@@ -23,7 +23,7 @@ public struct RouteSpecification: Record {
     public var host: String?
     /// The route takes this path and those below it; nil for all. It has no slash at its end.
     public var path: String?
-    /// The port at which the doors pass connections on.
+    /// The port at which the ingress nodes pass connections on.
     public var tcp: Int?
     /// The name of the component's port; nil for its first.
     public var port: String?
@@ -35,15 +35,15 @@ public struct RouteSpecification: Record {
     public var isAutomatic: Bool?
     /// A command has added the route, so an update keeps it although the file lacks it.
     public var isAdded: Bool?
-    /// The host to which the doors redirect every request.
+    /// The host to which the ingress nodes redirect every request.
     public var redirectTo: String?
     /// nil for `http`.
     public var `protocol`: BackendProtocol?
-    /// The login that the doors ask for.
+    /// The login that the ingress nodes ask for.
     public var password: RoutePassword?
-    /// The addresses and ranges of the clients that the doors admit; nil for all.
+    /// The addresses and ranges of the clients that the ingress nodes admit; nil for all.
     public var allowFrom: [String]?
-    /// The doors keep the latest requests.
+    /// The ingress nodes keep the latest requests.
     public var isLogged: Bool?
 
     public init(host: String? = nil, path: String? = nil, tcp: Int? = nil, port: String? = nil, tls: TLS? = nil) {
@@ -69,16 +69,16 @@ public struct RouteSpecification: Record {
     /// Whether the host is a wildcard.
     public var isWildcard: Bool { host?.hasPrefix("*.") == true }
 
-    /// Whether the doors admit only some clients.
+    /// Whether the ingress nodes admit only some clients.
     public var isGuarded: Bool { password != nil || allowFrom != nil }
 
-    /// Whether the doors do more than pass its requests on in HTTP/1.1.
+    /// Whether the ingress nodes do more than pass its requests on in HTTP/1.1.
     public var hasRules: Bool { isGuarded || redirectTo != nil || self.protocol == .grpc || isLogged == true }
 
     /// Returns the wildcard that stands for a host; nil for a host of one label.
     public static func wildcard(over host: String) -> String? { host.firstIndex(of: ".").map { "*" + host[$0...] } }
 
-    /// The most routes of an assembly that have rules. Each costs every door a backend.
+    /// The most routes of an assembly that have rules. Each costs every ingress node a backend.
     public static let maximumWithRules = 50
     /// The most entries of ``allowFrom``.
     public static let maximumRanges = 100
@@ -87,7 +87,7 @@ public struct RouteSpecification: Record {
     /// The most ports of one component that have routes. With it, the published addresses fit into one key.
     public static let maximumPorts = 4
 
-    /// Says what is wrong with the route, apart from its relation to the component; nil if it is sound.
+    /// Says what is wrong with the route, apart from its relation to the component; nil if it is valid.
     public var complaint: String? { complaintAboutAddress ?? complaintAboutRules }
 
     private var complaintAboutRules: String? {

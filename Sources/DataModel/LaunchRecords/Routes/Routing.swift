@@ -1,4 +1,4 @@
-/// An assembly's routes and the runs that serve them, as the engine publishes them for the doors.
+/// An assembly's routes and the runs that serve them, as the engine publishes them for the ingress nodes.
 public struct PublishedRoutes: Record {
     /// A healthy run.
     public struct Server: Record {
@@ -47,11 +47,11 @@ public struct PublishedRoutes: Record {
     }
 }
 
-/// A door's report on what it serves.
+/// An ingress node's report on what it serves.
 public struct IngressStatus: Record {
-    /// The door serves the keys under ``Keys/routes`` as they were at this revision, and has saved them.
+    /// The ingress node serves the keys under ``Keys/routes`` as they were at this revision, and has saved them.
     public var revision: Int64
-    /// Whether its HAProxy runs. The engine does not wait for a door that serves nothing.
+    /// Whether its HAProxy runs. The engine does not wait for an ingress node that serves nothing.
     public var isServing: Bool
     public var httpPort: Int
     public var httpsPort: Int
@@ -59,7 +59,7 @@ public struct IngressStatus: Record {
     public var tcpPorts: [Int]?
     /// The thumbprint with which it answers ACME's challenges.
     public var thumbprint: String?
-    /// The first things that the door cannot serve; nil if there are none. A route's cause has its assembly in `names`.
+    /// The first things that the ingress node cannot serve; nil if there are none. A route's cause has its assembly in `names`.
     public var problems: [Cause]?
     /// The tokens of the dropped runs that still have HTTP requests under way, sorted and at most 200; nil if there are none.
     public var busyTokens: [Int64]?
@@ -74,14 +74,14 @@ public struct IngressStatus: Record {
 }
 
 extension NodeRecord {
-    /// The label that marks a node as a door, with the value `true`.
+    /// The label that marks a node as an ingress node, with the value `true`.
     public static let doorLabel = "door"
 
     /// Whether the node carries routes. In a secure cluster, ask the record that has the authority's labels.
     public var isDoor: Bool { labels[Self.doorLabel] == "true" && has(.doors) }
 }
 
-/// The figures that the doors measure for each instance behind a route.
+/// The figures that the ingress nodes measure for each instance behind a route.
 public enum RouteMetric: String, Sendable, CaseIterable {
     /// Requests a second; for a TCP route, connections.
     case requests = "route-requests"
@@ -91,7 +91,7 @@ public enum RouteMetric: String, Sendable, CaseIterable {
     case latency = "route-latency"
 }
 
-/// The traffic that one door has passed to a run in the last second.
+/// The traffic that one ingress node has passed to a run in the last second.
 package struct RouteTraffic: Hashable, Sendable {
     package var token: Int64
     package var requests = 0.0
@@ -103,12 +103,12 @@ package struct RouteTraffic: Hashable, Sendable {
     /// In the order of ``RouteMetric``'s cases.
     package var values: [Double] { [requests, errors, latency] }
 
-    /// A door's feedback has these figures under `INSTANCE.door`. That is no instance's name, so no reader takes the door
-    /// for the instance's node.
+    /// An ingress node's feedback has these figures under `INSTANCE.door`. That is no instance's name, so no reader takes
+    /// the ingress node for the instance's node.
     package static let subjectSuffix = ".door"
 }
 
 extension RouteMetric {
-    /// Returns an instance's figure from those of several doors.
+    /// Returns an instance's figure from those of several ingress nodes.
     package func combine(_ values: [Double]) -> Double { self == .latency ? values.max() ?? 0 : values.reduce(0, +) }
 }

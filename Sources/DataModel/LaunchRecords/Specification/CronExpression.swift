@@ -21,7 +21,7 @@ public struct CronExpression: Hashable, Sendable {
     ]
     private static let longestMonths = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31]
 
-    /// Both are in ascending order.
+    /// The minutes and the hours are in ascending order.
     public let minutes: [Int]
     public let hours: [Int]
     private let days: Set<Int>

@@ -1,4 +1,4 @@
-/// Where in a specification something is wrong, in the words of the file's fields.
+/// An error in a specification, with its place given by the names of the file's fields.
 public struct SpecificationComplaint: Error, Hashable, Sendable, CustomStringConvertible {
     /// The component, if it is about one.
     public var component: String?

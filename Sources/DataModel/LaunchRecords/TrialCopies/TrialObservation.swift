@@ -19,11 +19,11 @@ public struct TrialObservation: Record {
 
     /// By the instance's name; nil for none.
     public var restoreFaults: [String: RestoreFault]?
-    /// The instances of which the walls have refused a call, sorted; nil for none.
+    /// The instances of which the isolation rules have refused a call, sorted; nil for none.
     public var refusedCallers: [InstanceID]?
     /// The instances whose image has a `HEALTHCHECK` that counts, sorted; nil for none.
     public var imageChecks: [InstanceID]?
-    /// Another program has deleted or changed the walls, and the agent had to restore them; nil for false.
+    /// Another program has deleted or changed the isolation rules, and the agent had to restore them; nil for false.
     public var hasLostWalls: Bool?
 
     public init() {}

@@ -14,7 +14,7 @@ public struct TrialProblem: Record, Error {
         // The data was restored, and not checked.
         case noCheck = "no-check"
         case emptyBackup = "empty-backup"
-        /// Each instance that has failed had a call refused by the walls.
+        /// Each instance that has failed had a call refused by the isolation rules.
         case isolation
 
         // The trial has failed.

@@ -8,7 +8,7 @@ public struct TrialSummary: Record {
         /// The data was restored, and nothing has shown that it works. ``TrialSummary/problem`` says why.
         case restored
         case failed
-        /// No node or quota had the capacity, or the copy has given way.
+        /// No node or quota had the capacity, or the copy was ended to free capacity.
         case noRoom = "no-room"
         /// No copy was made.
         case skipped

@@ -25,7 +25,7 @@ public struct SecretRecord: Record {
 
 /// The values that stay hidden for a launched assembly, the newest first.
 public struct FormerSecrets: Record {
-    /// Its replaced and removed secrets, and after them shared ones as far as there is room.
+    /// Its replaced and removed secrets, followed by as many shared ones as fit.
     public private(set) var values: [String] = []
     /// The secrets that it has got through bindings, by the organisation that chose them. Each has a list of its own, so that
     /// it cannot push another's values out.
@@ -33,7 +33,7 @@ public struct FormerSecrets: Record {
 
     public init() {}
 
-    /// Adds the shared values that are in use, by organisation, and drops the oldest ones beyond each one's share.
+    /// Adds the shared values that are in use, by organisation, and drops the oldest ones beyond each organisation's share.
     package mutating func keep(_ needed: [String: Set<String>]) {
         var lists = shared ?? [:]
         for (organisation, inUse) in needed {

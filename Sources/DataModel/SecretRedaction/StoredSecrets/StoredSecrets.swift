@@ -5,5 +5,5 @@
 //   /megam/assemblies/ASSEMBLY/former-secrets   FormerSecrets: replaced values, which runs and logs may still hold
 //
 // A secret belongs to an assembly's name and to one organisation. It may be set before the first launch, and it stays
-// after a destroy, as a volume does. The module is pure: Operations writes the keys, the agent reads the value, and the
+// after a destroy, as a volume does. These types do no I/O: Operations writes the keys, the agent reads the value, and the
 // gateway and the analytics hide it. docs/contributing/decisions/secrets.md has the reasons.

@@ -10,7 +10,7 @@ final class Element: Sendable {
         case map([Entry])
     }
 
-    /// The keys that lead to an element. Siblings share the way to their parent.
+    /// The keys that lead to an element. Siblings share the trail to their parent.
     final class Trail: Sendable {
         let parent: Trail?
         let key: String

@@ -14,7 +14,7 @@ enum NormativeTypes {
         "tosca.datatypes.network.Credential": "tosca.datatypes.Credential",
     ]
 
-    /// The full name for each way to write one: `tosca.nodes.Compute`, `tosca:Compute`, `Compute`.
+    /// The full name for each spelling: `tosca.nodes.Compute`, `tosca:Compute`, `Compute`.
     static let fullNames: [TypeKind: [String: String]] = Dictionary(
         uniqueKeysWithValues: TypeKind.allCases.map { kind in
             var names = formerNames.filter { $0.key.hasPrefix(kind.prefix) }

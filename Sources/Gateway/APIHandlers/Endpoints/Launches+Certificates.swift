@@ -2,7 +2,7 @@ import IngressModel
 import Operations
 import REST
 
-/// The routes of the API for the doors' routes, their host names and their certificates. None answers with a private key.
+/// The routes of the API for ingress routes, their host names and their certificates. None answers with a private key.
 extension Launches {
     private static let host = Parameter.path("host", "The host name.", example: "shop.example.com")
     private static let certificate = Parameter.path("certificate", "The certificate.", example: "shop-example-com")
@@ -69,7 +69,7 @@ extension Launches {
         return try await explaining { try await body(routes) }
     }
 
-    /// The page's certificates belong to the admins, and to no organisation.
+    /// The web UI's certificates belong to the admins, and to no organisation.
     private func chooseHolder(_ named: String?, for caller: Caller) async throws -> String {
         named == PageGateway.owner && caller.isAdmin ? PageGateway.owner : try await choose(named, for: caller)
     }

@@ -6,7 +6,7 @@ import LaunchModel
 import Operations
 import REST
 
-/// The routes that only `megam` needs: streams that it can take up at another gateway, and the way for large files.
+/// The routes that only `megam` needs: streams that it can resume at another gateway, and the upload of large files.
 extension Launches {
     private static let launch = Parameter.integer("launch", "The assembly's `launch`.", 1...1 << 53).required()
     private static let position = Parameter.integer("after", "The `position` of a change or of progress.", 1...1 << 53)

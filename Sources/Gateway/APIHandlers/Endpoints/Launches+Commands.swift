@@ -3,7 +3,7 @@ import AssemblySources
 import Operations
 import REST
 
-/// The routes of `megam exec`, `run` and `forward`, and of the page's console.
+/// The routes of `megam exec`, `run` and `forward`, and of the web UI's console.
 extension Launches {
     var commandRoutes: [Route] {
         let path = "/v2/assemblies/{name}/commands"

@@ -117,7 +117,7 @@ extension Launches {
         let renews = request.renew == true
         if renews { call.audit(detail: "a new secret") }
         var hook: GitHook = try await explaining { try await store(as: call.caller).gitHook(id, renewing: renews) }
-        // The source may have been stored without a gateway, or before the page got its name.
+        // The source may have been stored without a gateway, or before the web UI got its name.
         hook.url = call.head.startOfLinks + id.hookPath
         return hook
     }

@@ -2,7 +2,7 @@ import APIRequests
 import CloudOperations
 import REST
 
-/// The route by which the page adds a person's own server.
+/// The route by which the web UI adds a person's own server.
 extension Launches {
     var joiningRoute: Route {
         Route.json(

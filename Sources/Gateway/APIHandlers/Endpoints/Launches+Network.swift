@@ -1,7 +1,7 @@
 import Operations
 import REST
 
-/// The routes for the private network and the walls between organisations.
+/// The routes for the private network and the isolation between organisations.
 extension Launches {
     var networkRoutes: [Route] {
         [

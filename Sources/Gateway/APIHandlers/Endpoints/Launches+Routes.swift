@@ -3,7 +3,7 @@ import LaunchModel
 import Operations
 import REST
 
-/// The routes of the API that add and remove the doors' routes of an assembly, and read their log.
+/// The routes of the API that add and remove the ingress routes of an assembly, and read their log.
 extension Launches {
     private static let address = Parameter.text(
         "address", "The route, as HOST or HOST/PATH.", example: "www.example.net")

@@ -3,7 +3,7 @@ import CloudOperations
 import LaunchModel
 import REST
 
-/// The routes for upgrades, reboots, backups off site, and the ways back into a cluster.
+/// The routes for upgrades, reboots, backups off site, and the recovery of a cluster.
 extension Launches {
     private struct RecoveryKey: Codable { var recoveryKey: String }
 

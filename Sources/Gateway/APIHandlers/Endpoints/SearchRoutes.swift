@@ -5,7 +5,7 @@ import LaunchRecords
 import REST
 import TextParsing
 
-/// # SearchRoutes: the gateway's way to the analytics
+/// The routes that pass queries on to the analytics.
 ///
 /// Each query is limited to the caller's organisations. In a cluster without an analytics the answers are empty and say so.
 public struct SearchRoutes: Sendable {

@@ -33,7 +33,7 @@ public struct ClusterSnapshot: Sendable {
     public var inventory: Inventory { admissions.isEnforced ? memo.value { records.checked(by: admissions) } : records }
     /// It does not compute ``inventory``, so the gateway can ask each second.
     public var hasClouds: Bool { !records.cloud.clouds.isEmpty }
-    /// Whether organisations are walls.
+    /// Whether organisations are isolated from each other.
     public var isSecure: Bool { admissions.isEnforced }
     /// By the assembly's name.
     public private(set) var entries: [String: Entry] = [:]
@@ -139,7 +139,7 @@ public struct ClusterSnapshot: Sendable {
         default: break
         }
         if settledRevision(in: parsed) != formerlySettled { forgetActivities() }
-        // A broken way may concern the assemblies of any node.
+        // A broken network path may concern the assemblies of any node.
         let concernsAll = ways(in: parsed) != formerPaths || (formerPaths != nil && parsed.isPresence)
         forgetResults(of: concernsAll ? Array(entries.keys) : assemblies(concernedBy: parsed))
         return records.complaints.popLast()
@@ -149,7 +149,7 @@ public struct ClusterSnapshot: Sendable {
         if case .state(let name) = key { records.states[name]?.value.settledRevision } else { nil }
     }
 
-    /// Returns the report on broken ways of the node that a key is about.
+    /// Returns the report on broken network paths of the node that a key is about.
     private func ways(in key: StoreKey) -> PathReport? {
         switch key {
         case .node(let node), .alive(let node): records.nodes[node]?.value.ways
@@ -179,7 +179,8 @@ public struct ClusterSnapshot: Sendable {
         case .kept(_, let id): [id.instance.assembly]
         case .node(let node), .alive(let node), .drain(let node): assemblies(concernedByNode: node)
         case .engineCandidate, .engineStatus, .rules: Array(entries.keys)
-        // A door's ports and the entrance are part of every address. The page's name decides which certificates the workers lack.
+        // An ingress node's ports and the public address are part of every address. The web UI's name decides which
+        // certificates the workers lack.
         case .door, .hosts(.entrance, _), .hosts(.domain, _), .hosts(.gateway, _): assemblies(withRoute: { _ in true })
         case .hosts(.host, let host): assemblies(withRoute: { $0.host == host })
         // The reasons of an assembly that lacks a place depend on the pools.

@@ -5,14 +5,14 @@ import Logging
 import Scheduler
 import Waiting
 
-/// # LiveView: a gateway's one copy of `/megam/`, and what people are shown of it
+/// # LiveView: a gateway's one copy of `/megam/`, and the views that are derived from it
 ///
 /// ```
 ///   store ──one watch──▶ LiveView ──▶ ClusterSnapshot ──▶ Overview, TimelineEntry, EditableFile …
 ///                                        └─ Memo: results that hold until their records change
 /// ```
 ///
-/// This actor is the module's only I/O. ``current()`` is linearizable: it asks the store for its revision, and waits
+/// This actor does all the I/O of its folder. ``current()`` is linearizable: it asks the store for its revision, and waits
 /// until the watch has come that far. Callers who wait at the same time share the question, so a person reads their own
 /// writes through any gateway, and the store's load does not grow with the number of readers.
 ///

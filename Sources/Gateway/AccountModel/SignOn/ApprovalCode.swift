@@ -1,6 +1,6 @@
 import Digests
 
-/// The code that a terminal shows, and that a person types on the page to let that terminal in.
+/// The code that a terminal shows, and that a person types on the web UI to let that terminal in.
 ///
 /// It has 70 bits of the digest of a secret that only the terminal knows. So the gateway stores nothing until a person
 /// approves, and somebody who sees the code cannot take the session. Two further characters reveal a typing mistake.

@@ -19,7 +19,7 @@ public struct IdentityProvider: Record, Exemplified {
     public var clientSecret: String?
     /// The name on the login page; by default the issuer's host.
     public var name: String?
-    /// The address of the page, as it is registered at the provider.
+    /// The address of the web UI, as it is registered at the provider.
     public var redirectURL: String?
     /// The claim of the ID token that has a person's groups; by default `groups`. Dots lead into nested objects.
     public var groupsClaim: String?

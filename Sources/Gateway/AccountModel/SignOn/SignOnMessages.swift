@@ -20,7 +20,7 @@ public struct SignOnSettings: Codable, Sendable {
 /// The provider as the login page shows it. All fields are absent if there is none.
 public struct SignOnOffer: Codable, Sendable {
     public var provider: String?
-    /// The address at which the page must be open for a sign-on.
+    /// The address at which the web UI must be open for a sign-on.
     public var pageURL: String?
     /// Set if nobody may log in by a password.
     public var passwordsAreOff: Bool?
@@ -31,7 +31,7 @@ public struct SignOnOffer: Codable, Sendable {
     }
 }
 
-/// The start of a sign-on. The page keeps the secret in its tab, and goes to the URL.
+/// The start of a sign-on. The web UI keeps the secret in its tab, and goes to the URL.
 public struct SignOnStart: Codable, Sendable {
     public var url: String
     public var secret: String

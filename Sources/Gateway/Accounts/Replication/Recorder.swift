@@ -26,7 +26,7 @@ extension Transaction {
     /// Whether its changes go to the store.
     var isShared: Bool { connection is Recorder }
 
-    /// Lets a full store refuse this change. Its reserve is for the admins, who can make room.
+    /// Lets a full store refuse this change. Its reserve is for the admins, who can free space.
     func spareReserve(unlessBy email: String? = nil) throws {
         guard let recorder = connection as? Recorder else { return }
         recorder.isExpendable = try !finds("SELECT 1 FROM people WHERE email = \(email) AND admin = 1")

@@ -5,7 +5,8 @@
 //     provider ─► ID token ─► a brief link ───┼─► Logins.swift ─► the code, if one is due ─► a session
 //     a session approves a terminal ──────────┘
 //
-// Only Logins.swift makes sessions. docs/security.md lists the ways, and docs/contributing/decisions/accounts.md has the reasons.
+// Only Logins.swift makes sessions. docs/security.md lists the login methods, and
+// docs/contributing/decisions/accounts.md has the reasons.
 
 import EtcdClient
 import LaunchModel

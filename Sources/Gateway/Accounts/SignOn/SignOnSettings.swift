@@ -132,7 +132,7 @@ extension Accounts {
 }
 
 extension CallHead {
-    /// The page as other people reach it.
+    /// The web UI as other people reach it.
     fileprivate var pageURL: String { (linkURL ?? baseURL) + "/" }
 }
 

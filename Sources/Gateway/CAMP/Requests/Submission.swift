@@ -23,7 +23,7 @@ struct Submission: Sendable {
         ("inputs", "Object", false, "The values of the plan's inputs."),
     ]
 
-    /// A body that is the file itself has no room for parameters.
+    /// A body that is the file itself has no place for parameters.
     static let parameters: [any AnyParameter] = [nameInQuery, organisationInQuery]
     private static let nameInQuery = Parameter.text("name", "The name, in place of the plan's.")
     private static let organisationInQuery = Parameter.text("organisation", "The organisation that it belongs to.")

@@ -1,7 +1,7 @@
 /// The constructors of the causes that the nodes' probes find. A worker has written their texts.
 extension Cause {
     /// - Parameters:
-    ///   - tester: the node at the way's start.
+    ///   - tester: the node at the network path's start.
     ///   - peer: the node at its end, if that is known.
     ///   - node: the one of the two that is at fault.
     ///   - obstacle: a setting of that node.

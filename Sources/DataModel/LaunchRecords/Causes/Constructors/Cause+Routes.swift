@@ -1,6 +1,6 @@
-/// The constructors of the causes about doors, certificates and policies.
+/// The constructors of the causes about ingress nodes, certificates and policies.
 extension Cause {
-    // MARK: Doors
+    // MARK: Ingress nodes
 
     package static func waitsForDoors(of run: some PlacedInstance, names: [String], milliseconds: Int64) -> Cause {
         Cause(.waitsForDoors, instance: run.instance, node: run.node, names: names, milliseconds: milliseconds)
