@@ -127,7 +127,7 @@ def test_the_package_replaces_the_files_that_0_1_had_copied_by_hand(network: Net
 
     for name in ("gulpd", "megam"):
         shutil.copy(packages[name], host.path("/root"))
-    steps = re.search(r"\n\n((?:    .*\n)+)", (ROOT / "docs/upgrading/from-0.1.md").read_text())[1]
+    steps = re.search(r"\n\n((?:    .*\n)+)", (ROOT / "docs/upgrading/from-older.md").read_text())[1]
     assert "starts /usr/local/bin/gulpd" in host.run("bash", "-ec", f"cd /root; exec 2>&1\n{steps}").stdout
     assert host.read(DEFAULTS) == "GULPD_NAME=first\n"
     for unit in ("gulpd", "megamd"):
