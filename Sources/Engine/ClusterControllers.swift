@@ -5,16 +5,16 @@ import Logging
 import Scheduler
 import Waiting
 
-/// # Caretaker: the leading engine's work that takes an operator's place
+/// Runs the leading engine's controllers that do an operator's work.
 ///
 /// ```
 ///   the engine's view ──▶ VolumeController ───▶ Operations: moves with data, restores, deletions of originals
-///                     ├─▶ PasswordRepairer ▶ Operations: revisions whose routes have a public password
-///                     ├─▶ SubnetPlan ──────▶ SubnetController: each node's subnet for containers
-///                     ├─▶ GitFollower ─────▶ Deployments: pushes and previews; statuses at the forge
-///                     ├─▶ TrialPlanner ────▶ TrialDriver: drills and rehearsals on copies
-///                     └─▶ MaintenancePlanner ──▶ MaintenanceController: the record, and one node's order
-///   the deployments ────▶ DeploymentDriver ▶ Operations: launches and updates
+///                     ├─▶ PasswordRepairer ───▶ Operations: revisions whose routes have a public password
+///                     ├─▶ SubnetPlan ─────────▶ SubnetController: each node's subnet for containers
+///                     ├─▶ GitFollower ────────▶ Deployments: pushes and previews; statuses at the forge
+///                     ├─▶ TrialPlanner ───────▶ TrialDriver: drills and rehearsals on copies
+///                     └─▶ MaintenancePlanner ─▶ MaintenanceController: the record, and one node's order
+///   the deployments ────▶ DeploymentDriver ───▶ Operations: launches and updates
 /// ```
 ///
 /// All derive their next step from the store, so a new leader goes on anywhere. While nothing is to do, they read only

@@ -6,10 +6,10 @@ import Synchronization
 import Trust
 import Waiting
 
-/// # Engine: launches become assignments
+/// # Engine: the control loops of the leading `megamd`
 ///
 /// One engine leads, however many run. It watches everything under `/megam/`, gives each instance of each assembly a
-/// node that has room, follows what the agents report, moves instances off nodes whose lease has expired, and drives
+/// node that has capacity, follows what the agents report, moves instances off nodes whose lease has expired, and drives
 /// each assembly through its states, with an event for each change.
 ///
 /// ```
@@ -20,7 +20,7 @@ import Waiting
 ///                                        acknowledged commits┘
 /// ```
 ///
-/// The module `Planning` decides; ``Engine`` and its `LeaderLoop` do the I/O. Three rules make it safe:
+/// The module `Scheduler` decides; ``Engine`` and its `LeaderLoop` do the I/O. Three rules make it safe:
 ///
 /// - Every transaction compares the leadership and the mod revisions of the keys that it was decided on. So neither a
 ///   former leader nor a stale decision can change anything.
@@ -28,7 +28,21 @@ import Waiting
 ///   was thought lost and its replacement cannot both be executed.
 /// - The engine keeps nothing of its own: a new leader resumes from what the store says.
 ///
-/// The agents run the instances, and the command line writes what the user wants.
+/// The agents run the instances, and `Operations` writes what the user wants.
+///
+/// The leader's other controllers run beside that loop (see ``Leading``). Each subject has a folder:
+///
+/// - `Deployments/` carries out the stored deployments, and `Git/` turns pushes into deployments.
+/// - `Ingress/` issues the routes' certificates, and keeps the public address on a live ingress node.
+/// - `Network/` gives each node a subnet for its containers.
+/// - `Notifications/` opens and closes incidents, and sends their messages.
+/// - `Policies/` scales and heals components.
+/// - `Pools/` creates and deletes machines in clouds.
+/// - `TrialCopies/` runs drills and rehearsals, and removes previews.
+/// - `Upgrades/` upgrades or reboots the nodes, one at a time.
+/// - `Volumes/` orders the moves, restores and deletions of volumes that are due.
+///
+/// `EngineProgram/` is a module of its own, which starts the engine and these controllers.
 public final class Engine: Sendable {
     private let configuration: EngineConfiguration
     private let logger: Logger

@@ -36,7 +36,8 @@ actor LeaderLoop {
     /// The companions that wake when the view may have changed.
     private var observers: [Wakeup] = []
     let controllers: ControllerBoard
-    /// The book has a back-off for each subject, so that one refused step delays no other. So no round throws these.
+    /// The errors of failed steps, by subject. No round throws them: `StepTracker` has a back-off for each subject, so that
+    /// one refused step delays no other.
     private var stepErrors: [Step.Subject: any Error] = [:]
 
     init(
@@ -50,7 +51,8 @@ actor LeaderLoop {
         follower = StoreFollower(client, of: "the platform's keys", logger: logger, pageSize: 500)
         maximumCommits = max(1, configuration.maximumCommits)
         var settings = configuration.planner
-        // Components read their bindings without a key, so these are the one record that a secure cluster cannot seal.
+        // Components read the published outputs without the sealing key, so a secure cluster cannot seal them. Secrets are
+        // taken out of them instead.
         settings.outputFilter = { [secrets, storedSecrets] output, assembly in
             guard client.sealer?.isActive == true else { return output }
             return storedSecrets.hide(secrets.hide(output, of: assembly), of: assembly)
@@ -272,7 +274,7 @@ actor LeaderLoop {
                     "subject": "\(step.subject)", "kind": "\(kind.rawValue)", "state": "\(event.state.rawValue)",
                 ])
         }
-        // Apply the step at once, because the next step must know which room this one has used.
+        // Apply the step at once, because the next step must know which capacity this one has used.
         view.apply(step, at: result.header.revision)
     }
 

@@ -6,7 +6,7 @@ import Scheduler
 /// It keeps only waiting times, so a new leader begins those again and goes on from the store. Each step compares the key
 /// of the next number and the incidents that it changes, so no fault is opened twice, whichever answers get lost.
 package struct IncidentPlanner: Sendable {
-    /// How a subject has fared in this leader's sight.
+    /// The history of one subject's symptom, as this leader has observed it.
     private struct Episode {
         /// The share of its patience that the symptom has used, in millionths. Short gaps do not reset it.
         var share: Int64 = 0
@@ -102,7 +102,8 @@ package struct IncidentPlanner: Sendable {
         draft.write(incident, over: nil, after: last)
     }
 
-    /// Returns an incident as it should be now. Its finding changes only with news, so a lasting fault costs no writes.
+    /// Returns an incident as it should be now. Its finding is replaced only when the fault has changed, so a lasting fault
+    /// costs no writes.
     private func following(_ old: Incident, _ symptom: Symptom?, at now: Planner.Time) -> Incident {
         var incident = old
         guard incident.isOpen else { return incident }
@@ -181,7 +182,7 @@ package struct IncidentPlanner: Sendable {
 }
 
 extension Incident.Finding {
-    /// An open incident is told again when this rises.
+    /// The severity. The channels get another message about an open incident when this rises.
     fileprivate var gravity: Int {
         if [.outOfDiskSpace, .outOfInodes, .certificateExpired].contains(cause.kind) { return 2 }
         return kind == .degraded ? 0 : 1

@@ -9,5 +9,5 @@
 // ```
 //
 // The module does no I/O and reads no clock. `Notifier` runs it in the leading engine and sends the messages, and
-// `IncidentOperations` serves people. The manual is docs/operate/incidents.md, and docs/contributing/decisions/monitoring.md gives
+// `Operations` serves people. The manual is docs/operate/incidents.md, and docs/contributing/decisions/monitoring.md gives
 // the reasons.

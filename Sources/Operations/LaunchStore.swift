@@ -63,7 +63,7 @@ public struct LaunchStore: Sendable {
         }
     }
 
-    /// Why there is nothing of this name.
+    /// Returns the error for an assembly that is missing or cannot be read.
     public func notFound(_ name: String) async throws -> OperationError {
         let names = try await names()
         // A caller who is bound to one assembly may have no right to know the others.
@@ -73,7 +73,7 @@ public struct LaunchStore: Sendable {
         return Self.notFound(name, among: names)
     }
 
-    /// Why there is nothing readable of this name, with a hint at the given names.
+    /// Returns the error for an assembly that is missing or cannot be read. `names` are the assemblies that it may suggest.
     public static func notFound(_ name: String, among names: [String]) -> OperationError {
         if names.contains(name) {
             return OperationError(
@@ -88,14 +88,15 @@ public struct LaunchStore: Sendable {
 
     // MARK: Watching
 
-    /// News of a watched range.
+    /// A change in a watched range.
     public enum Change: Sendable {
         case events([WatchEvent])
-        /// Changes were compacted away: all that there is now.
+        /// The watch has missed changes because of a compaction. This has all present keys of the range.
         case everything([KeyValue], revision: Int64)
     }
 
-    /// Tells the changes of a range after a revision, through outages of the store, until `isDone` says so.
+    /// Passes each change of a range after a revision to `isDone`, until that returns true. It outlasts outages of the
+    /// store.
     public func changes(
         of range: KeyRange, after revision: Int64, until isDone: (Change) async throws -> Bool
     ) async throws {
@@ -123,7 +124,7 @@ public struct LaunchStore: Sendable {
 }
 
 extension LaunchStore.Change {
-    /// The last revision that it tells of.
+    /// The store's revision up to which this change reaches.
     public var revision: Int64 {
         switch self {
         case .events(let events): events.last?.kv.modRevision ?? 0

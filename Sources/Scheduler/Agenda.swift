@@ -4,7 +4,7 @@ struct Agenda: Sendable {
     private var queue: [String] = []
     private var queued: Set<String> = []
     private var alarms: [String: Int64] = [:]
-    /// No alarm is earlier than this.
+    /// A lower bound of the times in `alarms`.
     private var firstAlarm: Int64?
     /// The assemblies with an instance that found no node.
     private var cramped: Set<String> = []
@@ -58,7 +58,7 @@ struct Agenda: Sendable {
         for name in names.subtracting(queued).sorted() { add(name) }
     }
 
-    /// Schedules a look at the assemblies that wait for room. The more there are, the rarer the looks.
+    /// Schedules a look at the assemblies that wait for capacity. The more there are, the rarer the looks.
     mutating func checkRoom(at moment: Int64) {
         guard !cramped.isEmpty else { return }
         roomCheckAt = min(roomCheckAt ?? .max, max(moment, lastRoomCheck + 2 * Int64(cramped.count - 1)))

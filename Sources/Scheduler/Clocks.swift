@@ -6,9 +6,9 @@ struct Clocks: Sendable {
     enum Condition: Sendable, Hashable {
         /// A run's address is withdrawn.
         case withdrawn(InstanceID, token: Int64)
-        /// Some door may still send requests to a withdrawn run.
+        /// Some ingress node may still send requests to a withdrawn run.
         case undropped(InstanceID, token: Int64)
-        /// A withdrawn run still has requests of some door.
+        /// A withdrawn run still has requests of some ingress node.
         case finishing(InstanceID, token: Int64)
         /// All instances of a component have started, and not all are healthy.
         case started(String)

@@ -35,7 +35,7 @@ struct Ledger: Sendable {
     /// waits for them.
     func usage(of organisation: String) -> [String: Usage] { usage[organisation] ?? [:] }
 
-    /// Sets the room that an assembly occupies: that of its assignments and of its steps in flight.
+    /// Sets the capacity that an assembly occupies: that of its assignments and of its steps in flight.
     @discardableResult
     mutating func book(_ name: String, _ view: AssemblyView?, reserved: [Step.Reservation])
         -> (frees: Bool, takes: Bool)
@@ -80,7 +80,7 @@ extension ClusterView {
 }
 
 extension AssemblyView {
-    /// A completed instance occupies no room.
+    /// A completed instance occupies no capacity.
     fileprivate var claims: [Step.Reservation] {
         assignments.flatMap { instance, stored in
             stored.keys.compactMap { holding(of: instance, on: $0) }.filter { !$0.isCompleted }.map(\.claim)

@@ -101,9 +101,9 @@ struct NodesNow: Sendable {
     var records: [String: StoreEntry<NodeRecord>]
     /// Whether a pool is making a machine.
     var awaitsMachines = false
-    /// The revision of the routes that each live door serves.
+    /// The revision of the routes that each live ingress node serves.
     var doors: [String: Int64] = [:]
-    /// The tokens of the withdrawn runs at which some door has requests under way.
+    /// The tokens of the withdrawn runs at which some ingress node has requests under way.
     var busyTokens: Set<Int64> = []
     /// The drained nodes whose instances take their volumes along.
     var drainingWithData: Set<String> = []

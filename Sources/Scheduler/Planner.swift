@@ -8,7 +8,7 @@ import Timetable
 public struct Planner: Sendable {
     /// The times by which it decides, in milliseconds.
     public struct Configuration: Sendable {
-        /// How long a node must have been absent, in this leader's sight, before its instances are moved.
+        /// How long a node must have been absent, as this leader has observed, before its instances are moved.
         ///
         /// The grace has two reasons. The leases of nodes that fail together expire up to a third of the lease time
         /// apart, and the brake must see all of them before the first move. Also, a new leader may follow an outage of
@@ -96,7 +96,7 @@ public struct Planner: Sendable {
     ///
     /// - Parameters:
     ///   - busy: the subjects that have a step in flight or must wait. They get no new step.
-    ///   - reservations: the room claimed by steps that are in flight or have an unknown outcome.
+    ///   - reservations: the capacity claimed by steps that are in flight or have an unknown outcome.
     ///   - limit: the most steps to return. The rest is left for the next call.
     public mutating func plan(
         _ view: inout ClusterView, busy: Set<Step.Subject> = [],
@@ -147,7 +147,7 @@ public struct Planner: Sendable {
         for name in changed.union(reserving).union(reservedBefore) {
             let room = ledger.book(name, view.assemblies[name], reserved: reservations[.assembly(name)] ?? [])
             if room.frees { agenda.checkRoom(at: now.uptime) }
-            // Less room helps nobody, but it changes the figures in the reasons.
+            // Less free capacity lets no waiting instance fit, but it changes the figures in their reasons.
             if room.takes || reservedBefore.contains(name) {
                 agenda.checkRoom(at: now.uptime + configuration.reasonInterval)
             }
@@ -155,7 +155,7 @@ public struct Planner: Sendable {
         var partners: Set<String> = []
         for name in changed { partners.formUnion(bindings.update(name, view.assemblies[name])) }
         for name in changed.sorted() {
-            // A partly placed assembly comes first, so that no other takes the room for its remaining instances.
+            // A partly placed assembly comes first, so that no other takes the capacity for its remaining instances.
             let assembly = view.assemblies[name]
             let isUnderWay = assembly?.record?.value?.state == .initializing && assembly?.assignments.isEmpty == false
             if isUnderWay { agenda.addFirst(name) } else { agenda.add(name) }
@@ -172,7 +172,7 @@ public struct Planner: Sendable {
             agenda.follow([], for: name, isAtRest: true)
             return agenda.wait(name, until: nil, forRoom: false)
         }
-        // The assembly may use the room that its own earlier step has reserved.
+        // The assembly may use the capacity that its own earlier step has reserved.
         if !reserved.isEmpty { ledger.book(name, view, reserved: []) }
         let draft = StepDraft(
             name: name, view: view, engine: leader, now: now.wall,

@@ -6,7 +6,7 @@ import LaunchModel
 import Logging
 import Waiting
 
-/// # Deploying: the leading engine carries out the stored deployments
+/// Carries out the stored deployments, in the leading engine.
 ///
 /// ```
 ///   the records ──▶ DeploymentDriver ──▶ a DeploymentRun for each assembly ──▶ DeploymentPlanner: the next step

@@ -32,7 +32,7 @@ struct DeploymentJournal: Sendable {
         let stored = try await readOpenRecord()
         var deployment = stored.value
         guard deployment.cancellation == nil, deployment.revision == nil else { throw Outdated() }
-        // A lost answer may have hidden from the writer that it has ordered a rehearsal.
+        // The writer may have ordered a rehearsal and lost the store's answer. No revision is written until that has passed.
         if let rehearsal = deployment.rehearsal, rehearsal.result?.hasPassed != true { throw Outdated() }
         deployment.revision = request.revision
         deployment.changed = true

@@ -22,12 +22,13 @@ struct DeploymentRun {
     private var starts = StartWatcher()
     /// nil until the stored log is read.
     private var keptTranscript: DeploymentTranscript?
-    /// The failure of the last attempt. It counts only if the planner asks for another, and so not after a revision.
+    /// The failure of the last attempt to write the revision. It ends the deployment only if the planner asks for another
+    /// attempt, which it does not once the revision exists.
     private var failure: Deployment.Reason?
     /// An end that is decided and not stored yet.
     private var verdict: DeploymentPlanner.Action?
     private var hasLoggedEnd = false
-    /// Since when each test of the visitors' ways has thrown an error.
+    /// Since when each test of the visitors' network paths has thrown an error.
     private var checkFailsSince: Timestamp?
 
     init(_ id: DeploymentID, created: Int64, leading: Leading) {
@@ -205,7 +206,8 @@ struct DeploymentRun {
         try await journal.update { $0.reason = reason }
     }
 
-    /// The limit lets the planner see that the deployment's time is over, and `starts` look again.
+    /// Waits for a change, but only for a short time. The planner must notice the deployment's deadline, and `starts` must
+    /// check the instances again.
     private func waitForChange(after revision: Int64, alsoIn others: [KeyRange]) async throws {
         let id = journal.id
         let ranges: [KeyRange] = [
@@ -234,7 +236,7 @@ struct DeploymentRun {
             return .after(.zero)
         }
         checkFailsSince = nil
-        // Without routes, the step is shown only if the ways between the containers need attention.
+        // Without routes, the step is shown only if the network paths between the containers need attention.
         if !result.broken.isEmpty || result.hasGaps {
             deployment = try await journal.update { $0.begin(.check, at: .now) }
         }

@@ -20,7 +20,8 @@ struct PreviewRevision: Sendable {
     static func read(for journal: DeploymentJournal, isLaunch: Bool) async throws -> PreviewRevision? {
         guard let id = TrialID(ofAssembly: journal.id.assembly) else { return nil }
         let trial = try await readTrial(id, for: journal, isLaunch: isLaunch).trial
-        // A withdrawn choice cancels the trial in the same transaction, so the rider's compare covers the settings too.
+        // A change of the settings that withdraws a choice cancels the trial in the same transaction. So the revision's
+        // compare of the trial covers the settings too.
         let store = LaunchStore(client: journal.leading.client)
         guard let key = trial.preview?.key, let settings = try await store.previewSettings(of: trial.assembly) else {
             throw ended

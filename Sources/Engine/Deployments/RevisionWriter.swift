@@ -27,7 +27,7 @@ struct RevisionWriter {
         var fileWarnings: [String]?
     }
 
-    /// A conflict that comes back this often is no race.
+    /// The deployment gives up after this many conflicts, because a race with another writer would have ended by then.
     private static let mostConflicts = 20
 
     private let journal: DeploymentJournal
@@ -259,7 +259,8 @@ struct RevisionWriter {
         }
         guard launchers.isSubset(of: [journal.id.organisation]) else { throw OperationError.takenElsewhere(name) }
         guard launchers.isEmpty else { return }
-        // The engine drops old requests. Without one, younger data may be anybody's.
+        // The engine deletes old requests. Without a launch request, data that is newer than the gateway's check may belong
+        // to any organisation.
         younger.keysOnly = true
         for key in try await client.get(.prefix(Keys.volumes), options: younger).kvs {
             guard case .volume(_, let volume)? = StoreKey(key: key.key), volume.instance.assembly == name else {

@@ -32,7 +32,7 @@ struct StartWatcher {
 }
 
 extension AssemblyDetail {
-    /// A program that is ready within this time is not worth a word.
+    /// A start is reported as slow only after this time.
     private static let quietMilliseconds: Int64 = 15_000
 
     /// Names the runs that are up and do not count as running yet, for example because they listen at the wrong port.

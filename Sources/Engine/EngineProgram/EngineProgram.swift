@@ -1,3 +1,7 @@
+// # EngineProgram: the flags and the startup of `megamd`
+//
+// `Megamd` declares the flags. This file runs the `Engine` until a signal, serves its metrics, and starts the leader's
+// other controllers after each election that it wins.
 import ArgumentParser
 import ClusterBuilding
 import Engine

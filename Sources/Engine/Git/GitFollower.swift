@@ -4,7 +4,7 @@ import LaunchModel
 import Scheduler
 import Waiting
 
-/// # Following: the leading engine turns pushes into deployments
+/// Turns pushes into deployments, in the leading engine.
 ///
 /// ```
 ///   the engine's view ──▶ GitFollower ──▶ GitRounds for each source ──▶ GitPlanner: the next step

@@ -208,7 +208,8 @@ struct LeaderGitWorld: GitWorld {
         return ranges.indices.flatMap { result.get($0)?.kvs ?? [] }
     }
 
-    /// The key counts, so that a specification which cannot be read does not end the source.
+    /// Returns the organisation's launch if the specification's key exists. An unreadable specification counts as launched,
+    /// so that it does not end the git source.
     private func launch(among keys: [String: KeyValue]) -> GitFacts.Launch? {
         guard let specification = keys[Keys.specification(id.assembly)] else { return nil }
         var owner: String? = Ownership.standard

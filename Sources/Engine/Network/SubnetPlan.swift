@@ -24,7 +24,8 @@ struct SubnetPlan: Equatable {
             var clear = free.filter { subnet in !inUse.contains(where: subnet.range.overlaps) }[...]
             for node in waiting {
                 let own = Self.networks(of: nodes[node] ?? nil)
-                // A node that claims all ranges must not leave the others without. It routes no subnet that it has claimed.
+                // One node that reports all ranges as its own networks must not leave the others without subnets. So a
+                // subnet may be given although another node claims it; that node does not route it.
                 guard let subnet = clear.popFirst() ?? free.first(where: { !own.contains(where: $0.range.overlaps) })
                 else {
                     unserved.append(node)

@@ -38,7 +38,7 @@ struct DeliveryContext: Sendable {
         return own
     }
 
-    /// Returns the address of the page for a channel's links; nil if none is known.
+    /// Returns the address of the web UI for a channel's links; nil if none is known.
     func page(for channel: Channel) -> String? {
         let address = around.hosts.pageAddresses.first.map { $0.contains(":") ? "[\($0)]" : $0 }
         return around.hosts.pageName.map { "https://\($0)" } ?? channel.page ?? address.map { "https://\($0)" }

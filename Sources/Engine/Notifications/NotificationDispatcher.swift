@@ -16,9 +16,9 @@ actor NotificationDispatcher {
         /// How often the receiver has called the first message malformed.
         var rejections = 0
         var notBefore = ContinuousClock.now
-        /// The messages that need no further attempt, while the book still has them.
+        /// The messages that need no further attempt, while the `IncidentView` still has them in the outbox.
         var finished: Set<String> = []
-        /// The status with the results that the book may not show yet.
+        /// The channel's status, with the results that the `IncidentView` may not show yet.
         var status: ChannelStatus?
         /// Set if the last write about this channel has failed.
         var storeError: (any Error)?

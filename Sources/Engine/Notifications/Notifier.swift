@@ -9,11 +9,11 @@ import Scheduler
 import Timetable
 import Waiting
 
-/// # Notifier: the leading engine's work on incidents
+/// Opens and closes incidents in the leading engine, and sends their messages.
 ///
 /// ```
 ///   the engine's view, its own watch, StoreSurvey ──▶ Symptoms ──▶ IncidentPlanner ──▶ the store
-///   the outbox in the store ──▶ Courier ──▶ Sender ──▶ mail, Slack, ntfy, a webhook
+///   the outbox in the store ──▶ NotificationDispatcher ──▶ Sender ──▶ mail, Slack, ntfy, a webhook
 /// ```
 ///
 /// A message leaves the outbox only when its receiver has accepted it, so it may arrive twice but is not lost with a leader.
@@ -36,7 +36,7 @@ package actor Notifier {
     private var around = Surroundings()
     private var survey: StoreSurvey?
     private var isFollowing = false
-    /// The board's own wakeup, so that a controller's failure starts a round as a change of the records does.
+    /// The wakeup of the `ControllerBoard`, so that a controller's failure starts a round as a change of the records does.
     private var wake: Wakeup { leading.controllers.changes }
     /// The last symptoms, with the revision of the view and the moment at which they were found.
     private var seen: (symptoms: [String: Symptom], revision: Int64, at: ContinuousClock.Instant)?
@@ -88,7 +88,7 @@ package actor Notifier {
     }
 
     private func readControllers() {
-        // In this order, a controller that begins to fail meanwhile is in at least one of the two.
+        // Read `starting` before `failures`. A controller that begins to fail in between is then in at least one of the two.
         let starting = leading.controllers.starting
         let report = ControllerReport(host: engine, failures: leading.controllers.failures)
         if report != around.engine || starting != around.startingControllers { seen = nil }
@@ -127,7 +127,8 @@ package actor Notifier {
         }
     }
 
-    /// A voter's fault is looked at more often, so that a short one does not outlast the patience of its incident.
+    /// The store is surveyed more often while a voter is unfit, so that a short fault is seen to end before it opens an
+    /// incident.
     private var surveyPause: Duration { around.store.unfit.isEmpty ? unit : unit / 5 }
 
     private func surveyStore() async {

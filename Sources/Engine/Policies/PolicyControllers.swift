@@ -2,18 +2,18 @@ import LaunchModel
 import PolicyPlanning
 import Scheduler
 
-/// Keeps a pilot for each assembly with policies, and turns their decisions into transactions. It does no I/O.
+/// Keeps a `PolicyController` for each assembly with policies, and turns their decisions into transactions. It does no I/O.
 struct PolicyControllers {
     /// The feedback that the policies need of one node.
     struct Need: Hashable {
         var address: String
         /// By `ASSEMBLY.COMPONENT`.
         var interests: [String: Interest] = [:]
-        /// The node is asked for the traffic of its door.
+        /// The node is an ingress node, and is asked for the traffic of its routes.
         var isDoor = false
     }
 
-    /// By assembly, with the store's revision of the specification. An unsound one has no pilot.
+    /// By assembly, with the store's revision of the specification. An unsound specification has no controller.
     private var pilots: [String: (revision: Int64, pilot: PolicyController?)] = [:]
 
     /// Returns the writes that are due, and the needs by node.

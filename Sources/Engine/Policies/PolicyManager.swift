@@ -4,15 +4,15 @@ import Logging
 import Scheduler
 import Waiting
 
-/// # PolicyManager: policies at work in the leading engine
+/// Applies the policies that scale and heal, in the leading engine.
 ///
 /// ```
-///   agents ──▶ Subscriptions ──Windows──▶ Pilots ──a write of Steering──▶ store ──▶ the planner: assignments, events
+///   agents ──▶ Subscriptions ──Windows──▶ PolicyControllers ──a write of Steering──▶ store ──▶ the planner
 ///                   the engine's view ──▶
 /// ```
 ///
-/// Once a second it asks the module Policy what each assembly's steering should be, and writes those that differ. It never
-/// retries a write: the next round decides again from what the store then says.
+/// Once a second it asks the module `PolicyPlanning` what each assembly's steering should be, and writes those that
+/// differ. It never retries a write: the next round decides again from what the store then says.
 public enum PolicyManager {
     private static let commitsAtOnce = 16
 
@@ -27,8 +27,8 @@ public enum PolicyManager {
         await leading.controllers.loop(.policies, retries: .seconds(1) ... .seconds(2)).run {
             guard let view = await leading.snapshot() else { return .notReady(retryAfter: .seconds(1)) }
             let now = Timestamp.now
-            // Pilots measure by the wall clock how long a condition has held. After a jump they would act too early, or
-            // not until the clock has caught up.
+            // The controllers measure by the wall clock how long a condition has held. After a jump they would act too
+            // early, or not until the clock has caught up.
             if clock.wasSet(wall: now, uptime: start.duration(to: .now)) { pilots = PolicyControllers() }
             let round = pilots.decide(view, feedback: subscriptions.windows, now: now)
             subscriptions.follow(round.needs)

@@ -110,7 +110,7 @@ actor PoolCaller {
             userData: userData.text)
         if machine.template.isPublic == true, machine.template.mayVote {
             if records.address?.cloud == machine.cloud { request.sharesAddress = true }
-            // The creator's SSH enters by any of these machines.
+            // The cluster's creator may connect by SSH through any of these machines, so port 22 is public.
             if try await leading.client.get(.key(CloudKeys.creatorKey)).first != nil { request.publicPorts = [22] }
         }
         try await confirm(CloudKeys.machine(machine.name))

@@ -45,7 +45,7 @@ actor PoolLoop {
         await withDiscardingTaskGroup { group in
             group.addTask { await self.follow() }
             group.addTask { await self.entrance.run() }
-            // The pauses stay short, because each round also looks for a door that has failed.
+            // The pauses stay short, because each round also looks for an ingress node that has failed.
             let loop = leading.controllers.loop(.pools, wakeup: wake, retries: .seconds(1) ... .seconds(4))
             await loop.run(first: .atChange) {
                 var calls: [PoolCall] = []
@@ -102,7 +102,7 @@ actor PoolLoop {
             hasOfferedPackages = true
             await manager.boot.servePackages(by: leading.client)
         }
-        // This comes first, because reading the seats may wait for a voter that has just died.
+        // This comes first, because reading the store's voters may wait for one that has just died.
         if let view = await leading.snapshot() { entrance.consider(records, view) }
         await readVoterSlots()
         guard let view = await leading.snapshot(), followed >= written else {
@@ -123,7 +123,7 @@ actor PoolLoop {
         return .after(.seconds(1), gap: .milliseconds(20 + uptime - began))
     }
 
-    /// A forecast for many waiting instances is dear, so it gets at most a fifth of the time.
+    /// A forecast for many waiting instances is expensive, so forecasts get at most a fifth of the time.
     private func currentForecast(_ view: ClusterView) -> MachineForecast? {
         let revisions = [view.revision, followed]
         if forecast?.revisions != revisions {

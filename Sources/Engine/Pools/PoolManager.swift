@@ -5,7 +5,7 @@ import Prometheus
 import Provisioners
 import Synchronization
 
-/// # PoolManager: pools at work in the leading engine
+/// Creates and deletes the pools' machines, in the leading engine.
 ///
 /// ```
 ///   /megam/cloud/ ──watch──▶ PoolLoop ──▶ PoolPlanner ──writes──▶ the store, if this engine still leads
@@ -15,7 +15,7 @@ import Synchronization
 ///
 /// The module PoolPlanning decides. Without pools and machines the loop only waits for its watch. It never deletes
 /// what a cloud's machines share, such as firewall rules; `megam clouds rm` does.
-/// ``PublicAddressController`` keeps the address and the ports of the doors among the machines.
+/// ``PublicAddressController`` keeps the address and the ports of the ingress nodes among the machines.
 package final class PoolManager: Sendable {
     struct Figures {
         /// Nil while this engine does not lead.

@@ -8,7 +8,7 @@ import SecretRedaction
 import Trust
 import Waiting
 
-/// # Trying: the leading engine runs drills and rehearsals on trial copies, and removes previews
+/// Runs drills and rehearsals on trial copies, and removes previews, in the leading engine.
 ///
 /// ```
 ///   the engine's view ──▶ TrialPlanner ──▶ TrialDriver ─┬─▶ the store: records, the copies' specifications and secrets
@@ -18,7 +18,7 @@ import Waiting
 /// The driver decides nothing. It makes at most one round a second, and without trials and drills it writes nothing.
 actor TrialDriver {
     private struct RunningCommand {
-        /// Tells this run from an earlier one of the same trial.
+        /// Distinguishes this run of the command from an earlier one in the same trial.
         let number: Int
         let task: Task<Void, Never>
         var result: Result<TrialPlanner.CommandEnd, any Error>?

@@ -18,7 +18,7 @@ struct MaintenanceController {
         self.logger = logger
     }
 
-    /// Returns whether a rollout is under way.
+    /// Returns whether an upgrade or a round of reboots is under way.
     mutating func work(on view: ClusterView) async throws -> Bool {
         guard let stored = view.rollout else { return false }
         guard let rollout = stored.value else { throw RecordError("the record \(Keys.rollout) cannot be read") }

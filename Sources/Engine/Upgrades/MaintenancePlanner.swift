@@ -59,7 +59,8 @@ struct MaintenancePlanner {
         return next
     }
 
-    /// Returns a rollout for nodes that were away or have joined with an older build. A newer one is a person's work.
+    /// Returns an upgrade for nodes that were unreachable or have joined with an older build. Only a person orders a newer
+    /// build.
     static func catchingUp(after rollout: RollingMaintenance, _ facts: Facts) -> RollingMaintenance? {
         guard let stated = rollout.stated else { return nil }
         var next = rollout

@@ -43,7 +43,7 @@ package struct LossForecast: Codable, Sendable {
     package var voters, votersLeft: Int
     package var keepsQuorum: Bool
     package var keepsEngine: Bool
-    /// False if the cluster has doors, and all would be lost.
+    /// False if the cluster has ingress nodes, and all would be lost.
     package var keepsDoor: Bool
     /// The addresses in DNS that would lead nowhere.
     package var deadAddresses: [String] = []

@@ -114,7 +114,7 @@ package struct LossForecaster: Sendable {
             let own = Set(forecast.nodes.compactMap { around.clouds.machines[$0]?.publicAddress })
             forecast.deadAddresses = entrance.addresses.filter(own.contains)
         }
-        // The engine moves a cluster's own address, and nobody else does.
+        // Only a running engine moves the public address. Without one, the loss of the address's holder cuts off all routes.
         let isCutOff = !forecast.keepsDoor || (end == nil && around.hosts.entrance?.holder.map(lost.contains) == true)
         let names = isCutOff ? Set(view.assemblies.keys) : Set(assignedInstances.map(\.instance.assembly))
         for name in names.sorted() {

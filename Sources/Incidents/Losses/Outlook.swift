@@ -40,7 +40,7 @@ package struct Outlook: Codable, Sendable {
         if !forecast.keepsQuorum {
             risks.append(Risk(kind: .quorum, node: node))
         } else if !forecast.keepsEngine {
-            // Without any engine, the machine is not at fault.
+            // If no engine runs even now, the text says so, because the loss of this machine is not the cause.
             risks.append(Risk(kind: .engine, node: node, text: hasEngine ? "" : "no engine runs"))
         }
         let isAtStandstill = !risks.isEmpty

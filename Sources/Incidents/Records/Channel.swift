@@ -55,7 +55,7 @@ package struct Channel: Record, CustomStringConvertible {
     package var everySeconds: Int?
     /// An admins' channel that hears nothing about assemblies.
     package var isClusterOnly = false
-    /// The address at which its author has reached the page, for the links of a cluster whose page has no name.
+    /// The address at which its author has reached the web UI. Links use it if the web UI has no host name.
     package var page: String?
     package var addedAt: Timestamp
     package var by: String?

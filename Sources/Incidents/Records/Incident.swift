@@ -40,13 +40,13 @@ package struct Incident: Record {
         package init(from decoder: any Decoder) throws { self = Self(rawValue: try String(from: decoder)) ?? .other }
     }
 
-    /// An assembly that stays broken because of a lost node or a broken way.
+    /// An assembly that stays broken because of a lost node or a broken network path.
     package struct Affected: Record {
         package var assembly: String
         package var organisation: String
         package var cause: Cause
         package var steps: [NextStep]
-        /// It no longer depends on the node, so the incident has ended for it.
+        /// The assembly no longer depends on the node, so the incident has ended for it.
         package var hasRecovered = false
     }
 
@@ -86,7 +86,7 @@ package struct Incident: Record {
 
     package var silencedUntil: Timestamp?
     package var silencedBy: String?
-    /// The channels that still take it for open, each with the time of its last message.
+    /// The channels that were told of the incident and not yet of its end, each with the time of its last message.
     package var told: [String: Timestamp] = [:]
     /// Counts the transactions that have queued messages, so that each message has an id of its own.
     package var mailings = 0

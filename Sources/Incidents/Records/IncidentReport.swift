@@ -1,15 +1,15 @@
 import LaunchModel
 
-/// An incident as one reader may see it: in `megam incidents`, on the page, and in a message.
+/// An incident as one reader may see it: in `megam incidents`, in the web UI, and in a message.
 package struct IncidentReport: Record {
-    /// An assembly that stays broken because of a lost node or a broken way.
+    /// An assembly that stays broken because of a lost node or a broken network path.
     package struct Affected: Record {
         package var assembly: String
         package var text: String
         package var next: String
     }
 
-    /// A message has no room for more, and `megam list` has all.
+    /// A message has no space for more, and `megam list` has all.
     private static let mostAffected = 20
 
     package var id: Int

@@ -121,7 +121,8 @@ extension Examination {
         return (record.rollout != nil && record.isRolloutStuck != true) || record.cause?.first(.waitsForMachine) != nil
     }
 
-    /// A node that is back explains no crashes, although its maintenance waits for this very assembly to run.
+    /// Whether an upgrade or a reboot of one of its nodes excuses the assembly's fault. Once the node is back, crashes are
+    /// not excused, although the maintenance waits for this assembly to run.
     private func isMaintained(_ launch: Launch, isCrashing: Bool) -> Bool {
         guard let node = maintainedNode, launch.holdings.contains(where: { $0.node == node }) else { return false }
         return !isCrashing || !isAlive(node)
@@ -276,7 +277,7 @@ extension Examination {
         add(subject, finding, .endless, assembly: launch.name)
     }
 
-    /// A drill that was skipped or found no room leaves the last verdict as it is.
+    /// A drill that was skipped or found no capacity leaves the last verdict as it is.
     private mutating func examineDrill(of launch: Launch) {
         guard let verdict = launch.view.drill?.value?.verdict, verdict.outcome == .failed else { return }
         // A person who has switched the drills off since then knows of it, and no drill would come to end it.
@@ -309,7 +310,7 @@ extension Examination {
     private func missedTime(of backup: BackupSpecification, _ status: BackupStatus) -> Timestamp? {
         let (last, grace) = (status.attemptedAt ?? status.since, Self.backupGraceUnits * unit)
         guard age(of: last) > grace else { return nil }
-        // Each of its four steps has the limit.
+        // A backup has four steps, and each may take the whole timeout.
         if status.isRunning { return age(of: last) / 4 > backup.timeoutMilliseconds ? last : nil }
         guard let zone = zones(backup.timeZone ?? "UTC"), let cron = try? CronExpression(backup.schedule),
             let due = Timetable(cron, in: zone).next(after: last)

@@ -25,7 +25,8 @@ extension Examination {
         }.map(\.machine)
         for node in Set(view.nodes.keys).union(stranded.keys).union(deaths) where !isAlive(node) {
             var finding = Incident.Finding(.nodeLost, node, Cause.nodeDown(node: node, count: stranded[node] ?? 0))
-            // Forgetting it would not help the instances that wait for it, and a forgotten one cannot come back.
+            // Do not advise forgetting the node: that would not help the instances that wait for it. A node that is
+            // forgotten already cannot be brought back.
             if stranded[node] != nil, affected[node] != nil {
                 finding.steps =
                     (view.nodes[node] == nil ? [] : [NextStep(.restoreNode, node: node)]) + [NextStep(.explain)]
@@ -33,7 +34,7 @@ extension Examination {
             finding.affected = affected[node] ?? []
             add(Self.subject(ofNode: node), finding, deaths.contains(node) ? .immediate : patience(withLossOf: node))
             found[Self.subject(ofNode: node)]?.dependants = dependants[node] ?? []
-            // Nobody has repaired the door of a node that is lost.
+            // An open incident about this node's ingress stays open, because the loss of the node has not fixed it.
             if view.nodes[node]?.value?.isDoor == true { add("door/\(node)", finding, .endless) }
         }
         for (node, stored) in view.nodes {

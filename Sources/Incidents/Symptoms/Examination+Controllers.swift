@@ -22,7 +22,7 @@ extension Examination {
             if let failures = stored.value?.failingControllers, isAlive(node) { gather(failures, of: .agent, on: node) }
         }
         for (controller, byHost) in failing { addSymptom(of: controller, byHost) }
-        // A new leader has not seen the former one's failure end.
+        // A new leader does not know yet whether these controllers work, so their open incidents stay open.
         for subject in around.startingControllers.map(Self.subject(ofController:)) {
             if let finding = openFindings[subject] { add(subject, finding, .endless) }
         }

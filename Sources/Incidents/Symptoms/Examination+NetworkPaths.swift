@@ -1,14 +1,14 @@
 import LaunchModel
 import Scheduler
 
-/// Finds the symptoms of broken ways. A node has one, however many ways it breaks.
+/// Finds the symptoms of broken network paths. A node has one symptom, however many paths it breaks.
 extension Examination {
     private static let joiningUnits: Int64 = 6
 
     /// Other nodes need this long to report that a node answers again.
     private static let returnMilliseconds: Int64 = 30_000
 
-    /// The nodes must have been examined, because a door's own report says more than a probe.
+    /// The nodes must have been examined, because an ingress node's own report says more than a probe.
     mutating func examinePaths() {
         let faults = view.pathFaults()
         for fault in faults where fault.hop == .door {
@@ -62,9 +62,9 @@ extension Examination {
         }
     }
 
-    /// A broken tunnel also breaks the ways through it, so only the incident that opens first is kept.
+    /// A broken tunnel also breaks the paths through it, so only the incident that opens first is kept.
     ///
-    /// - Returns: whether the tunnel's incident stands for the ways between nodes.
+    /// - Returns: whether the tunnel's incident stands for the paths between nodes.
     private mutating func examineTunnel(beside faults: [PathFault]) -> Bool {
         let causes = view.nodes.compactMap { node, stored in
             stored.value?.network.flatMap {

@@ -9,7 +9,8 @@ extension Inventory {
 
     /// Returns the name of the leading engine, if it lacks the capability.
     fileprivate func leader(lacking capability: Capability) -> String? {
-        // The status outlasts its writer, so it counts only if the present leader wrote it.
+        // The engine's status stays in the store after its writer has gone, so it counts only if the present leader wrote
+        // it.
         guard let leader = engineLeader, let status = engineStatus, status.modRevision > leader.createRevision,
             leader.value.elementsEqual(status.value.leader.utf8),
             status.value.features?.contains(capability.name) != true

@@ -3,7 +3,7 @@ import IngressModel
 import LaunchModel
 
 extension LaunchStore {
-    /// Puts a server's address among those for DNS and the page, or takes it out for nil.
+    /// Puts a server's address among those for DNS and the web UI, or takes it out for nil.
     ///
     /// Only a cluster of servers is changed, because in a cloud the engine keeps the addresses.
     package func advertise(_ address: String?, of node: String) async throws {

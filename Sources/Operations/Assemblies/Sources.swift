@@ -115,7 +115,7 @@ extension LaunchStore {
         return Set(keys.compactMap { Int($0.keyText.dropFirst(Keys.sources(name).count)) })
     }
 
-    /// Returns the deletions that make room for one more file.
+    /// Returns the deletions that make space for one more file.
     func sourcesToPrune(of assembly: Assembly) async throws -> [Transaction.Operation] {
         let stored = try await sourceNumbers(of: assembly.name)
         guard stored.count >= RevisionSource.mostKept else { return [] }

@@ -62,7 +62,7 @@ extension LaunchStore {
     /// Repeats a stop or a destroy that a full store has refused, for up to two seconds.
     ///
     /// Each write of the platform lifts the alarm and raises it again. A member that sees the alarm lifted by another
-    /// write does not lift it for ours, which is then refused although its reserve has room.
+    /// write does not lift it for ours, which is then refused although its reserve has space.
     static func passingAlarm<Value>(
         for action: Request.Action, pause: Duration = .milliseconds(200), _ commit: () async throws -> Value
     ) async throws -> Value {

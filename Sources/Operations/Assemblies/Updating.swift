@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// The ways to a new revision that need no file.
+/// The changes that make a new revision without a file.
 extension LaunchStore {
     /// Calls off the update under way, by a revision that restores the last one at which everything ran.
     public func cancelUpdate(_ name: String) async throws -> Revised { try await cancelUpdate(name, isPreview: false) }

@@ -21,7 +21,7 @@ public struct WantedChange: Codable, Sendable {
 }
 
 extension LaunchStore {
-    /// Stops an assembly. It keeps its places.
+    /// Stops an assembly. Its instances keep their assignments to nodes.
     public func stop(_ name: String) async throws -> WantedChange {
         try await changeWanted(newRequest(.stop, name)) { wanted in
             try wanted.refuseDestroyed(name)

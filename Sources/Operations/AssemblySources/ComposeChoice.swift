@@ -78,7 +78,7 @@ extension SourceFile {
         if ComposeFile.beginsInSubfolder(choice.files) { listFolder = Self.wayBack(from: choice.main) }
     }
 
-    /// Returns the way from a file's folder back to the folder from which its relative path starts.
+    /// Returns the relative path from a file's folder back to the folder at which `path` starts.
     static func wayBack(from path: String) -> String {
         let depth: Int = split(path).folder.split(separator: "/").count { $0 != "." }
         return depth == 0 ? "." : repeatElement("..", count: depth).joined(separator: "/")

@@ -7,7 +7,7 @@ import LaunchModel
 enum PlaceholderInputs {
     typealias Outcome = Result<AssemblySpecification, AssemblyFileError>
 
-    /// - Returns: with a failure, the input whose stand-in causes it; nil if the file itself is wrong.
+    /// - Returns: with a failure, the input whose placeholder causes it; nil if the file itself is wrong.
     ///   After `trials` readings the search ends, and blames the input that it has come to.
     static func search(for missing: [String], trials: Int, reading read: ([String: String]) -> Outcome) -> (
         Outcome, blamed: String?

@@ -176,7 +176,7 @@ extension SourceFile {
         return (steps(from: folder, to: place) + [name]).joined(separator: "/")
     }
 
-    /// Returns the way between two folders on disk.
+    /// Returns the relative path from one folder on disk to another.
     static func steps(from start: String, to end: String) -> [String] {
         let (first, last) = (steps(to: start), steps(to: end))
         let common = zip(first, last).prefix { $0 == $1 }.count

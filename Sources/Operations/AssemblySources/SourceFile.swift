@@ -30,7 +30,7 @@ public struct SourceFile: Sendable {
     var overlays: [String] = []
     /// nil if a person has named the files.
     var fileRule: ComposeChoice.Rule?
-    /// The way from its folder to the one for which `${PWD}` stands. See `ComposeFile.Surroundings.workingFolder`.
+    /// The relative path from its folder to the one for which `${PWD}` stands. See `ComposeFile.Surroundings.workingFolder`.
     var workingFolder: String? = "."
     /// See `ComposeFile.Surroundings.listFolder`.
     var listFolder: String?
@@ -184,7 +184,7 @@ public struct SourceFile: Sendable {
             CheckResult.Input(name: name, required: usual == nil, missing: usual == nil && given[name] == nil)
         }
         let files = componentFiles()
-        // Each trial reads the whole file, and their number grows with the square of the missing inputs.
+        // Each attempt reads the whole file, and their number grows with the square of the missing inputs.
         let trials = isUpload ? (1 << 20) / max(1_024, bytes.count) : .max
         let (outcome, blamed) = PlaceholderInputs.search(for: result.inputs.filter(\.missing).map(\.name), trials: trials) {
             standIns in

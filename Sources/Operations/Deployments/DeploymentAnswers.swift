@@ -28,7 +28,7 @@ public struct DeploymentProgress: Codable, Sendable {
     /// The number of lines before ``lines``. If it is above the one asked for, lines were dropped in between.
     public var offset: Int
     public var lines: [DeploymentLogPiece.Line]
-    /// Pass it as `after`, so that the next call waits for news.
+    /// Pass it as `after`, so that the next call waits for a change.
     public var position: Int64
     /// The deployment has ended, and no line follows.
     public var isComplete: Bool

@@ -7,7 +7,7 @@ import Refusals
 import Synchronization
 import Trust
 
-/// # CommandClient: starts commands at the agents, for `megam` and the gateway
+/// Starts commands at the agents, for `megam` and the gateway.
 ///
 /// Each command has a connection of its own, and the agent ends the command with it. Errors are `OperationError` or
 /// `EtcdError`. An agent that cannot be reached gives the kind `refused` with the cause `unavailable`.

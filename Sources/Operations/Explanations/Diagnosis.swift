@@ -42,8 +42,8 @@ struct Diagnosis {
 
     /// - Parameters:
     ///   - remoteNode: the inventory's ``Inventory/firstRemoteNode``, which takes a look at every node.
-    ///   - ways: the broken ways of the whole cluster.
-    ///   - isKept: the findings are shown until a record changes, so no way is excused by a start that grows old.
+    ///   - ways: the broken network paths of the whole cluster.
+    ///   - isKept: the findings are shown until a record changes, so no path is excused by a start that grows old.
     init(
         _ assembly: Assembly, _ inventory: Inventory, _ dryRun: DryRun, _ forecast: MachineForecast,
         remoteNode: String?,
@@ -162,7 +162,8 @@ struct Diagnosis {
     }
 
     private mutating func examine(_ ways: [PathFault], excusingStarts: Bool) {
-        // A silent overlay has a finding already, to which only its obstacle adds anything.
+        // A private network that does not answer has a finding already. Its path fault is added only if it names an
+        // obstacle.
         let own = ways.filter { [name, dryRun] in
             $0.concerns(name, in: dryRun.view) && ($0.hop != .overlay || $0.obstacle != nil)
         }

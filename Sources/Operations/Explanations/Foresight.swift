@@ -16,8 +16,8 @@ extension LaunchStore {
         return try await missingSecrets(of: file, below: seesAll ? "" : Keys.application(file.name))
     }
 
-    /// Warns of fixed ports that a door holds. A file with `80:80` means to serve the web, which it does only by a route.
-    /// It also warns of fixed ports that lead past a route's guard.
+    /// Warns of fixed ports that the ingress holds. A file with `80:80` means to serve the web, which it does only by a
+    /// route. It also warns of fixed ports that lead past a route's guard.
     func ingressPortWarnings(about file: AssemblySpecification) async throws -> [String] {
         let fixed = file.components.flatMap { component in
             (component.ports ?? []).filter { $0.isUDP != true }.compactMap(\.number).map {

@@ -8,7 +8,8 @@ import NIOCore
 import Trust
 import Waiting
 
-/// Calls repositories and forges for an organisation. A voter's agent makes each call, inside the organisation's walls.
+/// Calls repositories and forges for an organisation. A voter's agent makes each call, under the organisation's isolation
+/// rules.
 package struct GitClient: Sendable {
     private static let mostPeers = 3
 

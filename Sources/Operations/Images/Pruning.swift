@@ -25,7 +25,7 @@ extension History {
     func pruning(to limit: Int, settled: Int?, announced: Int, files: Set<Int>) -> Pruning {
         let numbers = revisions.keys.sorted()
         var kept = Set(numbers.suffix(limit) + numbers.filter { $0 == settled || $0 > announced })
-        // The engine decides by this revision's note whether new runs are on trial.
+        // The engine decides by this revision's note whether new runs are on probation.
         let lastChange = numbers.last { ![.scale, .policy].contains(revisions[$0]?.value.revision?.cause) }
         if let lastChange, lastChange > settled ?? 1 { kept.insert(lastChange) }
         // Logs and events are redacted by the secrets of the stored revisions, so an old password must stay known.

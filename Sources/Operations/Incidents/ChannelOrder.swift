@@ -20,7 +20,7 @@ package struct ChannelOrder: Codable, Sendable {
     package var noTLS: Bool?
     package var everySeconds: Int?
     package var clusterOnly: Bool?
-    /// The page's address, for links.
+    /// The web UI's address, for links.
     package var page: String?
     /// Whether it may take the place of a channel with the same name.
     package var replace: Bool?

@@ -3,7 +3,7 @@ import EtcdClient
 import Incidents
 import LaunchModel
 
-/// A cluster on one screen, for `megam status` and the top of the page.
+/// A cluster on one screen, for `megam status` and the top of the web UI.
 package struct ClusterStatus: Codable, Sendable {
     /// The last backup of an instance, or of the cluster.
     package struct Backup: Codable, Sendable {
@@ -26,7 +26,7 @@ package struct ClusterStatus: Codable, Sendable {
     package var assemblies, assembliesRunning: Int
     /// The leading engine. Without one, no incident is opened.
     package var engine: String?
-    /// The IP addresses of the doors, for DNS.
+    /// The IP addresses of the ingress nodes, for DNS.
     package var addresses: [String]
     package var domain: String?
     /// The open ones, the newest first.

@@ -2,7 +2,7 @@ import EtcdClient
 import Incidents
 import LaunchModel
 
-/// # IncidentOperations: what people ask about incidents, channels and losses
+/// The operations on incidents, channels and forecasts of losses.
 ///
 /// `megam` has one implementation of this protocol for the store and one for a gateway. The gateway answers from its live
 /// view, with the same functions and its caller's ``Reader``. An organisation of nil stands for the admins.

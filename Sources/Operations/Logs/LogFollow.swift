@@ -41,7 +41,7 @@ struct LogFollow: Sendable {
 
     private enum Signal: Sendable {
         case assigned(Slot)
-        /// With where its lines end.
+        /// A follower has ended at this position of its log.
         case ended(Slot, LogPosition)
         case gone
         /// The agents have had their time to send the last lines.
@@ -67,7 +67,7 @@ struct LogFollow: Sendable {
         let (signals, channel) = AsyncStream.makeStream(of: Signal.self)
         try await withThrowingTaskGroup(of: Void.self) { group in
             defer { group.cancelAll() }
-            /// Signals how a part ended.
+            /// Starts a child task, and sends its result or its error to the channel.
             func add(_ part: @escaping @Sendable () async throws -> Signal) {
                 group.addTask {
                     do { channel.yield(try await part()) } catch { channel.yield(.failed(error)) }
@@ -110,7 +110,7 @@ struct LogFollow: Sendable {
                 case .ended(let slot, let position):
                     followers.remove(slot)
                     ends[slot] = LogMerge.End(position: position)
-                    // It came back while its follower ended.
+                    // The instance was assigned to this node again while its follower was ending.
                     if assigned.contains(slot), !isGone { follow(slot) }
                 case .gone:
                     isGone = true
@@ -189,7 +189,7 @@ struct LogFollow: Sendable {
         _ slot: Slot, after end: LogMerge.End?, isAssigned: @Sendable () -> Bool
     ) async throws -> LogPosition {
         var position = end?.position ?? progress[slot] ?? LogPosition()
-        /// It has been said that the agent cannot be asked.
+        /// Whether the reader has been told that the agent is unreachable.
         var isOut = end?.isAgentAway ?? false
         var backOff = BackOff(first: .milliseconds(200), longest: .seconds(5))
         var address: String?

@@ -19,7 +19,7 @@ struct LogMerge {
         var isAgentAway = false
     }
 
-    /// Tells what there is, and names the agents that cannot be asked. Holds one response of each in memory.
+    /// Delivers the existing lines, and names the agents that cannot be asked. It holds one response of each in memory.
     ///
     /// - Parameter addresses: of the nodes' agents.
     func run(_ slots: [Slot], addresses: [String: String]) async throws -> [Slot: End] {
@@ -56,7 +56,7 @@ struct LogMerge {
         while true {
             let ready = sources.indices.filter { sources[$0].nextTime != nil }
             guard let first = ready.min(by: { sources[$0].sortKey < sources[$1].sortKey }) else { break }
-            // Its lines up to where another's come first.
+            // Take this source's lines up to the time of the next line of any other source.
             let limit = ready.filter { $0 != first }.compactMap { sources[$0].nextTime }.min() ?? .max
             try await receive(.lines(sources[first].popLines(upTo: limit)))
             await sources[first].fill()
@@ -79,7 +79,7 @@ struct LogMerge {
         return ends
     }
 
-    /// All at once: an agent that is out of reach costs its timeout only once.
+    /// Opens all streams concurrently, so that an unreachable agent costs its timeout only once.
     private func open(
         _ slots: [Slot], _ addresses: [String: String]
     ) async -> [(Slot, Result<LogStream, RPCError>)] {

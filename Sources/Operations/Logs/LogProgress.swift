@@ -4,7 +4,7 @@ import LaunchModel
 
 /// How far a reader has come. With it another reader goes on, also in another process.
 public struct LogProgress: Codable, Sendable {
-    /// The launch that is read; nil before the first news.
+    /// The launch that is read; nil before the first update.
     public private(set) var launch: Int64?
     private(set) var isCaughtUp = false
     /// By `INSTANCE@NODE`.
@@ -13,7 +13,7 @@ public struct LogProgress: Codable, Sendable {
     /// The progress of a reader that has not begun.
     public init() {}
 
-    /// Moves past this news.
+    /// Moves past this update.
     public mutating func add(_ news: LogUpdate) {
         switch news {
         case .sources(let sources): launch = sources.launch

@@ -3,7 +3,7 @@ import LaunchModel
 
 /// Reads the lines of an assembly, a component or an instance from the agents that have them.
 public struct LogReader: Sendable {
-    /// Takes the news of a reader, one at a time. A slow receiver slows the agents down.
+    /// Takes the updates of a reader, one at a time. A slow receiver slows the agents down.
     public typealias Receiver = @Sendable (LogUpdate) async throws -> Void
 
     /// The assembly, as the reader has found it.

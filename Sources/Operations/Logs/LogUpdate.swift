@@ -4,17 +4,17 @@ import LaunchModel
 
 /// One step of a ``LogReader``.
 public enum LogUpdate: Sendable {
-    /// It comes first.
+    /// The instances that are read. This is always the first update.
     case sources(LogSources)
     case lines(LogBatch)
     /// A sentence for the person, such as that an agent is unreachable.
     case notice(String)
-    /// The end of the past. It is not whole if an agent could not be asked.
+    /// All earlier lines have been delivered. `isWhole` is false if an agent could not be asked.
     case caughtUp(isWhole: Bool)
 }
 
 extension LogUpdate: Codable {
-    /// The JSON of news, in which one field is set.
+    /// The JSON form of an update, in which one field is set.
     public struct Document: Codable {
         var sources: LogSources?
         var batch: LogBatch?

@@ -6,7 +6,7 @@ import Trust
 public struct NetworkOrder: Codable, Sendable {
     public var privateNetwork: NetworkSettings.Mode?
     public var walls: NetworkSettings.Mode?
-    /// Switches a feature on whatever its preview has shown; nil for false.
+    /// Switches a feature on even if its mode `preview` has shown problems; nil for false.
     public var force: Bool?
 
     public init(privateNetwork: NetworkSettings.Mode? = nil, walls: NetworkSettings.Mode? = nil, force: Bool? = nil) {
@@ -21,7 +21,7 @@ public protocol NetworkAccess: Sendable {
     /// Reads the settings, and the nodes' reports on them.
     func network() async throws -> NetworkStatus
 
-    /// Changes the settings. A feature goes on only after a preview in which all was well.
+    /// Changes the settings. A feature goes on only after its mode `preview` has shown no problem.
     func setNetwork(_ order: NetworkOrder) async throws -> NetworkStatus
 }
 

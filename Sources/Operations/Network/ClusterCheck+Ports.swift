@@ -27,7 +27,7 @@ extension IngressStatus {
 }
 
 extension Inventory {
-    /// The doors' ports and the instances' fixed ones, by node. Nobody outside calls a node on loopback.
+    /// The ingress ports and the instances' fixed ones, by node. Nobody outside calls a node on loopback.
     var outerPorts: [String: [ClusterCheck.Port]] {
         var ports: [String: [ClusterCheck.Port]] = [:]
         for (node, status) in checkedIngressNodes {
@@ -50,7 +50,7 @@ extension Inventory {
         return ports.filter { entry in nodes[entry.key].map { !HostAndPort.isLoopback($0.value.address) } ?? false }
     }
 
-    /// The addresses of the doors that are up.
+    /// The addresses of the ingress nodes that are up.
     fileprivate var outerIngressNodes: [ClusterCheck.IngressNode] {
         if hasCloudAddress, let publicAddress = hosts.entrance, let first = checkedIngressNodes.first?.value {
             let ports = [first.httpsPort, first.httpPort] + (publicAddress.openPorts ?? [])

@@ -7,12 +7,12 @@ import Trust
 
 /// The results of all nodes' probes, which were run for this answer.
 package struct ClusterCheck: Codable, Sendable {
-    /// One way, as the node at its start has found it.
+    /// One network path, as the node at its start has found it.
     package struct Result: Codable, Sendable {
         package var way: NetworkPath
         package var state: PathResult.State
         package var failure: PathResult.Failure?
-        /// Set if the way is broken, or is unknown for a reason. Its `node` is the one at fault.
+        /// Set if the path is broken, or is unknown for a reason. Its `node` is the one at fault.
         package var cause: Cause?
         package var steps: [NextStep] = []
         /// The sentences of ``cause`` and ``steps``.
@@ -31,7 +31,7 @@ package struct ClusterCheck: Codable, Sendable {
 
     /// A port at which a node expects callers from outside.
     package struct Port: Codable, Sendable {
-        /// The instance that publishes it; nil for a port of the door.
+        /// The instance that publishes it; nil for a port of the ingress.
         package var instance: InstanceID?
         package var verdict: PortVerdict
         /// The firewall that the cluster keeps in its cloud does not open it to the internet.
@@ -48,7 +48,7 @@ package struct ClusterCheck: Codable, Sendable {
         /// The one of ``ports`` that serves HTTPS; nil from release 0.5, which lists it first.
         package var httpsPort: Int?
 
-        /// Whether the door serves HTTPS at a port.
+        /// Whether the ingress node serves HTTPS at a port.
         package func servesHTTPS(at port: Int) -> Bool { port == (httpsPort ?? ports.first) }
     }
 
@@ -60,7 +60,7 @@ package struct ClusterCheck: Codable, Sendable {
         /// The error of the call, for ``Gap/noAnswer``.
         package var detail: String?
         package var ways: [Result] = []
-        /// The number of further ways, which were not tested.
+        /// The number of further network paths, which were not tested.
         package var omitted = 0
         package var disks: [NodeCheck.Disk] = []
         package var ports: [Port] = []
@@ -68,7 +68,7 @@ package struct ClusterCheck: Codable, Sendable {
         package var container: ContainerTest?
         /// nil unless the node is a voter, and has tried the cluster's bucket.
         package var bucket: BucketTest?
-        /// True if a tunnel on the node, such as cloudflared, may bring visitors to its door.
+        /// True if a tunnel on the node, such as cloudflared, may bring visitors to its ingress.
         package var hasLocalTunnel: Bool?
         /// How far its clock is ahead of the one that ``ClusterCheck/time`` is from, and the largest error of that.
         package var clockAheadMilliseconds, clockErrorMilliseconds: Int64?
@@ -92,7 +92,8 @@ struct NodeAnswer: Sendable {
 extension LaunchStore {
     private static let mostCallsAtOnce = 32
 
-    /// Lets each node test all its ways now, and start a container. Voters try the bucket. It adds their clocks, disks and ports.
+    /// Lets each node test all its network paths now, and start a container. Voters try the bucket. It adds their clocks,
+    /// disks and ports.
     package func checkNodes() async throws -> ClusterCheck {
         let inventory = try await inventory(
             Inventory.clusterRanges + [.prefix(Keys.doors)] + Inventory.publicAddressRanges)
@@ -175,7 +176,7 @@ extension ClusterCheck {
 }
 
 extension ClusterCheck.Result {
-    /// A way to a lost node or to a run that has ended has no fault of its own, and counts as unknown.
+    /// A path to a lost node or to a run that has ended has no fault of its own, and counts as unknown.
     fileprivate init(_ result: PathResult, on node: String, _ fault: PathFault?) {
         self.init(way: result.way, state: result.state == .broken && fault == nil ? .unknown : result.state)
         failure = result.failure

@@ -1,7 +1,7 @@
 import LaunchModel
 import Scheduler
 
-/// The private network and the walls of a cluster, as its live nodes report them.
+/// The private network and the network isolation of a cluster, as its live nodes report them.
 public struct NetworkStatus: Codable, Sendable {
     /// A live node.
     public struct Node: Codable, Sendable {
@@ -12,7 +12,7 @@ public struct NetworkStatus: Codable, Sendable {
         public var isInUserSpace: Bool?
     }
 
-    /// Connections that the walls have cut in the last day, or would have.
+    /// Connections that the isolation rules have blocked in the last day, or would have.
     public struct Crossing: Codable, Sendable {
         /// The caller's organisation; nil if it has none, or no longer an assembly.
         public var from: String?
@@ -36,7 +36,7 @@ public struct NetworkStatus: Codable, Sendable {
     public var nodes: [Node]
     /// A sentence with the fix for each thing that keeps the private network from working.
     public var tunnelProblems: [String] = []
-    /// The same for the walls.
+    /// The same for network isolation.
     public var wallProblems: [String] = []
     /// The same for the containers' undeclared ports; nil if there is none.
     public var addressProblems: [String]?

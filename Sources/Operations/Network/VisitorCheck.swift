@@ -2,20 +2,21 @@ import EtcdClient
 import LaunchModel
 import Scheduler
 
-/// The ways of one assembly's visitors, as its nodes and the doors have just found them. `--wait` goes by it.
+/// The network paths of one assembly's visitors, as its nodes and the ingress nodes have just found them. `--wait` goes by
+/// it.
 public struct VisitorCheck: Codable, Sendable {
     public var state: AssemblyState?
     /// The faults by which visitors fail.
     public var broken: [Explanation.Finding] = []
-    /// The ports that a door's firewall closes, and the faults of single doors while another one serves.
+    /// The ports that an ingress node's firewall closes, and the faults of single ingress nodes while another one serves.
     public var warnings: [Explanation.Finding] = []
     /// The nodes that could not be asked. Their last stored results count.
     public var untested: [String] = []
-    /// The doors that have left out a hop of the visitors' way, or could not test it.
+    /// The ingress nodes that have left out a hop of the visitors' path, or could not test it.
     public var partlyTested: [String] = []
-    /// The doors, if all of them admit only some callers at a route's port and have seen none.
+    /// The ingress nodes, if all of them admit only some callers at a route's port and have seen none.
     public var guarded: [String] = []
-    /// true if the assembly has routes, and no door is up to serve them.
+    /// true if the assembly has routes, and no ingress node is up to serve them.
     public var lacksDoor: Bool?
 
     /// Whether a part of the path from visitors to the instances was not observed.
@@ -43,10 +44,10 @@ public struct VisitorCheck: Codable, Sendable {
 }
 
 extension LaunchStore {
-    /// This many doors, and as many of the assembly's nodes, are asked.
+    /// This many ingress nodes, and as many of the assembly's nodes, are asked.
     private static let mostAskedNodes = 16
 
-    /// Tests the ways through the doors to an assembly's instances, and between its containers.
+    /// Tests the network paths through the ingress nodes to an assembly's instances, and between its containers.
     public func checkVisitors(of name: String) async throws -> VisitorCheck {
         let first = try await assembly(name)
         let containers = first.specification.components.filter { $0.container?.network == .bridge }
@@ -80,7 +81,8 @@ extension VisitorCheck {
         }
         let ofIngress = faults.filter { [.entrance, .door].contains($0.hop) }
         let ofInstances = faults.filter { [.port, .route, .name].contains($0.hop) }
-        // A closed port is only read from the rules. A tunnel may serve the visitors, and the first has yet to come.
+        // A closed port does not count here, because it is only inferred from the firewall's rules. A tunnel may serve the
+        // visitors, and none may have come yet.
         let isShutOut = Set(ofIngress.filter { $0.hop == .door }.map(\.tester)).isSuperset(of: inventory.liveIngressNodes)
         func findings(_ faults: [PathFault]) -> [Explanation.Finding] {
             faults.prefix(Self.mostFindings).map { Explanation.Finding(.notReachable, $0.cause) }
@@ -95,11 +97,11 @@ extension VisitorCheck {
         noteGaps(in: answers, of: inventory.liveIngressNodes, for: assembly.specification.routes)
     }
 
-    /// Notes the doors at which the visitors' own way was not observed. An `unknown` of another hop is ordinary.
+    /// Notes the ingress nodes at which the visitors' own path was not observed. An `unknown` of another hop is ordinary.
     mutating func noteGaps(in answers: [String: NodeAnswer], of ingressNodes: [String], for routes: [RouteSpecification]) {
         guard !routes.isEmpty else { return }
         if ingressNodes.isEmpty { lacksDoor = true }
-        // A door that cannot probe is not asked.
+        // An ingress node that cannot probe is not asked.
         if ingressNodes.allSatisfy({ answers[$0] == nil }) { partlyTested = Array(ingressNodes.prefix(Self.mostFindings)) }
         var answered = 0
         for ingress in ingressNodes {
@@ -119,7 +121,7 @@ extension VisitorCheck {
         if guarded.count < answered { guarded = [] }
     }
 
-    /// A secure cluster routes to no process that does not listen, so the doors have nothing to test.
+    /// A secure cluster routes to no process that does not listen, so the ingress nodes have nothing to test.
     private static func finding(ofEmpty target: PublishedRoutes.Target, in assembly: Assembly) -> Explanation.Finding? {
         // The instances may choose their primary at any later time.
         guard target.servers.isEmpty, target.isExclusive != true,

@@ -304,7 +304,8 @@ private struct Route {
         }
         // A restore or an import must leave the partners' data alone.
         let tied = members.networkPartners(on: origin.node, in: assembly.steered, dryRun)
-        // Beside data, the engine lets the partners without volumes follow by themselves, so they need no order.
+        // If any instance of the group has volumes, the engine moves the partners without volumes after it, so they need no
+        // order.
         let followers =
             (members + tied).contains(where: \.component.hasVolumes) ? tied.filter { !$0.component.hasVolumes } : []
         let partners = mayStay ? [] : tied.filter { $0.component.hasVolumes || followers.isEmpty }

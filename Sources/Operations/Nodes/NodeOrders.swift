@@ -76,8 +76,8 @@ extension LaunchStore {
         try await inventory([.prefix(Keys.nodes)]).requireNode(node)
     }
 
-    /// Deletes the record and the drain of a node that is down. The records of its volumes stay.
-    /// In a secure cluster it also revokes the machine, and frees its seat in the store.
+    /// Deletes the record and the drain of a node that is down. The records of its volumes stay. In a secure cluster it also
+    /// revokes the machine, and frees its voter's place in the store.
     public func forget(node: String) async throws {
         if try await isAdmitted(node) { return try await forgetAdmitted(node) }
         let result = try await client.change(

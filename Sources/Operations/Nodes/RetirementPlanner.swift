@@ -46,7 +46,7 @@ struct RetirementPlanner {
 
     private var isUp: Bool { inventory.presences[node] != nil }
 
-    /// Whether a proxy could take the seat. A proxy that is already a learner may be about to take it.
+    /// Whether a proxy could take the voter's place. A proxy that is already a learner may be about to take it.
     private var hasSuccessor: Bool {
         records.standbys.contains { standby in
             !records.exclusions.bars(standby) && !members.contains { !$0.isLearner && $0.name == standby.name }

@@ -107,7 +107,8 @@ extension LaunchStore {
         var staying: [Draining.Stay] = []
         if stage == .draining { staying = try await foresee(drainOf: planner.node, planner.inventory).1 }
         if stage == .retired { try await RepairRecords(client).revokeOffers(of: planner.node) }
-        // This comes last: the machine needs its identity to hand over its instances and its seat, and the caller may run on it.
+        // This comes last: the machine needs its identity to hand over its instances and its voter's place, and the caller
+        // may run on it.
         if stage == .retired, planner.isAdmitted { try await revoke(planner.node) }
         return Retiring(
             node: planner.node, stage: stage, instances: planner.instances, staying: staying,

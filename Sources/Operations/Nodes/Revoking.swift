@@ -30,7 +30,7 @@ extension LaunchStore {
         }
     }
 
-    /// Revokes an admitted machine whose gulpd has ended, and deletes its seat and its node's records if it has any.
+    /// Revokes an admitted machine whose gulpd has ended, and deletes its membership and its node's records if it has any.
     func forgetAdmitted(_ node: String) async throws {
         guard try await !isRunning(node) else {
             throw OperationError(
@@ -44,11 +44,11 @@ extension LaunchStore {
         _ = try await client.change(Transaction().then(keys.map { .delete(.key($0)) }), mayRepeat: true)
     }
 
-    /// A revoked member can never vote again, so its seat would only count against the quorum.
+    /// A revoked member can never vote again, so as a voter it would only count against the quorum.
     private func vacateVoterSlot(of node: String) async throws {
         let members = try await client.members()
         guard let member = members.first(where: { $0.name == node }) else { return }
-        // Without a number that is set, self-repair would not give the seat to the next machine.
+        // Unless the number of voters is set, self-repair would not give the voter's place to the next machine.
         let records = RepairRecords(client)
         if !member.isLearner, case let contents = try await records.read(), contents.wantedVoters == nil {
             try await records.setWantedVoters(VoterStatus(contents, members: members).wanted)

@@ -15,7 +15,7 @@ public struct Launched: Codable, Sendable {
 
 /// The findings of the check of a launch.
 struct CheckedLaunch {
-    /// It holds while the name's stored secrets are as they were checked.
+    /// Holds while the stored secrets of the assembly's name are as they were checked.
     var secretsStay: Transaction.Compare
     var addresses: [String]?
     var warnings: [String]
@@ -60,7 +60,7 @@ extension LaunchStore {
         let json = specification.json
         // An empty range meets any compare; a key that exists was created after revision 0.
         let isFree = Transaction.if(.createRevision(.prefix(Keys.assembly(name)), .equal, 0), checked.secretsStay)
-        // The rider of a preview writes the ownership, with the copy's mark.
+        // For a preview, the attached writes store the ownership, with the copy's mark.
         let owner: String? = release.preview == nil ? organisation : nil
         let launch = source.takingWaitingSettings(isFree, of: name)
             .then(.put(Keys.specification(name), json), .put(Keys.wanted(name), Wanted(.running).json))

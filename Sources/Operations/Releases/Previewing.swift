@@ -14,7 +14,7 @@ package struct Previewing: Sendable {
 }
 
 extension LaunchStore {
-    /// Returns the shape of a preview at the cluster's doors, without a password.
+    /// Returns the shape of a preview at the cluster's ingress nodes, without a password.
     ///
     /// - Parameter hasAllLogins: whether a person has opened the organisation's registry logins for every image.
     package func shape(

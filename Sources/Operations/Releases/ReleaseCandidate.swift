@@ -1,4 +1,4 @@
-// # Releasing: the one way from a file to a revision
+// This folder has the steps by which every file becomes a revision.
 //
 //   read ──▶ ReleaseCandidate ──▶ check ──▶ CheckedRelease ──▶ build ──▶ BuiltRelease ──▶ commit ──▶ launched, revised or held
 //                                   the caller sends the files    └──▶ pending or failed
@@ -40,7 +40,7 @@ package struct ReleaseCandidate: Sendable {
     }
 }
 
-/// A release with its generated values, against which nothing speaks so far. Nothing of it is stored.
+/// A release that has its generated values, and has passed the checks so far. Nothing of it is stored.
 package struct CheckedRelease {
     enum Ground {
         case launch(CheckedLaunch)

@@ -8,11 +8,12 @@ public struct RouteOrder: Codable, Sendable {
     /// A port's name, or its number inside the container; absent for the first.
     public var port: String?
     public var tls: RouteSpecification.TLS?
-    /// The addresses and ranges of the clients that the doors admit; absent for those of the route that it replaces, or all.
+    /// The addresses and ranges of the clients that the ingress nodes admit; absent for those of the route that it replaces,
+    /// or all.
     public var allowFrom: [String]?
-    /// The host to which the doors redirect every request.
+    /// The host to which the ingress nodes redirect every request.
     public var redirectTo: String?
-    /// The doors keep the latest requests.
+    /// The ingress nodes keep the latest requests.
     public var log: Bool?
 
     public init(component: String, address: String) {

@@ -11,7 +11,7 @@ package struct RouteNames {
     /// The endings that lead to the cluster. New names get the first.
     package let endings: [String]
 
-    /// - Parameter addresses: those at which clients reach the doors.
+    /// - Parameter addresses: those at which clients reach the ingress nodes.
     package init(_ settings: DomainSettings, addresses: [String]) {
         self.settings = settings
         let service = settings.wildcardService ?? DomainSettings.standardService

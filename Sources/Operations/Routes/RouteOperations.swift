@@ -1,4 +1,4 @@
-// # RouteOperations: routes, host names and certificates, for people
+// This folder has the operations on routes, host names and certificates.
 //
 // `RouteStore` reads and writes the store, and a gateway offers the same calls. No answer has a private key, and none of
 // these calls contacts an ACME service: the leading engine does that.
@@ -44,7 +44,7 @@ package struct RouteSummary: Codable, Sendable {
     /// The number of instances that get its traffic.
     package var servers: Int?
     package var certificate: CertificateFacts?
-    /// The lines of a zone file that lead its host to the cluster's entrance; absent if it needs none.
+    /// The lines of a zone file that lead its host to the cluster's public address; absent if it needs none.
     package var dns: [String]?
     /// Set for a host name without a route.
     package var reservedUntil: Timestamp?
@@ -57,24 +57,24 @@ package struct RouteSummary: Codable, Sendable {
 package struct DomainStatus: Codable, Sendable {
     package var domain: String?
     package var wildcardService: String
-    /// A route without a host gets a name one label below this; absent without a domain and a door.
+    /// A route without a host gets a name one label below this; absent without a domain and an ingress node.
     package var ending: String?
-    /// The addresses of the cluster's entrance, or else of its doors.
+    /// The cluster's public addresses, or else those of its ingress nodes.
     package var addresses: [String]
     /// Whether the address outlasts every machine.
     package var isLasting: Bool
-    /// The addresses and ranges of the balancers in front of the doors, and whether they speak the PROXY protocol.
+    /// The addresses and ranges of the balancers in front of the ingress nodes, and whether they speak the PROXY protocol.
     package var trustedProxies: [String]?
     package var proxyProtocol: Bool?
-    /// Whether the doors are told to listen on IPv6 too; absent if nobody has chosen.
+    /// Whether the ingress nodes are told to listen on IPv6 too; absent if nobody has chosen.
     package var ipv6: Bool?
-    /// The doors' further addresses of IPv6; absent if there are none.
+    /// The ingress nodes' further IPv6 addresses; absent if there are none.
     package var ipv6Addresses: [String]?
-    /// The page's URLs at the doors.
+    /// The web UI's URLs at the ingress nodes.
     package var page: [String] = []
     /// The lines of a zone file that the domain needs.
     package var dns: [String] = []
-    /// The things that keep the page's name or the entrance from working, and their sentences.
+    /// The things that keep the web UI's name or the public address from working, and their sentences.
     package var problems: [Cause] = []
     package var messages: [String] = []
     /// The cloud's refusal in its own words; only for admins.

@@ -81,7 +81,7 @@ extension RouteStore {
         }
     }
 
-    /// Warns if some doors do not get one of these certificates of routes.
+    /// Warns if some ingress nodes do not get one of these certificates of routes.
     func workerWarnings(about certificates: [CertificateFacts]) async throws -> [String] {
         let inventory = try await store.inventory(Inventory.ingressRanges)
         let workers = Set(certificates.flatMap(inventory.doors(without:))).sorted()
@@ -127,7 +127,8 @@ extension RouteStore {
 }
 
 extension HostState {
-    /// Returns the records that lead a host to the entrance; nil for an IP address or a name of the wildcard DNS service.
+    /// Returns the records that lead a host to the public address; nil for an IP address or a name of the wildcard DNS
+    /// service.
     func dnsRecords(for host: String, adding further: [String]) -> [String]? {
         let service = domain.wildcardService ?? DomainSettings.standardService
         guard var entrance, !IPNetwork.isAddress(host), !host.hasSuffix("." + service) else { return nil }

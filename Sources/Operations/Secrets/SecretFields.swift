@@ -5,7 +5,7 @@ import SecretRedaction
 extension LaunchStore {
     /// Refuses a file that would put a secret input where a secure cluster cannot seal it.
     ///
-    /// - Parameter current: the launched revision. What it has given away already does not hold up an update.
+    /// - Parameter current: the launched revision. A secret that it exposes already does not block an update.
     func requireSealedSecrets(
         in next: AssemblySpecification, from source: RevisionSource, replacing current: AssemblySpecification?
     ) async throws {

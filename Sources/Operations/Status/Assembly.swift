@@ -44,7 +44,7 @@ public struct Assembly: Sendable {
             .map { .key($0) }
     }
 
-    /// Whether an update is under way that is not itself a way back.
+    /// Whether an update is under way that is not itself a rollback.
     public var canCancelUpdate: Bool {
         record?.rollout != nil && settledRevision != nil
             && ![.failure, .cancel].contains(specification.revision?.cause)

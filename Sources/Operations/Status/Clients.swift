@@ -22,7 +22,8 @@ extension Inventory {
 }
 
 extension LaunchStore {
-    /// Warns of bindings that will wait. It tells a provider without a grant from none as little as the engine does.
+    /// Warns of bindings that will wait. Like the engine, it does not reveal whether the provider is missing or only lacks a
+    /// grant.
     func providerWarnings(about file: AssemblySpecification, organisation: String?) async throws -> [String] {
         let client = organisation ?? Ownership.standard
         func isOffered(_ target: ForeignComponent) async throws -> Bool {

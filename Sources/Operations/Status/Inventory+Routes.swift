@@ -7,20 +7,20 @@ import LaunchModel
 extension Inventory {
     /// The ranges that ``address(of:)`` needs.
     package static let ingressRanges: [KeyRange] = [.prefix(Keys.nodes), .prefix(Keys.doors)] + publicAddressRanges
-    /// The ranges that have the cluster's addresses, its domain and the hosts of its page.
+    /// The ranges that have the cluster's addresses, its domain and the hosts of its web UI.
     package static let publicAddressRanges: [KeyRange] = [
         .key(HostKeys.entrance), .key(HostKeys.domain), .prefix(HostKeys.gateways),
     ]
 
-    /// The reports of the nodes that really are doors, by name.
+    /// The reports of the nodes that really are ingress nodes, by name.
     package var checkedIngressNodes: [(key: String, value: IngressStatus)] {
         doors.filter { nodes[$0.key]?.value.isDoor == true }.sorted { $0.key < $1.key }
     }
 
-    /// The addresses at which clients reach the doors: those of the entrance, or else those of the doors' nodes.
+    /// The addresses at which clients reach the ingress: the public addresses, or else those of the ingress nodes.
     package var outerAddresses: [String] {
         if let addresses = hosts.entrance?.addresses, !addresses.isEmpty { return addresses }
-        // A door that is down has no report, and comes last.
+        // An ingress node that is down has no report, and comes last.
         let silent = nodes.filter { $0.value.value.isDoor && doors[$0.key] == nil }.keys.sorted()
         return (checkedIngressNodes.map(\.key) + silent).compactMap { nodes[$0]?.value.address }
     }
@@ -31,7 +31,7 @@ extension Inventory {
     /// The further addresses for DNS, beside ``outerAddresses``.
     package var outerIPv6Addresses: [String] { nodes.keys.sorted().compactMap { outerIPv6Address(of: $0) } }
 
-    /// Returns the IPv6 address of a door that DNS names by IPv4. A cloud's firewall admits no visitor there.
+    /// Returns the IPv6 address of an ingress node that DNS names by IPv4. A cloud's firewall admits no visitor there.
     func outerIPv6Address(of node: String) -> String? {
         guard !hasCloudAddress, let record = nodes[node]?.value, record.isDoor, let address = record.doorIPv6,
             address.contains(":"), IPNetwork.isAddress(address), let first = outerAddress(of: node),
@@ -40,13 +40,13 @@ extension Inventory {
         return address
     }
 
-    /// Returns the address at which visitors reach a door outside a cloud.
+    /// Returns the address at which visitors reach an ingress node outside a cloud.
     func outerAddress(of node: String) -> String? {
         guard let publicAddress = hosts.entrance else { return nodes[node]?.value.address }
         return publicAddress.servers?[node]
     }
 
-    /// Returns a route's URL with the ports of the first door, such as `https://shop.example.com/api`.
+    /// Returns a route's URL with the ports of the first ingress node, such as `https://shop.example.com/api`.
     package func address(of route: RouteSpecification) -> String {
         let ingress = checkedIngressNodes.first
         if let port = route.tcp {
@@ -65,7 +65,7 @@ extension Inventory {
         specification.routes.isEmpty ? nil : specification.routes.map(address)
     }
 
-    /// Returns why the doors do not serve a route as wanted, and why its host lacks its certificate.
+    /// Returns why the ingress nodes do not serve a route as wanted, and why its host lacks its certificate.
     package func problems(of route: RouteSpecification, in assembly: Assembly) -> [Cause] {
         let ingressNodes = checkedIngressNodes
         var causes = ingressNodes.isEmpty ? [Cause.noDoor] : []
@@ -89,7 +89,7 @@ extension Inventory {
         return causes + [record?.dnsProblem, record?.problem].compactMap(\.self)
     }
 
-    /// Returns the doors that do not get a certificate: the workers, if it could pose as the page.
+    /// Returns the ingress nodes that do not get a certificate: the workers, if it could pose as the web UI.
     package func doors(without certificate: CertificateFacts) -> [String] {
         let namesOfPage = hosts.pageName.map(CertificateFacts.names(covering:)) ?? []
         guard certificate.hosts.contains(where: namesOfPage.contains) else { return [] }
@@ -122,7 +122,7 @@ extension Cause {
         return node == nil ? NextStep(.wait) : NextStep(.readAgentLog, node: node)
     }
 
-    /// Whether a door's problem is about this route, or about the whole door.
+    /// Whether an ingress node's problem is about this route, or about its whole ingress.
     fileprivate func concerns(_ route: RouteSpecification, of assembly: String) -> Bool {
         if let instance { return instance.assembly == assembly }
         if let names { return names == [assembly] && name == route.address.shortened }
@@ -131,7 +131,7 @@ extension Cause {
 }
 
 extension LaunchStore {
-    /// Reads the doors and returns the URLs of an assembly; nil if it has no route.
+    /// Reads the ingress nodes and returns the URLs of an assembly; nil if it has no route.
     package func addresses(of specification: AssemblySpecification) async throws -> [String]? {
         specification.routes.isEmpty ? nil : try await inventory(Inventory.ingressRanges).addresses(of: specification)
     }

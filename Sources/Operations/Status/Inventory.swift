@@ -54,7 +54,7 @@ public struct Inventory: Sendable {
     public var rules: [String: Stored<OrganisationRules>] = [:]
     package var cloud = CloudView()
     package var hosts = HostState()
-    /// The doors' reports, by node.
+    /// The ingress nodes' reports, by node.
     package var doors: [String: IngressStatus] = [:]
     var formerAssignments: [Slot: FormerAssignment] = [:]
     /// The revisions that created the reports, volumes and kept directories, by key.
@@ -67,7 +67,7 @@ public struct Inventory: Sendable {
 
     public init() {}
 
-    /// Sorts keys in. Keys that are not the platform's are ignored.
+    /// Decodes keys and adds their records. Keys that are not the platform's are ignored.
     public mutating func add(_ kvs: [KeyValue]) {
         for kv in kvs {
             do throws(RecordError) { try add(kv) } catch { complaints.append("\(kv.keyText): \(error)") }

@@ -5,7 +5,7 @@ package struct PreparationProblems: Sendable {
     /// The time between two looks.
     package static let pause = Duration.seconds(2)
 
-    /// Replicas have the same news, and a failed pull is tried again, so each text is shown once.
+    /// Replicas have the same problems, and a failed pull is tried again, so each text is shown once.
     private var shown: Set<String> = []
 
     package init() {}

@@ -5,7 +5,7 @@ import NIOCore
 import Trust
 
 extension LaunchStore {
-    /// Asks all doors for the latest requests to an assembly's routes.
+    /// Asks all ingress nodes for the latest requests to an assembly's routes.
     ///
     /// - Parameter count: the most requests in the answer.
     public func requestLog(of name: String, count: Int) async throws -> RequestLog {

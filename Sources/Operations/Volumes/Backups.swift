@@ -256,7 +256,8 @@ extension LaunchStore {
 }
 
 extension BackupSpecification {
-    /// All that a restore needs. Its order is not sealed, and the command may have a secret input.
+    /// The specification without the command `before`. A restore does not need that, it may have a secret input, and the
+    /// restore's order is not sealed.
     fileprivate var place: BackupSpecification {
         var place = self
         place.before = nil

@@ -38,7 +38,7 @@ extension LaunchStore {
             }
             let returnsTo = mayReturn && component.isUndoable ? serving?.node : nil
             orders[named]?.returnsTo = returnsTo
-            // An instance that is scaled away must not bring an earlier replay along when it returns.
+            // An instance that is scaled away must not bring an earlier point-in-time restore along when it returns.
             for (text, former) in assembly.wanted?.moves ?? [:] where former.seed?.replay != nil {
                 guard let other = InstanceID(text), other.first == named, orders[other] == nil else { continue }
                 var order = MoveOrder(token: former.token, withoutData: true)
@@ -65,7 +65,8 @@ extension LaunchStore {
 }
 
 extension Assembly {
-    /// Throws while an instance has yet to follow a replay. Another order in its place would keep the replaced data in use.
+    /// Throws while an instance has yet to follow a point-in-time restore. Another order in its place would keep the
+    /// replaced data in use.
     func refuseReplaying(_ instance: InstanceID, _ dryRun: DryRun) throws(OperationError) {
         guard let order = wanted?.moves?["\(instance)"],
             dryRun.view.assemblies[name]?.owesReplay(order, of: instance, in: specification) == true

@@ -1,8 +1,8 @@
-// # VolumeOperations: a person's commands that read or replace the content of volumes
+// This folder has the operations that read or replace the content of volumes.
 //
 // A restore, an import and a move with data are one kind of order: a `MoveOrder` with a `VolumeSeed`. The engine ends the
 // run and makes a new assignment, and its agent fills the volumes before the next run. The list of backups comes from the
-// volumes' records in the store, so it outlasts their node. megam and the gateway share this module.
+// volumes' records in the store, so it outlasts their node. megam and the gateway share this code.
 
 import AgentClient
 import EtcdClient

@@ -1,4 +1,4 @@
-// # AdmissionReader: the authority's records, for the launch platform
+// # AdmissionReader: tells the scheduler which machines a secure cluster has admitted
 //
 // It reads the keys under `/gulp/trust/` into the plain value `Admissions`, so that the planner needs to know neither the
 // store's client nor certificates.

@@ -33,7 +33,7 @@ extension AssemblyPlanning {
     func departure(of assigned: AssignedInstance) -> Departure? {
         // A copy never leaves its node. Its trial ends instead.
         guard !isCopy else { return nil }
-        // The data that an undoing takes away may be the very reason why the run has ended.
+        // A run that has ended follows only an order to undo a restore, because the restored data may be why it has ended.
         if let order = goal.wanted.moveOrder(for: assigned), !assigned.hasEnded || order.isUndoing {
             return .ordered(order)
         }

@@ -14,7 +14,8 @@ extension AssemblyPlanning {
         } else {
             edit.deletes = [Keys.names(name)]
         }
-        // The first edit is in every step. So the note is true, and no run starts before its names are there.
+        // A round may need several steps, and the first edit is always written. So `publishedNames` matches the store, and
+        // no run starts before its names are published.
         draft.edits.insert(edit, at: 0)
         draft.notes.publishedNames = value?.digest
     }
@@ -140,7 +141,7 @@ extension NameRecord {
                 record.components[index].places?.removeLast((component.places?.count ?? 0) / 2)
             }
         }
-        // Names work without the places.
+        // If the record is still too large, drop `places`. The names resolve without them.
         if record.json.count > limit {
             for index in record.components.indices { record.components[index].places = nil }
         }

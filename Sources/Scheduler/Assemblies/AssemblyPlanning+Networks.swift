@@ -58,7 +58,7 @@ extension AssemblyPlanning {
         return isOwner ? group.dropFirst().first(where: \.hasVolumes) : group[0]
     }
 
-    /// Puts the members of networks first, each owner just before its sharers, so that nothing else takes their room.
+    /// Puts the members of networks first, each owner just before its sharers, so that nothing else takes their capacity.
     func networksFirst(_ all: [(InstanceID, ComponentSpecification)]) -> [(InstanceID, ComponentSpecification)] {
         guard !networkGroups.isEmpty else { return all }
         func rank(_ instance: InstanceID) -> (String, Int, Int, String) {

@@ -32,7 +32,7 @@ extension AssemblyPlanning {
         return missing
     }
 
-    /// Tells each node which organisations may pass the walls to its instances.
+    /// Tells each node which organisations the isolation rules must let through to its instances.
     mutating func passOnGuests() {
         guard let partners = directory.partners else { return }
         let guests = partners.clients.mapValues {

@@ -81,7 +81,7 @@ extension AssemblyPlanning {
         let primary = isAbandoned ? original(for: instance, component) : nil
         let pin = primary == nil ? home : nil
         let left = order != nil && order?.node == nil && order?.seed == nil ? volume?.node : nil
-        // A replay needs no data, so it does not wait for a node that was lost after the order.
+        // A point-in-time restore needs no volume, so it does not wait for a node that was lost after the order.
         let named = order?.node.flatMap { order?.seed?.replay != nil && nodes.lost.contains($0) ? nil : $0 }
         let wished = named ?? networkNode(of: instance) ?? preferred
         switch findNode(for: instance, component, only: pin ?? wished, leaving: left) {
@@ -165,7 +165,7 @@ extension AssemblyPlanning {
         return new
     }
 
-    /// Removes an assignment. Its room is free only in the next round, when the removal is certain.
+    /// Removes an assignment. Its capacity is free only in the next round, when the removal is certain.
     ///
     /// - Parameter retiring: an update or a scale-down leaves the directory, so it goes after the agent's time to keep
     ///   it. A directory on an absent node stays until a person decides.

@@ -2,7 +2,7 @@ import LaunchModel
 
 /// Decides when a new run has earned an update's trust: a service by staying healthy, and a job by completing.
 extension AssemblyPlanning {
-    /// This many instances that have passed let one more be on trial beyond `max-unavailable`. The time of an update
+    /// This many instances that have passed let one more be on probation beyond `max-unavailable`. The time of an update
     /// then grows with the logarithm of the count, and at most a fifth of the instances are such extra ones.
     private static let passesPerExtraTrial = 4
 
@@ -28,7 +28,7 @@ extension AssemblyPlanning {
             !hasPassedTrial(assigned, report), decidesUpdate(assigned)
         else { return nil }
         let usual = goal.rule(for: assigned.component).stableForMilliseconds ?? configuration.stableFor
-        // A run that has crashed may owe its next start to luck, so each crash adds the time once more.
+        // A run that has crashed may stay up only by luck, so each crash lengthens its probation by the usual time.
         let crashes = min(max(0, report.crashes?.count ?? report.failures ?? 0), Report.troublingFailures)
         return usual == 0 ? nil : usual * Int64(1 + crashes)
     }
@@ -42,7 +42,7 @@ extension AssemblyPlanning {
     /// Whether a healthy run has yet to stay so for `stable-for`.
     func isUnproven(_ assigned: AssignedInstance) -> Bool { trialMilliseconds(of: assigned) != nil }
 
-    /// Times the trial of an instance's newest run. Its end is noted for the agent, and for the next leader.
+    /// Times the probation of an instance's newest run. Its end is noted for the agent, and for the next leader.
     mutating func timeTrial(of instance: InstanceID) {
         guard let assigned = roster[instance].last, let required = trialMilliseconds(of: assigned),
             let since = assigned.runReport?.since,
@@ -51,7 +51,7 @@ extension AssemblyPlanning {
         roster.change(assigned) { $0.notes.stableSince = since }
     }
 
-    /// Lets the update go on beside some healthy runs on trial, once enough others have passed.
+    /// Lets the update go on beside some healthy runs on probation, once enough others have passed.
     func allowExtraTrials(among instances: [InstanceID], _ turn: inout Turn) {
         let newest = instances.compactMap { roster[$0].last }
         let passed = newest.count {
@@ -125,7 +125,7 @@ extension AssignedInstance {
 }
 
 extension ComponentSpecification {
-    /// Whether an exit with 0 suggests a job. A server may end so by a mistake in its command, and the update that mends
-    /// the command would wait for its end.
+    /// Whether an exit with 0 suggests a job. A server may end so by a mistake in its command, and the update that fixes the
+    /// command would wait for its end.
     var mayBeJob: Bool { restart.when != .always && routes == nil && fixedPorts.isEmpty && !isComposeServer }
 }

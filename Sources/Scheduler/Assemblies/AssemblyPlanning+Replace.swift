@@ -2,8 +2,9 @@ import LaunchModel
 
 /// Replaces one run by another. Updates, drains and moves share these steps.
 extension AssemblyPlanning {
-    /// Withdraws a run's address, and returns whether the run may end now. It waits until the doors have dropped it. Then
-    /// it finishes its requests and lingers, and waits for the components that bind it to follow, though for no longer than `healthy-within`.
+    /// Withdraws a run's address, and returns whether the run may end now. It waits until the ingress nodes have dropped it.
+    /// Then it finishes its requests and lingers, and waits for the components that bind it to follow, though for no longer
+    /// than `healthy-within`.
     mutating func letGo(_ assigned: AssignedInstance) -> Bool {
         guard handOver(assigned) else { return false }
         let isCalled = assigned.component.ports?.isEmpty == false || assigned.component.hasNames == true

@@ -48,7 +48,8 @@ extension AssemblyPlanning {
         }
         let all = goal.specification.instances
         let pending = all.filter { !isUpdated($0) }
-        // In the end only old runs are awaited, and their `stop-grace` is a deadline too.
+        // Once all instances are updated, the update waits only for old runs to stop, and their `stop-grace` is a deadline
+        // too.
         outcome.isTimed = progress.isTimed || pending.isEmpty
         var awaited = progress.failure ?? self.awaited(among: pending)
         if case .reading(let read) = wayBack { outcome.read = read }

@@ -1,9 +1,9 @@
 import LaunchModel
 import SecretRedaction
 
-/// Publishes an assembly's routes, and holds an old run until the doors have dropped it.
+/// Publishes an assembly's routes, and holds an old run until the ingress nodes have dropped it.
 extension AssemblyPlanning {
-    /// A door that follows in this time is not worth a word.
+    /// A wait for an ingress node is reported only after this time.
     private static let usualIngressMilliseconds: Int64 = 3_000
     static let longestIngressMilliseconds: Int64 = 30_000
 
@@ -47,7 +47,8 @@ extension AssemblyPlanning {
         }
     }
 
-    /// A megam of release 0.4 may store a placeholder's hash at any time. The doors must not get it before it is repaired.
+    /// A megam of release 0.4 may store a placeholder's hash at any time. The ingress nodes must not get it before it is
+    /// repaired.
     private func withoutPlaceholder(_ route: RouteSpecification) -> RouteSpecification {
         guard let password = route.password else { return route }
         var safe = route
@@ -68,7 +69,8 @@ extension AssemblyPlanning {
                 return former?.servers.first { $0.instance == instance && $0.token == assigned.token }
             }
         }
-        // An old run may have the name for UDP, and anybody may hold that number for TCP.
+        // Only TCP ports count. An old run may use this port's name for UDP, and any other program may hold that number for
+        // TCP.
         let ports = assigned.component.routablePorts.filter { $0.isUDP != true }
         guard let own = ports.first(where: { $0.name == port }) ?? (orFirst ? ports.first : nil),
             let number = assigned.runReport?.ports?[own.name] ?? own.number, let host = nodes.address(assigned.node),
@@ -92,7 +94,7 @@ extension AssemblyPlanning {
         }
     }
 
-    /// Returns the live doors that may still send requests to a withdrawn run.
+    /// Returns the live ingress nodes that may still send requests to a withdrawn run.
     func doors(behind assigned: AssignedInstance) -> [String] {
         guard let routes = view.routes else { return [] }
         if let component = goal.components[assigned.instance.component], component.routes == nil { return [] }
@@ -101,7 +103,7 @@ extension AssemblyPlanning {
         return nodes.doors.filter { $0.value < needed }.keys.sorted()
     }
 
-    /// Returns whether the wait for some doors is over. A door that is stuck must not stop all updates for ever.
+    /// Returns whether the wait for some ingress nodes is over. A stuck node must not stop all updates for ever.
     mutating func hasWaited(for ingressNodes: [String], toDrop assigned: AssignedInstance) -> Bool {
         let wait = Clocks.Condition.undropped(assigned.instance, token: assigned.token)
         if draft.clocks.hasHeld(wait, for: Self.longestIngressMilliseconds) { return true }
@@ -114,7 +116,7 @@ extension AssemblyPlanning {
 }
 
 extension ClusterView {
-    /// The live nodes that are doors by an admin's word.
+    /// The live nodes that an admin has made ingress nodes.
     package var ingressNodes: [String] {
         possibleIngressNodes.compactMap { name in
             guard let record = nodes[name]?.value, alive[name] != nil else { return nil }
@@ -127,7 +129,7 @@ extension ClusterView {
         return Set(ingressNodes.flatMap { doors[$0]?.value?.busyTokens ?? [] })
     }
 
-    /// The revision that each live door serves. A door that has not reported yet may serve its files of any age.
+    /// The revision that each live ingress node serves. A node that has not reported yet may serve its files of any age.
     package var ingressRevisions: [String: Int64] {
         guard hasIngressReports else { return [:] }
         return ingressNodes.reduce(into: [:]) { revisions, node in

@@ -2,7 +2,8 @@ import LaunchModel
 
 /// Goes through the components in the order of their prerequisites, and brings each instance a step closer to the goal.
 extension AssemblyPlanning {
-    /// How long a component waits for the health of one that need only have started. That one's check may need it.
+    /// How long a component waits for the health of a prerequisite that need only have started. The wait is limited, because
+    /// the prerequisite's health check may need the waiting component.
     private static let longestHealthWaitMilliseconds: Int64 = 30_000
 
     mutating func reconcile() {
@@ -81,7 +82,7 @@ extension AssemblyPlanning {
         let generation = goal.wanted.generation
         for assigned in roster[instance] {
             if assigned.isCompleted, assigned.assignment.generation < goal.wanted.again?[instance.component] ?? .min {
-                // The next step places it again, because a completed instance has no room reserved.
+                // The next step places it again, because a completed instance has no capacity reserved.
                 remove(assigned, because: Cause.runAgain)
                 continue
             }
@@ -243,7 +244,7 @@ extension AssemblyPlanning {
         roster.holdings.filter { !goal.wants($0.key) && !$0.value.contains(where: \.isScheduled) }.keys.sorted()
     }
 
-    /// Removes them last in an update, because old runs may still use them and the way back may need them.
+    /// Removes the surplus instances last in an update, because old runs may still use them and a rollback may need them.
     private mutating func removeSurplus() {
         let surplus = surplus
         guard !surplus.isEmpty else { return }
@@ -254,7 +255,8 @@ extension AssemblyPlanning {
             var turn = beginTurn(of: component, instances)
             for instance in instances {
                 let isIdle = roster[instance].allSatisfy { !$0.isUp && (!$0.assignment.run || goal.isOnProbation($0)) }
-                // The withdrawal restarts the components that bind this one, which must not call it off again.
+                // Withdrawing the address restarts the components that bind this one. Those restarts must not call the
+                // removal off again.
                 let hasBegun = roster[instance].contains {
                     ($0.wasWithdrawn || $0.wasHandingOver) && $0.notes.dismissedBy == goal.number
                 }

@@ -30,7 +30,7 @@ extension AssemblyPlanning {
         let stored = view.currentRecord?.schedules?[job.name]
         let again = goal.wanted.again?[job.name]
         let isPaused = goal.wanted.state != .running || job.count == 0
-        // A job that gets its schedule by an update has had its runs for the wishes that an engine has seen.
+        // If an update gives a job its schedule, the manual runs that an engine has seen before count as done.
         let served = goal.number == 1 ? nil : view.currentRecord?.generation
         var book = ScheduleTracker(stored, of: schedule, served: served, now: draft.now)
         var timetable: Timetable?
@@ -126,7 +126,8 @@ extension AssemblyPlanning {
         book.start(on: new.node)
     }
 
-    /// A wish for a run is a new generation, and the run need not wait until the agents have echoed that.
+    /// Whether a prerequisite is updated and up. A manual run starts a new generation, and need not wait until the agents
+    /// have reported that generation.
     private func isReady(_ component: String) -> Bool {
         let instances = goal.components[component]?.instances(of: name) ?? []
         return progress.updated.contains(component) && instances.allSatisfy { roster[$0].contains(where: \.isUp) }

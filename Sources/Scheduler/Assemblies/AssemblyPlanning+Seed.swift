@@ -7,7 +7,8 @@ extension AssemblyPlanning {
         goal.wanted.moves?["\(instance)"].flatMap { view.awaitsSeed($0, of: instance, component) ? $0 : nil }
     }
 
-    /// Ends an assignment whose volumes get other content on the same node, or by a replay. The next round places the instance again.
+    /// Ends an assignment whose volumes get other content on the same node, or by a point-in-time restore. The next round
+    /// places the instance again.
     mutating func makeWayForSeed(_ old: AssignedInstance, because reason: Cause) {
         guard letGo(old) else { return }
         // A run sends its last files to the archive while it ends, and only an assignment gives it the right to.
@@ -65,8 +66,8 @@ extension AssemblyView {
         order.seed != nil && newestVolume(of: instance, component)?.token ?? 0 <= order.groupSince ?? order.token
     }
 
-    /// Whether an instance still has the run or the data that a replay replaces. That order outlasts its request, or the
-    /// instance would run the replaced data beside the restored one.
+    /// Whether an instance still has the run or the data that a point-in-time restore replaces. That order outlasts its
+    /// request, or the instance would run the replaced data beside the restored one.
     package func owesReplay(_ order: MoveOrder, of instance: InstanceID, in specification: AssemblySpecification)
         -> Bool
     {
@@ -112,7 +113,7 @@ extension AssignedInstance {
 extension MoveOrder {
     var isUndoing: Bool { seed?.undoes != nil }
 
-    /// The words for it in the event about its request; nil for a move.
+    /// The verb that names this order in the event about its request; nil for a move.
     var verb: String? {
         switch (seed?.reason ?? deferral?.reason)?.kind {
         case .restoreOrdered: "restore"

@@ -3,7 +3,7 @@ import LaunchModel
 /// Lets a second instance serve while a component's only one is replaced on its node.
 ///
 /// The stand-in is a surplus instance, so routes and names lead to it while it is healthy, and it goes when the update is
-/// complete. Its trial decides the update before the old run is touched.
+/// complete. Its probation decides the update before the old run is touched.
 extension AssemblyPlanning {
     enum Cover {
         /// The old run is replaced without a stand-in.
@@ -40,7 +40,7 @@ extension AssemblyPlanning {
         return .pending
     }
 
-    /// Returns nil if the run needs no stand-in, or there is no room for one.
+    /// Returns nil if the run needs no stand-in, or there is no capacity for one.
     func nodeForStandIn(for old: AssignedInstance, _ turn: Turn) -> String? {
         let (id, component) = (standInID(for: old), turn.component)
         // A stand-in would begin without the data of the image's volumes.

@@ -30,7 +30,7 @@ extension AssemblyPlanning {
         var probe = turn
         guard admit(old, &probe, ignoringStuck: overlaps && goal.isRestoring) else { return }
         if let refusal = refusalByRules(instance, component) {
-            // The old runs of the extra trials give their quota back soon.
+            // Wait if extra runs are on probation, because their old runs give their quota back soon.
             return turn.hasExtraOverlap ? waitForTurn(old, turn) : refuseUpdate(of: old, refusal, turn)
         }
         if let lack = lackOfSecondRun(beside: old, component, turn) {
@@ -73,7 +73,8 @@ extension AssemblyPlanning {
             let need = mayStay ? nil : unfit ?? Cause.findsVolumes
             let reason = Cause.changedByRevision(revision: goal.number, because: need)
             relocate(old, to: node, as: component, &turn, isUpdate: true, because: reason)
-        // A faster update is not worth a pause of this instance.
+        // Wait for the extra runs on probation. Stopping this instance only to make the update faster is not worth its
+        // downtime.
         case .failure where turn.hasExtraOverlap: waitForTurn(old, turn)
         case .failure where mayPause: updateInPlace(old, &turn, because: Cause.noSecondNode)
         case .failure(let refusal) where mayStay:

@@ -57,7 +57,8 @@ extension AssemblyPlanning {
         guard group.pendingOrders[instance] == nil else {
             return sharerThatFetches(beside: instance).map { Cause.waitsForVolume(instance: instance, holder: $0) }
         }
-        // It would use the volumes before they have their content, or at the node that they are leaving.
+        // Wait while a member moves. This instance would use the volumes before they have their content, or on the node that
+        // they are leaving.
         let moving =
             group.pendingOrders.keys.min()
             ?? group.members.first { member in

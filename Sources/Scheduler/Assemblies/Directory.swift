@@ -54,7 +54,7 @@ struct Directory {
     }
 
     private static func endpoints(among runs: [[AssignedInstance]], nodes: NodesNow) -> Endpoints {
-        // A stand-in would restart the components that bind this one twice more.
+        // Stand-ins are left out. Their coming and going would restart the components that bind this one twice more.
         let found = runs.compactMap { held in
             held.first { $0.isUp && $0.notes.isWithdrawn != true && $0.notes.standsIn != true }
                 .flatMap { endpoint(of: $0, nodes: nodes) }

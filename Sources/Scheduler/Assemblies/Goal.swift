@@ -19,7 +19,8 @@ struct Goal {
     /// - Parameter stored: a sound specification.
     init(_ stored: AssemblySpecification, _ wanted: Wanted, _ view: AssemblyView) {
         specification = stored.steered(by: view.currentSteering)
-        // An order to leave data behind ends with its request, or it could strike long after it was said to have failed.
+        // An order to move without data ends with its request. Otherwise it could be carried out long after it was reported
+        // as failed.
         var wanted = wanted
         let asked = Set(view.requests.values.compactMap { $0.value?.instance?.description })
         let askedGroups = Set(asked.compactMap { wanted.moves?[$0]?.groupSince })
@@ -49,12 +50,12 @@ struct Goal {
     /// Whether a failed or cancelled update is being undone.
     var isRollback: Bool { pendingChange?.cause == .failure || pendingChange?.cause == .cancel }
 
-    /// Whether new runs must prove themselves. Scaling changes no run, and the way back has nowhere else to go.
+    /// Whether new runs must pass a probation. Scaling changes no run, and a rollback has no revision to fall back to.
     var triesNewRuns: Bool { pendingChange != nil && !isRollback }
 
     func wants(_ instance: InstanceID) -> Bool { instance.index < components[instance.component]?.count ?? 0 }
 
-    /// Whether only scaling wants the instance. An update does not fail for lack of room for it.
+    /// Whether only scaling wants the instance. An update does not fail for lack of capacity for it.
     func isExtra(_ instance: InstanceID) -> Bool { instance.index >= ownCounts[instance.component] ?? 0 }
 
     func isOutdated(_ assigned: AssignedInstance) -> Bool {

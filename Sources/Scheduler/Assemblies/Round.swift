@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// One look at an assembly, whatever has become of it: missing, destroyed, unsound or alive.
+/// One round of planning for an assembly in any state: missing, destroyed, unsound or alive.
 struct Round {
     private(set) var draft: StepDraft
     private(set) var outcome: Outcome?
@@ -44,7 +44,7 @@ struct Round {
             (draft, goal) = (planning.draft, planning.goal)
             preflights = planning.progress.preflights
         }
-        // The verdict on an update and its way back are one step, or a new leader would wait all over again.
+        // The verdict on an update and its rollback are one step, or a new leader would wait all over again.
         guard outcome?.read == nil else { return }
         let judge = RequestJudge(view: view, goal: goal, outcome: outcome)
         let answers = queue.edits(for: view.requests, &draft.clocks, judge: judge.verdict)

@@ -32,7 +32,8 @@ struct ScheduleTracker {
     /// Returns the oldest run in a state.
     func run(_ state: ScheduleRecord.State) -> ScheduleRecord.Run? { record.runs.first { $0.state == state } }
 
-    /// Gives up the past of a restored store, because any due time since the snapshot may have had its run.
+    /// After a restore of the store, marks the due times since the snapshot as unknown, because any of them may have had its
+    /// run.
     mutating func follow(store: String, _ timetable: Timetable?, again: Int?) {
         defer { record.store = store }
         guard let former = record.store, former != store else { return }
@@ -81,7 +82,8 @@ struct ScheduleTracker {
         change(.waiting) { $0.isManual = true }
     }
 
-    /// Serves a clock that has returned from far ahead. Returns false unless the time is in a gap.
+    /// Follows the schedule after a clock that was far ahead has been set back. Returns false unless the time is in one of
+    /// the record's gaps.
     private mutating func advanceInGap(_ timetable: Timetable) -> Bool {
         guard now.adding(Self.clockToleranceMilliseconds) < record.handledUntil,
             let index = record.gaps?.firstIndex(where: { $0.after <= now && now < $0.before }),

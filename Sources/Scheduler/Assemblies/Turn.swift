@@ -14,7 +14,7 @@ struct Turn {
     var busy: Set<InstanceID> = []
     /// The busy instances that are not expected back soon.
     var stuck: Set<InstanceID> = []
-    /// A run on trial beyond `max-unavailable` takes capacity beside its old run, for a short time.
+    /// A run on probation beyond `max-unavailable` takes capacity beside its old run, for a short time.
     var hasExtraOverlap = false
 
     /// Claims a share of `max-unavailable` for a healthy instance.

@@ -1,9 +1,10 @@
 import LaunchModel
 
-/// A way that a node has found broken, and the node that is at fault. Incidents, `why` and `--wait` all go by these.
+/// A network path that a node has found broken, and the node that is at fault. Incidents, `why` and `--wait` all go by
+/// these.
 package struct PathFault: Hashable, Sendable {
     package let result: PathResult
-    /// The nodes at the way's start and at its end.
+    /// The nodes at the path's start and at its end.
     package let tester: String
     package let peer: String?
     /// The node at fault, and its setting that stops the packets.
@@ -46,7 +47,7 @@ package struct PathFault: Hashable, Sendable {
 }
 
 extension ClusterView {
-    /// Returns the broken ways between live nodes and running instances. The one that explains most comes first.
+    /// Returns the broken paths between live nodes and running instances. The one that explains most comes first.
     ///
     /// - Parameter fresh: the reports that nodes have just given, in place of their stored ones.
     package func pathFaults(with fresh: [String: PathReport] = [:]) -> [PathFault] {
@@ -54,7 +55,7 @@ extension ClusterView {
         var faults = reports.sorted { $0.key < $1.key }.filter { alive[$0.key] != nil }.flatMap { node, report in
             let most = fresh[node] == nil ? PathReport.longestList : NodeCheck.mostPaths
             let own = report.broken.prefix(most).compactMap { fault($0, seenBy: node) }
-            // A name with instances on several nodes fails now and then if the way to one of them is broken.
+            // A name with instances on several nodes fails now and then if the path to one of them is broken.
             return own.filter { whole in
                 whole.hop != .name || whole.peer != nil
                     || !own.contains { $0.peer != nil && $0.isCall(like: whole) }
@@ -94,12 +95,12 @@ extension ClusterView {
     }
 }
 
-/// The facts that tell which end of a way between two nodes is at fault.
+/// The facts that show which end of a path between two nodes is at fault.
 private struct Evidence {
     private let reports: [String: PathReport]
     /// The nodes that have found an obstacle of their own, or do not reach their own instances.
     private var suspects: Set<String> = []
-    /// The nodes with which each node has a broken way, in either direction.
+    /// The nodes with which each node has a broken path, in either direction.
     private var partners: [String: Set<String>] = [:]
 
     init(_ faults: [PathFault], _ reports: [String: PathReport]) {

@@ -48,7 +48,7 @@ struct Neighbours {
         }
     }
 
-    /// The components of the instances that must follow to the same node, so the node needs room for them too.
+    /// The components of the instances that must follow to the same node, so the node needs capacity for them too.
     var followers: [ComponentSpecification] {
         rules.filter { $0.place.kind == .together && $0.place.by == "node" && $0.heaviest == 0 }.flatMap(partners)
     }

@@ -1,13 +1,13 @@
 import LaunchModel
 
-/// # Placement: which node takes an instance
+/// Decides which node takes an instance.
 ///
 /// The choice is a pure function of the nodes' capacities and assignments. The engine acts on it, and `megam plan` and
 /// `megam why` show it.
 ///
-/// The candidates are the live nodes that meet the requirements and the policies, and have room. They are ranked by the
+/// The candidates are the live nodes that meet the requirements and the policies, and have capacity. They are ranked by the
 /// `spread` policies, then by the fewest instances of the same component, the fewest of the assembly, the lowest load,
-/// the fewest instances in all, and the name. A stopped instance keeps its room.
+/// the fewest instances in all, and the name. A stopped instance keeps its capacity.
 public struct Placement: Sendable {
     /// A node as placement sees it.
     public struct Node: Sendable {
@@ -214,7 +214,7 @@ public struct Placement: Sendable {
 
     /// Returns the components that must follow into an instance's network, with those that share their volumes.
     ///
-    /// - Parameter counted: the instance's component first, and those whose room is asked for already.
+    /// - Parameter counted: the instance's component first, and those whose capacity is asked for already.
     private func networkPartners(
         of instance: InstanceID, beside counted: [ComponentSpecification], _ specification: AssemblySpecification?
     ) -> [ComponentSpecification] {

@@ -1,9 +1,9 @@
 import Feedback
 import LaunchModel
 
-/// Joins the figures of the doors to those of the instances, for readers of recorded feedback.
+/// Joins the figures of the ingress nodes to those of the instances, for readers of recorded feedback.
 package enum IngressFeedback {
-    /// Returns the frames with each ``RouteMetric`` in its instance's sample, and without the doors' own samples.
+    /// Returns the frames with each ``RouteMetric`` in its instance's sample, and without the ingress nodes' own samples.
     ///
     /// - Parameters:
     ///   - frames: by node, oldest first.

@@ -14,7 +14,7 @@ struct Load {
 
     init(of instances: [InstanceID], _ interest: Interest, _ situation: Situation, _ feedback: Windows, now: Timestamp)
     {
-        // The last instances may have found no room. They carry no load, and must not keep the count up for ever.
+        // The last instances may have found no capacity. They carry no load, and must not keep the count up for ever.
         let last = instances.lastIndex { situation.instances[$0] != nil } ?? 0
         for instance in instances.prefix(last + 1) {
             let placed = situation.instances[instance]

@@ -1,5 +1,6 @@
 import LaunchModel
 
+/// Applies the scaling and healing policies of one revision of one assembly.
 public struct PolicyController: Sendable {
     /// Decisions wait while the planner has this many to copy to the events, so that the record stays small.
     static let mostUncopied = 32

@@ -97,7 +97,7 @@ struct Scaler: Sendable {
             }
         default:
             guard wanted != round.count else { return nil }
-            // A person has changed the bounds, and the update may need the room, so this does not wait for it.
+            // A person has changed the bounds, and the update may need the capacity, so this does not wait for it.
             return change(round, to: wanted, "the policy now allows \(Self.words(round.bounds))", &draft)
         }
         guard !round.isUpdating else { return hold(round, .update, reason, "an update is under way") }

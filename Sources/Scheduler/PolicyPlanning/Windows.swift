@@ -55,7 +55,7 @@ public struct Windows: Sendable {
         let values = doors.sorted().compactMap {
             mean(of: subject, on: $0, token: placed.token, interest, now: now)?.value
         }
-        // Some doors can prove that the load is high, but only all of them that it is low.
+        // Some ingress nodes can prove that the load is high, but only all of them that it is low.
         return values.isEmpty ? nil : (metric.combine(values), own.wasHealthy && values.count == doors.count)
     }
 

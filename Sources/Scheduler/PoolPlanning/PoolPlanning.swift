@@ -16,7 +16,7 @@
 ///
 /// - A call follows from a state that the store already has. The planner creates only a `requested` machine, and
 ///   deletes only a `deleting` one or a duplicate. So a new leader can resume anywhere.
-/// - Every way out leads through `draining`, and one function says whether a machine must stay.
+/// - Every removal goes through `draining`, and one function says whether a machine must stay.
 /// - A record goes only when no creation can still be under way, and the cloud has confirmed the end of each id.
 ///
 /// Waiting times are kept in memory. A new leader starts them again, so they may end late but never early.

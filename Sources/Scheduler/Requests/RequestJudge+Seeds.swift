@@ -10,7 +10,7 @@ extension RequestJudge {
         else { return verdict }
         let failure: Cause? = request.failureToUndo
         if order.seed?.id == own {
-            // The caretaker gives the order to return. If it cannot, the request is given up like any other.
+            // `VolumeController` orders the return to the former data. If it cannot, the request is given up like any other.
             if let failure, !hasServed(instance, after: order) {
                 return .blocked(Cause.returningToData(because: failure))
             }

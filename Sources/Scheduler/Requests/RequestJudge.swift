@@ -55,7 +55,7 @@ struct RequestJudge {
         )
     }
 
-    /// An update that went back ends when the way back does, so that its sender finds the assembly restored.
+    /// An update that was rolled back ends when the rollback does, so that its sender finds the assembly restored.
     private func failure(of number: Int, _ goal: Goal, _ outcome: Outcome) -> RequestQueue.Verdict? {
         guard let back = goal.notes.first(where: { $0.number > number && $0.changesRuns }), back.cause == .failure,
             let restored = back.restores, restored < number

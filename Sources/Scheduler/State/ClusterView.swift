@@ -26,9 +26,9 @@ public struct ClusterView: Sendable {
     package private(set) var gitStatuses: [GitSourceID: StoreEntry<GitStatus>] = [:]
     package private(set) var gitNudges: [GitSourceID: StoreEntry<GitNudge>] = [:]
     private(set) var offsite: StoreEntry<OffsiteStatus>?
-    /// The doors' own reports, by node. ``ingressNodes`` says which of them count.
+    /// The nodes' own reports on their ingress, by node. ``ingressNodes`` says which of them count.
     package private(set) var doors: [String: StoreEntry<IngressStatus>] = [:]
-    /// A dry run has none, and waits for no door.
+    /// A dry run has no such reports, and waits for no ingress node.
     var hasIngressReports = true
     /// A dry run lacks the other assemblies and their secrets, and takes every binding to them as met.
     var hasPartners = true
@@ -51,7 +51,7 @@ public struct ClusterView: Sendable {
         }
     }
     private var admitted = Admissions()
-    /// The nodes whose agents can be doors.
+    /// The nodes whose agents can run the ingress.
     private(set) var possibleIngressNodes: Set<String> = []
     /// The instances that each node reports as live.
     package private(set) var liveRuns: [String: Set<InstanceID>] = [:]
@@ -65,7 +65,7 @@ public struct ClusterView: Sendable {
     package struct Changes: Sendable {
         package var assemblies: Set<String> = []
         package var nodes: Set<String> = []
-        /// A door's node or an organisation's rules have changed, or the view is new, which concerns every assembly.
+        /// An ingress node or an organisation's rules have changed, or the view is new, which concerns every assembly.
         package var concernAll = true
     }
     private var changes = Changes()
@@ -243,7 +243,7 @@ public struct ClusterView: Sendable {
         }
     }
 
-    /// Any assembly may be waiting for a door.
+    /// Any assembly may be waiting for an ingress node.
     private mutating func changeNode(_ node: String, _ change: (inout ClusterView) -> Void) {
         change(&self)
         changes.nodes.insert(node)
@@ -276,8 +276,8 @@ public struct ClusterView: Sendable {
         assemblies[name]?.loggedEnds[instance] = LoggedEnd(sequence: sequence, time: event.time, lines: lines)
     }
 
-    /// Only an assembly whose routes the door did not serve, before or after, can be waiting for it, or one whose run has
-    /// finished its requests.
+    /// Only an assembly whose routes the ingress node did not serve, before or after, can be waiting for it, or one whose
+    /// run has finished its requests.
     private mutating func changeIngressNode(_ node: String, to status: StoreEntry<IngressStatus>?) {
         let lowest = min(doors[node]?.value?.revision ?? 0, status?.value?.revision ?? 0)
         let finished = Set(doors[node]?.value?.busyTokens ?? []).subtracting(status?.value?.busyTokens ?? [])

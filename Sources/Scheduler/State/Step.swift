@@ -65,7 +65,7 @@ public struct Step: Sendable, Hashable {
     public var compares: [Compare] = []
     public var puts: [Put] = []
     public var deletes: [Span] = []
-    /// The room that the new assignments claim until it is known whether they were written. It includes assignments
+    /// The capacity that the new assignments claim until it is known whether they were written. It includes assignments
     /// that are left for the assembly's next steps.
     public var reservations: [Reservation] = []
 
@@ -83,7 +83,7 @@ public struct Step: Sendable, Hashable {
         }
     }
 
-    /// The room that an instance would occupy on a node.
+    /// The capacity that an instance would occupy on a node.
     public struct Reservation: Sendable, Hashable {
         public var node: String
         public var instance: InstanceID

@@ -1,7 +1,7 @@
 import LaunchModel
 import Retry
 
-/// Tracks steps that are in flight or have failed. It knows which subjects must wait, and which room is claimed
+/// Tracks steps that are in flight or have failed. It knows which subjects must wait, and which capacity is claimed
 /// although the store does not show it yet.
 ///
 /// Moments are milliseconds on the clock of ``Planner/Time/uptime``.
@@ -35,7 +35,7 @@ package struct StepTracker: Sendable {
     private var failures: [Step.Subject: Int] = [:]
     /// The subjects with an unanswered step, which may have been executed or may still be.
     private var doubtful: Set<Step.Subject> = []
-    /// The room claimed by steps that are in flight or have an unknown outcome.
+    /// The capacity claimed by steps that are in flight or have an unknown outcome.
     package private(set) var reservations: [Step.Subject: [Step.Reservation]] = [:]
 
     package init() {}
@@ -75,14 +75,14 @@ package struct StepTracker: Sendable {
         doubtful.remove(step.subject)
     }
 
-    /// Records a step with an unknown outcome. Its room stays reserved until the watch or the subject's next step,
+    /// Records a step with an unknown outcome. Its capacity stays reserved until the watch or the subject's next step,
     /// which writes the same record, shows the outcome.
     package mutating func notAnswered(_ step: Step, at now: Int64) -> Failure {
         doubtful.insert(step.subject)
         return failed(step, now, Self.longestPauseUnanswered)
     }
 
-    /// Records that the store has rejected the step. Its room is released, unless an earlier step is still in doubt.
+    /// Records that the store has rejected the step. Its capacity is released, unless an earlier step is still in doubt.
     package mutating func refused(_ step: Step, at now: Int64) -> Failure {
         if !doubtful.contains(step.subject) { reservations[step.subject] = nil }
         return failed(step, now, Self.longestPauseRefused)

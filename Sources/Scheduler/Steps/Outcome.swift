@@ -30,9 +30,9 @@ struct Outcome {
     var conclusion: Cause?
     /// The update is advancing, or a deadline is running that will decide it.
     var isTimed = false
-    /// Why the update has failed without a way back.
+    /// Why the update has failed and cannot be rolled back.
     var failure: Cause?
-    /// The revision to read for the way back.
+    /// The revision to read for the rollback.
     var read: RevisionRead?
 
     init(_ state: AssemblyState, reason: Cause? = nil) {

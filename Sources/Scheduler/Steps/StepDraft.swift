@@ -73,7 +73,7 @@ struct StepDraft {
             step.add(edit)
             for amendment in edit.amendments { record.amend(amendment) }
         }
-        // Reserve room for the remaining edits while this part is in flight. They are planned first afterwards.
+        // Reserve capacity for the remaining edits while this part is in flight. They are planned first afterwards.
         step.reservations += edits.dropFirst(included.count).flatMap(\.reservations)
         // If not all edits fit, the state changes only with the last part.
         let announced = included.count == edits.count || outcome.isStateFirst ? enter(outcome) : []
@@ -194,7 +194,7 @@ struct StepDraft {
 
     /// The number of edits that fit into one step; at least one, if there are any.
     private var editsThatFit: Int {
-        // Leave room for the record, a few events, the deletion of old events, and the leadership's compare.
+        // Leave space for the record, a few events, the deletion of old events, and the leadership's compare.
         let room = Step.maximumOperations - 12
         var (operations, compares, bytes) = (0, 0, 0)
         for (index, edit) in edits.enumerated() {

@@ -17,7 +17,7 @@ struct DrillVerdict {
     /// An instance that does not run.
     struct Failure {
         var problem: TrialProblem
-        /// The walls have refused a call of it.
+        /// The isolation rules have refused one of its connections.
         var wasRefused = false
     }
 

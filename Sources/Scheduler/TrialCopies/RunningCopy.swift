@@ -13,7 +13,7 @@ struct RunningCopy {
         var patienceMilliseconds: Int64
     }
 
-    /// The node needs a few seconds to report a call that its walls have refused.
+    /// The node needs a few seconds to report a connection that its isolation rules have refused.
     static let shortestPatienceMilliseconds: Int64 = 10_000
     private static let unhealthyMilliseconds: Int64 = 60_000
     /// A registry or a bucket may be unreachable for a while.

@@ -121,7 +121,7 @@ struct TrialCapacity {
                 obstacles.append((name, found))
                 continue
             }
-            // The walls tell a node's trials apart by their tags.
+            // The isolation rules tell a node's trials apart by their tags.
             guard !neighbours.contains(where: { $0.node == name && $0.id.tag == trial.id.tag }) else { continue }
             let free = max(0, record.capacity.memoryBytes) - used.memoryBytes
             let rank: (Int, Int64) = (occupied.contains(name) ? 0 : 1, free)

@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// # TrialPlanner: the next step of each drill, rehearsal and preview
+/// Decides the next step of each drill, rehearsal and preview.
 ///
 /// ```
 ///   queued ──admit──▶ starting ─┬────────────────────────────┬─▶ result ──▶ destroy ──▶ sweep ──▶ the record goes

@@ -143,10 +143,10 @@ extension TrialPlanning {
             case .damaged: (kind, text) = (.restoreFailed, "the backup of \(instance) fails its check")
             case .unreadable: (kind, text) = (.restoreFailed, "the backup of \(instance) cannot be restored")
             }
-            // The report has the details, and follows the sighting at once.
+            // The agent's report has the details, and follows this observation at once.
             guard let report = copy.view.holdings(of: instance).last?.latest, report.state == .waiting else { continue }
             let details = report.reason.map { ": \($0)" } ?? ""
-            // A new backup builds on the damaged files, so it is no way out.
+            // A new backup builds on the damaged files, so it does not fix them.
             let saver = InstanceID(
                 assembly: copy.record.original, component: instance.component,
                 index: instance.index)

@@ -5,7 +5,7 @@ import IngressPlanning
 import LaunchModel
 import Waiting
 
-/// Carries out one errand at the ACME service.
+/// Carries out one ``AcmeTask`` at the ACME service.
 struct AcmeTaskRunner: Sendable {
     struct Result: Sendable {
         var outcome: Outcome

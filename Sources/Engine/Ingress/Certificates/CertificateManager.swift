@@ -7,11 +7,11 @@ import Logging
 import Scheduler
 import Waiting
 
-/// # CertificateManager: the certificates of routes, beside the leading engine
+/// Issues and renews the certificates of routes, in the leading engine.
 ///
 /// ```
-///   /megam/hosts/ ──watch──▶ a round ──▶ CertificatePlanner ──▶ records and keys ──▶ each door's copies
-///   the engine's view ─────▶    ▲                           └─▶ errands ──▶ ACME
+///   /megam/hosts/ ──watch──▶ a round ──▶ CertificatePlanner ──▶ records and keys ──▶ each ingress node's copies
+///   the engine's view ─────▶    ▲                           └─▶ tasks ────▶ ACME
 ///                               └────────────── outcomes ───────────────────┘
 /// ```
 ///
@@ -119,11 +119,11 @@ package actor CertificateManager {
         return .after(survey.doors == .catchingUp ? .milliseconds(250) : .seconds(1))
     }
 
-    /// Only a cluster with an entrance knows where its names should lead, so no other asks DNS.
+    /// Only a cluster with a public address knows where its names should lead, so no other asks DNS.
     private func checkDNS() async {
         // Behind a balancer the names lead to addresses that the cluster does not know.
         let publicAddress = situation.state.isBehindProxies ? [] : situation.state.entrance?.addresses ?? []
-        // A private zone may answer with the doors' inner addresses.
+        // A private zone may answer with the ingress nodes' private addresses.
         let found = await dns.check(
             publicAddress.isEmpty ? [] : Set(situation.wanted.keys), against: publicAddress + doorAddresses)
         if exchange(&situation.pointing, with: found) != found { isPlanned = false }

@@ -9,7 +9,7 @@ struct IngressNodeRecords {
     /// With the longest chains, a transaction stays below a mebibyte.
     private static let batch = 48
 
-    /// The doors for which ``stored`` was read; nil before that.
+    /// The ingress nodes for which ``stored`` was read; nil before that.
     private var doors: [String: Int64]?
     private var stored: [String: [UInt8]] = [:]
     private(set) var mayExist: Bool
@@ -18,8 +18,8 @@ struct IngressNodeRecords {
 
     init(mayExist: Bool) { self.mayExist = mayExist }
 
-    /// Gives each door the served certificates, and deletes all other copies. A worker gets none that could pose as
-    /// the page, such as a wildcard's.
+    /// Gives each ingress node the served certificates, and deletes all other copies. A worker gets none that could pose as
+    /// the web UI, such as a wildcard's.
     func updated(from state: HostState, survey: RouteSurvey, by leading: Leading) async throws -> IngressNodeRecords {
         let doors = survey.ingressNodes
         if isCurrent, doors == self.doors { return self }
@@ -46,7 +46,7 @@ struct IngressNodeRecords {
         return next
     }
 
-    /// Returns the copies of all nodes. Those of a node that is no door have no value.
+    /// Returns the copies of all nodes. The copies of a node that is no ingress node have no value.
     private static func read(_ ingressNodes: [String], by client: EtcdClient) async throws -> [String: [UInt8]] {
         var found: [String: [UInt8]] = [:]
         for try await page in client.pages(of: .prefix(Keys.agents), keysOnly: true) {
@@ -65,7 +65,7 @@ struct IngressNodeRecords {
 }
 
 extension HostState {
-    /// nil if there is nothing to tell the doors.
+    /// nil if there is nothing to tell the ingress nodes.
     fileprivate var ingressSettings: IngressChallenge? {
         var settings = IngressChallenge(thumbprint: account?.thumbprint ?? "")
         settings.ipv6 = domain.ipv6 == true ? true : nil

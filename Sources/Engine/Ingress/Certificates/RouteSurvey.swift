@@ -4,17 +4,18 @@ import IngressPlanning
 import LaunchModel
 import Scheduler
 
-/// The facts about routes and doors in the engine's view.
+/// The facts about routes and ingress nodes in the engine's view.
 struct RouteSurvey {
     private(set) var hosts: [String: WantedHost]
-    /// The revision that created the record of each door, lost ones too. In a secure cluster only the authority's labels count.
+    /// The revision that created the record of each ingress node, lost ones too. In a secure cluster only the authority's
+    /// labels count.
     private(set) var ingressNodes: [String: Int64] = [:]
-    /// The doors that are workers.
+    /// The ingress nodes that are workers.
     private(set) var workers: Set<String> = []
-    /// The addresses of the doors' nodes.
+    /// The addresses of the ingress nodes.
     private(set) var addresses: [String] = []
     let doors: Situation.IngressNodes
-    /// It frees the addresses that assemblies no longer hold; nil if there are none.
+    /// The transaction that frees the claimed addresses which assemblies no longer hold; nil if there are none.
     private(set) var trimming: Transaction?
 
     init(_ view: ClusterView, _ state: HostState) {

@@ -7,13 +7,14 @@ struct OwnPlaces: Sendable {
     var hosts: Set<String> = []
     /// The hosts that workers have named as their own.
     var claimedHosts: Set<String> = []
-    /// The ports of members and agents. A machine may have addresses that nobody has named, so these are closed at all.
+    /// The ports of members and agents. A machine may have addresses that nobody has named, so these ports are closed at
+    /// every address.
     var ports: Set<Int> = []
 }
 
 /// The addresses that a channel may not reach. It finds out whose an address is, and `Reach` decides.
 struct ClosedAddresses: Sendable {
-    /// The last two ranges are IPv4 addresses in disguise.
+    /// The last two ranges are IPv6 forms of IPv4 addresses: NAT64 and IPv4-compatible.
     private static let loopback = ["127.0.0.0/8", "::1", "64:ff9b::/96", "::/96"]
     /// Public receivers use these, so a worker must not close them by claiming a receiver's address.
     private static let usualPorts = [443, 465, 587]

@@ -105,7 +105,7 @@ struct Sender: Sendable {
             headers.add(name: "Authorization", value: login)
         }
         return await reach(job) { [headers] _, closed in
-            // A proxy would resolve the name again, out of sight.
+            // A proxy would resolve the name again, and that address could not be checked.
             let proxies = job.id.organisation == nil ? ProxyRules(environment: environment) : .direct
             var web = WebClient(proxies: proxies, connectTimeout: .seconds(10))
             web.isClosed = closed.contains

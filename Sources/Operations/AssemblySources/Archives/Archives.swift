@@ -1,10 +1,10 @@
 import Bundles
 import Glibc
 
-/// # Archives: tar and zip files as people make them
+/// Reads tar and zip files as people make them.
 ///
 /// libarchive decodes the formats, and `BundleDraft` checks the paths and limits. Nothing is extracted under its own name.
-/// Only megam and the gateway link this module: agents receive bundles, so no parser of foreign formats runs as root on a node.
+/// Agents never call this code: they receive bundles, so no agent parses a foreign format as root.
 public enum Archive {
     /// Whether a file that begins with these bytes is a zip file, a tar file or compressed. 262 bytes are enough.
     public static func isArchive(_ firstBytes: [UInt8]) -> Bool {

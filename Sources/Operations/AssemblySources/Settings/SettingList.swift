@@ -4,7 +4,7 @@ import LaunchModel
 public struct SettingList: Codable, Sendable {
     /// The place that a value comes from. A later release may add some, which this one reads as `other`.
     public enum Origin: String, Codable, Sendable, CaseIterable {
-        /// `megam env` or the page.
+        /// `megam env` or the web UI.
         case setting
         /// `--input` or `--inputs`.
         case input

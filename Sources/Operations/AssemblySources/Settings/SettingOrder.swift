@@ -46,7 +46,7 @@ public struct SettingOrder: Sendable {
     }
 }
 
-/// The settings and kept values of the next revision, and the way in which they differ from the last one's.
+/// The settings and kept values of the next revision, and how they differ from the last one's.
 struct SettingStep {
     private(set) var settings: SettingValues
     private(set) var kept: KeptValues

@@ -49,7 +49,7 @@ extension Deployment {
     /// A launch that has crashed for lack of a variable runs once that is set, and a slow one may still become healthy.
     fileprivate func hasRunSince(as assembly: Assembly, in inventory: Inventory) -> Bool {
         guard let revision, let live = assembly.liveRevision, live >= revision else { return false }
-        // Its revision ran already when the visitors' way was found broken.
+        // Its revision ran already when the visitors' network path was found broken.
         if reason?.kind == .unreachable, live == revision { return false }
         let history = inventory.history(of: assembly)
         return history.release(of: live).revision == history.release(of: revision).revision

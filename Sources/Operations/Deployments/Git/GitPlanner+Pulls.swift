@@ -183,7 +183,7 @@ extension GitPlanner {
         }
     }
 
-    /// An expired or removed preview returns only with the next push. After giving way, it returns at once.
+    /// An expired or removed preview returns only with the next push. A preview that gave way to production returns at once.
     private func unreadHead(of pull: GitStatus.Pull, in listing: PullListing) -> GitCommit? {
         guard let request = listing.open.first(where: { $0.number == pull.number }), mayPreview(request),
             let head = request.head, head.id != pull.unrelatedCommit || pull.generation != facts.settings?.generation

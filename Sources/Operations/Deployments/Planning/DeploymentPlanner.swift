@@ -48,7 +48,7 @@ package enum DeploymentPlanner {
         case concludeRehearsal(Trial, TrialSummary)
         /// Waits for a change. The reason says why the deployment is blocked.
         case wait(Deployment.Reason?)
-        /// Tests the visitors' ways.
+        /// Tests the visitors' network paths.
         case check
         /// Takes the deployment's revision back.
         case cancelUpdate
@@ -75,16 +75,17 @@ package enum DeploymentPlanner {
 
     /// Returns the milliseconds for which a launch must still run before it counts; nil for none.
     ///
-    /// The runs of an update have passed a trial already.
+    /// The runs of an update have passed their probation already.
     package static func proofLeft(of deployment: Deployment, _ assembly: Assembly?, now: Timestamp) -> Int64? {
         guard deployment.revision == 1, let assembly, let since = assembly.record?.since else { return nil }
         let proof = assembly.specification.proofMilliseconds
         let rest = since.milliseconds + proof - now.milliseconds
-        // A longer rest comes from the clock of an earlier leader.
+        // More than the whole time can be left only if an earlier leader's clock was ahead. Do not wait then.
         return rest > 0 && rest <= proof ? rest : nil
     }
 
-    /// Judges a test of the visitors' ways. A broken way gets some time, because the doors follow a revision with a delay.
+    /// Judges a test of the visitors' network paths. A broken path gets some time, because the ingress nodes follow a
+    /// revision with a delay.
     package static func judge(_ check: VisitorCheck, of deployment: Deployment, facts: DeploymentFacts, now: Timestamp)
         -> Action
     {
@@ -98,7 +99,7 @@ package enum DeploymentPlanner {
         return facts.hasSuccessor ? givingWay(reason) : .wait(reason)
     }
 
-    /// Judges tests of the visitors' ways that end in an error. A lasting one must not block the later deployments.
+    /// Judges tests of the visitors' paths that end in an error. A lasting one must not block the later deployments.
     ///
     /// - Returns: nil while the test is to be repeated.
     package static func judge(checkError: String, since: Timestamp, now: Timestamp) -> Action? {
@@ -169,7 +170,7 @@ package enum DeploymentPlanner {
         guard let request = facts.request else { return state(of: revision, assembly, hasRun: false) }
         let cause = Cause.of(request.reason, stored: request.cause)
         switch request.state {
-        // The assembly may have been started since, and its new runs have not passed their trial.
+        // The assembly may have been started since, and its new runs have not passed their probation.
         case .done where cause?.kind == .revisionDeferred: return .end(.stored, nil)
         case .done: return state(of: revision, assembly, hasRun: true)
         case .failed:

@@ -46,7 +46,8 @@ extension LaunchStore {
         }
     }
 
-    /// Only the doors ask for the password of previews, so only network isolation keeps other organisations' components out.
+    /// Only the ingress nodes ask for the password of previews, so only network isolation keeps other organisations'
+    /// components out.
     private func warningsAboutIsolation() async throws -> [String] {
         let stored = try await client.get(.key(Keys.network)).first
         guard try stored.map({ try NetworkSettings(json: $0.value) })?.walls != .on else { return [] }

@@ -10,7 +10,7 @@ import Refusals
 public struct Deployment: Record {
     public enum State: String, Codable, Sendable, CaseIterable {
         case queued, running
-        /// The engine has seen the revision run, and no probe has found its visitors' way broken.
+        /// The engine has seen the revision run, and no probe has found its visitors' network path broken.
         case succeeded
         /// The revision is written, and the assembly is stopped. Nothing was seen to run.
         case stored
@@ -72,7 +72,7 @@ public struct Deployment: Record {
             case rollbackTest = "rollback-test"
             /// Lasts from the writing of the revision to the end of its request.
             case rollout
-            /// Tests the ways of the visitors.
+            /// Tests the visitors' network paths.
             case check
             case other
 

@@ -96,7 +96,8 @@ extension LaunchStore {
         }
         let source = Deployment.Source(.settings)
         let result = try await submit(order, of: name, in: organisation, source: source, token: token) { notes in
-            // The person means the value of an `env_file`, and would take a deployment without any effect for its change.
+            // Refuse a change that has no effect because an `env_file`'s setting wins. The person means that setting, and
+            // would think that the deployment has changed it.
             let idle = notes.filter {
                 $0.kind == .unused && !$0.components.isEmpty && resolved.names.contains($0.name ?? "")
             }

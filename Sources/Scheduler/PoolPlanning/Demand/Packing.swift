@@ -110,7 +110,7 @@ struct Packing {
         var loaded = placement
         var used: Set<String> = []
         var refusedComponents: Set<String> = []
-        // By component: the nodes before this one have no room for it.
+        // By component: the nodes before this one have no capacity for it.
         var firstOpen: [String: Int] = [:]
         for instance in waiting.instances {
             loaded.follow(waiting.specification)

@@ -53,7 +53,7 @@ struct Waiting {
 
     var hasPlaceRules: Bool { specification.policies?.contains { $0.place != nil } == true }
 
-    /// Whether a node's own room alone decides if it takes the instance.
+    /// Whether a node's own capacity alone decides if it takes the instance.
     func isIndependent(_ instance: Instance) -> Bool {
         !hasPlaceRules && instance.pin == nil && instance.present.isEmpty
             && instance.component.requirements.machine == nil

@@ -176,7 +176,7 @@ extension Round {
             let old = failed.last?.reservation == nil ? failed.popLast() : nil
             wanted.append((old.map { .init(.replacement, $0.name) } ?? .init(.minimum), nil, nil))
         }
-        // Demand shows neither a seat in the store, nor the instances that the engine's brake keeps on a dead node.
+        // Demand shows neither a voter's place in the store, nor the instances that the engine's brake keeps on a dead node.
         for old in failed {
             let isStranded = cluster.isBraked && old.isLeaving && cluster[old.name].instance != nil
             guard isStranded || seats?.members.contains(old.name) == true else { continue }

@@ -70,7 +70,7 @@ extension Round {
 
     func isOrderedAway(_ machine: PoolMachine) -> Bool { records.orders[machine.name]?.kind == .delete }
 
-    /// Returns why a machine must not be deleted; nil if it may. Every step of every way out asks this.
+    /// Returns why a machine must not be deleted; nil if it may. Every step of every removal asks this.
     ///
     /// - Parameter isGone: the cloud does not have it any more, so no disk can be lost.
     func hold(on machine: PoolMachine, isGone: Bool = false) -> PoolReason? {

@@ -8,7 +8,7 @@ extension Attempts {
     static let week: Int64 = 7 * 86_400
     /// The service counts an account's orders over this time.
     static let windowSeconds = 3 * hour
-    /// Each is one less than the limit, which leaves room for an answer that was lost.
+    /// Each is one less than the limit, which allows for an answer that was lost.
     private static let mostInAnHour = 4
     private static let mostInAWeek = 4
     private static let pauseSeconds: [Int64] = [60, 300, 900, hour, 3 * hour, 6 * hour, 12 * hour]
@@ -50,8 +50,8 @@ extension Attempts {
         pausedUntil = nil
     }
 
-    /// Saves the hour's attempts for the moment when DNS is right. They go on slowly, because the service may see
-    /// another DNS than the engine does.
+    /// After a failed challenge, slows the attempts to one an hour, so that some of the hourly limit is left when DNS is
+    /// fixed. They do not stop, because the ACME service may see other DNS answers than the engine does.
     mutating func pauseForDNS() {
         guard failure?.kind == .challengeFailed, let end = pausedUntil, let last = begun.last else { return }
         pausedUntil = max(end, last.adding(seconds: Self.hour))

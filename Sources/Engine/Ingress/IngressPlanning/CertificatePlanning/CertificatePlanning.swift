@@ -1,11 +1,11 @@
-// # CertificatePlanning: which certificate each host gets, and when to order one
+// This folder decides which certificate each host gets, and when to order one.
 //
 // ```
 //   Situation, the time ──▶ CertificatePlan: records to write, calls to begin once they are written, when to look again
 // ```
 //
 // It reads no clock and holds no key. An attempt is recorded before it begins, so an engine that keeps crashing still keeps
-// the pauses of `Attempts+Pacing.swift`. The module CertificateManager carries the plans out.
+// the pauses of `Attempts+Pacing.swift`. The engine's `CertificateManager` carries the plans out.
 import IngressModel
 import LaunchRecords
 
@@ -58,7 +58,7 @@ package enum Outcome: Hashable, Sendable {
 
 /// The facts that a plan depends on.
 package struct Situation: Sendable {
-    /// Whether the doors answer the account's challenges.
+    /// Whether the ingress nodes answer the account's challenges.
     package enum IngressNodes: Sendable { case down, catchingUp, ready }
     /// Where DNS leads a name.
     package enum Pointing: Sendable { case here, elsewhere, nowhere }
@@ -68,7 +68,7 @@ package struct Situation: Sendable {
     package var doors = IngressNodes.down
     /// By host. A name is missing while no name server has answered.
     package var pointing: [String: Pointing] = [:]
-    /// The errands of this engine that have not ended.
+    /// The ACME tasks of this engine that have not ended.
     package var running: Set<AcmeTask> = []
     /// The results that may not be in the records yet.
     package var outcomes: [AcmeTask: Outcome] = [:]
@@ -89,11 +89,11 @@ package struct CertificatePlan: Sendable {
     package var dropsAccountKey = false
     /// The records that change; nil deletes one.
     package var hosts: [String: HostRecord?] = [:]
-    /// They may begin once the records are written.
+    /// The ACME tasks that may begin once the records are written.
     package var errands: [AcmeTask] = []
-    /// The outcomes that the records have afterwards, or have no use for.
+    /// The tasks whose outcomes can be forgotten after the write, because the records have them or do not need them.
     package var recorded: Set<AcmeTask> = []
-    /// When time alone will change the plan.
+    /// When to plan again even if nothing changes.
     package var wakeAt: Timestamp?
 
     package var isEmpty: Bool { account == nil && hosts.isEmpty }

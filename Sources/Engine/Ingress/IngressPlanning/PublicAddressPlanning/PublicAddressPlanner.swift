@@ -38,7 +38,7 @@ package struct PublicAddressPlanner: Sendable {
     private static let grace = Duration.seconds(3)
 
     private var addressCalls = Calls()
-    /// The cloud's last word; nil before it.
+    /// The address as the cloud last reported it; nil before its first answer.
     private var address: CloudAddress?
     private var holderDownSince: Duration?
     /// By cloud.
@@ -124,14 +124,14 @@ package struct PublicAddressPlanner: Sendable {
         firewalls[cloud] = firewall
     }
 
-    /// Returns the record that should replace the stored one; nil if the outside has no way in.
+    /// Returns the record that should replace the stored one; nil if the cluster cannot be reached from outside.
     package func entrance(for situation: PublicIngressNodes, stored: PublicAddress?) -> PublicAddress? {
         guard stored?.servers == nil else { return stored }
         let advertised = situation.advertised.map(\.machine)
         guard let cloudName = situation.address?.cloud ?? advertised.first?.cloud else {
             return situation.doors.isEmpty ? nil : stored
         }
-        // Without the cloud's record the page must not lose its limit.
+        // Without the cloud's record, keep the stored one. Otherwise the web UI would lose the limit of `allow-from`.
         guard let cloud = situation.clouds[cloudName] else { return stored }
         var entrance = PublicAddress(addresses: advertised.compactMap { $0.publicAddress ?? $0.address }, isLasting: false)
         if let own = situation.address {
@@ -147,7 +147,7 @@ package struct PublicAddressPlanner: Sendable {
         let open = ports.isEmpty ? stored?.openPorts ?? [] : Set(ports.flatMap(\.open)).subtracting(closed).sorted()
         entrance.openPorts = open.isEmpty ? nil : open
         entrance.closedPorts = closed.isEmpty ? nil : closed.sorted()
-        // One passing failure is no news.
+        // A failure is recorded only when it repeats, because a single one often passes.
         let failing = ([addressCalls] + clouds.compactMap { firewalls[$0]?.calls }).first { $0.failures > 1 }
         entrance.cloudFailure = failing?.failure?.description
         return entrance

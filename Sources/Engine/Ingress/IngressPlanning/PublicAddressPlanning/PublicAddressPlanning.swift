@@ -1,12 +1,12 @@
-// # EntrancePlanning: the cluster's address stays on a live door, and the firewall follows the routes
+// This folder keeps the public address on a live ingress node, and makes the firewall follow the routes.
 //
 // ```
-//   machines, nodes, doors' reports ──▶ PublicIngressNodes ──▶ PublicAddressPlanner ──▶ Entrance: a record for doors and people
-//                                                            ▲          ──▶ PublicAddressCall: to a cloud
-//                                                            └── answers ───┘
+//   machines, nodes, ingress reports ──▶ PublicIngressNodes ──▶ PublicAddressPlanner ──▶ PublicAddress: the stored record
+//                                                                 ▲                  ──▶ PublicAddressCall: to a cloud
+//                                                                 └─────── answers ────────┘
 // ```
 //
-// The module does no I/O and reads no clock. The cloud is the truth about the address and the rules, so a new leader begins
+// The planner does no I/O and reads no clock. The cloud is the truth about the address and the rules, so a new leader begins
 // by asking it. docs/contributing/decisions/ingress.md has the reasons.
 import CloudModel
 

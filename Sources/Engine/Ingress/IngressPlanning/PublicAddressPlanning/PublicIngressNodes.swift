@@ -5,7 +5,7 @@ import LaunchRecords
 package struct PublicIngressNodes: Sendable {
     package struct IngressNode: Sendable {
         package var machine: PoolMachine
-        /// Nil unless its node is alive and admitted as a door.
+        /// Nil unless its node is alive and admitted as an ingress node.
         package var status: IngressStatus?
 
         package init(_ machine: PoolMachine, status: IngressStatus?) {
@@ -14,9 +14,9 @@ package struct PublicIngressNodes: Sendable {
         }
 
         var isServing: Bool { status?.isServing == true }
-        /// A door reports revision 0 until it has read the routes.
+        /// An ingress node reports revision 0 until it has read the routes.
         var hasRoutes: Bool { isServing && status?.revision != 0 }
-        /// Its components may run, but it does not report which ports it holds.
+        /// Whether the machine may be running components, but does not report which ports its ingress holds.
         var isSilent: Bool {
             !hasRoutes && [.ready, .draining].contains(machine.state) && machine.failure?.kind != .died
         }
@@ -35,17 +35,18 @@ package struct PublicIngressNodes: Sendable {
         self.clouds = clouds
     }
 
-    /// The doors for DNS. Only voters serve the page, so workers count only if no voter is a door.
+    /// The ingress nodes for DNS. Only voters serve the web UI, so workers count only if no voter is an ingress node.
     var advertised: [IngressNode] {
         let staying = doors.filter(\.isStaying)
         let voters = staying.filter(\.machine.template.mayVote)
         return voters.isEmpty ? staying : voters
     }
 
-    /// Divides the ports of TCP routes into those that all doors of a cloud serve, and the others; nil if no door reports.
+    /// Divides the ports of TCP routes into those that all ingress nodes of a cloud serve, and the others; nil if no
+    /// ingress node reports.
     ///
-    /// The doors share their rules. Where a door could not take a port, another program has it and would become public.
-    /// So no further port opens while a door is silent.
+    /// The ingress nodes share their firewall rules. Where one could not take a port, another program has it and would
+    /// become public. So no further port opens while an ingress node is silent.
     func tcpPorts(in cloud: String, openBefore: [Int]?) -> (open: Set<Int>, closed: Set<Int>)? {
         let served = doors.filter { $0.machine.cloud == cloud && $0.hasRoutes }
             .map { Set(($0.status?.tcpPorts ?? []).filter((1...65_535).contains)) }
