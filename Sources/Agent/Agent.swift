@@ -15,7 +15,7 @@ import Trust
 /// ```
 ///   store ◄── alive, reports ──┐                       ┌──► Runtime: ProcessRuntime ──► guards ──► components
 ///     │                        │                       │
-///     └─ Registrar ── wishes ──► NodeLoop ◄────► RunSupervisor
+///     └─ Registrar ─── news ───► NodeLoop ◄────► RunSupervisor
 ///                                  │  ▲                │
 ///                           events ▼  │ effects        └──► InstanceStore ──► DataDirectory ◄── AgentServer
 ///                           NodePlan (AgentCore)
@@ -23,10 +23,29 @@ import Trust
 ///
 /// **Decisions** are made without I/O, clock or tasks: `NodePlan` decides about runs, and `ReportTracker` and `KeptDataTracker` about
 /// writes to the store. `NodeLoop` connects them to the store, the disk and time. `NodeServices` is all
-/// that acts on the machine, and `Parts` lists the extensions among it.
+/// that acts on the machine.
 ///
 /// `Preparer` does the slow work before a run, and `HealthMonitor` probes it afterwards. `PreflightLoop` tries that work
 /// beforehand, while the run that is to be replaced still serves.
+///
+/// **Subjects.** Each of these folders has an `AgentService`. ServiceList.swift lists the services, and `HostServices` adds
+/// those marked with *.
+///
+/// | folder | subject |
+/// | --- | --- |
+/// | BundleStorage | stores the components' files, and keeps three copies of them in the cluster |
+/// | ClusterBackups | backs the whole cluster up to a bucket |
+/// | Exec | serves `megam exec`, `run` and `forward` |
+/// | Firewall | lets containers and nodes work beside the owner's firewall |
+/// | Git* | calls repositories and forges |
+/// | ImageBuilds | builds images, and loads those that another node has built |
+/// | Ingress | controls the HAProxy of an ingress node |
+/// | Maintenance | upgrades and reboots the machine |
+/// | Messaging | serves queues and events to components over HTTP |
+/// | Network* | sets up the private network and network isolation, and probes network paths |
+/// | ServiceDiscovery | gives components the names by which they reach each other |
+/// | Telemetry | samples the metrics of the node and its runs |
+/// | Volumes* | backs up, restores, exports, imports and moves volumes |
 ///
 /// **Promises.**
 /// - Attempt n+1 of an instance starts only when attempt n is certainly dead.

@@ -6,7 +6,7 @@ import Isolation
 import LaunchModel
 import LocalNode
 
-/// The runtimes and parts of an agent on a real machine.
+/// The runtimes and services of an agent on a real machine.
 struct HostServices: NodeServices {
     let runtimes: Runtimes
     let parts: [any AgentService]

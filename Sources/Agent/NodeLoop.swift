@@ -47,7 +47,7 @@ actor NodeLoop {
     private var counters = AgentFigures()
     /// The files of outputs of the runs that are up; nil if the plan has changed since they were listed.
     private var outputFiles: [Outputs.File]?
-    /// These are false while the store is known to have all that it should, so that an idle node compares nothing.
+    /// These are false while the store is known to be up to date, so that an idle node compares nothing.
     private var mayOweReports = true
     private var mayOweKept = true
 
@@ -128,7 +128,7 @@ actor NodeLoop {
         case .news(.registered(let registration, let reports, let kept)):
             self.registration = registration
             mismatches = 0
-            // A restored store may have assignments again that the book has seen go.
+            // Start a new tracker: a restored store may contain assignments that the old one has recorded as deleted.
             book = ReportTracker()
             book.begin(reports)
             keptBook.begin(kept)
@@ -146,7 +146,7 @@ actor NodeLoop {
             events += [.changedDeletions(deletions), .changed(wishes)]
         case .news(.preflights): break
         case .news(.retired):
-            // The machine may have been away during its retirement. Its instances run elsewhere by now.
+            // The machine may have been unreachable while the node was retired. Its instances run elsewhere by now.
             events.append(.assignments([:]))
         case .news(.standing(let standing)): events.append(.standing(standing))
         case .news(.unregistered):
@@ -240,7 +240,7 @@ actor NodeLoop {
         return [.leaseCertain(until: certain - Self.margin(timeToLive))]
     }
 
-    /// The pause before the next look at the lease. It is short while the keeper's renewal is late, because one that
+    /// The pause before the next check of the lease. It is short while the lease's renewal is late, because a renewal that
     /// succeeds shortly before the guards' deadline must still reach them.
     static func pause(leaseLeft left: Duration, of timeToLive: Duration) -> Duration {
         timeToLive / (left < timeToLive / 2 ? 50 : 6)

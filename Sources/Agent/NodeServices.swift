@@ -3,8 +3,8 @@ import Isolation
 import LaunchModel
 import LocalNode
 
-/// All with which an agent acts on its machine: programs, packet filters and its port. gulpd has `HostServices`, and the
-/// platform's simulator a scripted one.
+/// Everything that an agent uses to act on its machine: programs, packet filters and its port. gulpd uses `HostServices`,
+/// and the platform's simulator a scripted implementation.
 protocol NodeServices: Sendable {
     var runtimes: Runtimes { get }
     /// In the order in which they prepare and amend a run.
@@ -16,7 +16,7 @@ protocol NodeServices: Sendable {
     /// Gets all of the node's assignments, or those that have changed.
     func receive(_ wishes: [InstanceID: DesiredInstance], areAll: Bool)
 
-    /// Serves the parts and the metrics on the agent's port while `body` runs.
+    /// Serves the services' calls and the metrics on the agent's port while `body` runs.
     func serve(_ metrics: MetricsService, during body: (_ port: Int) async throws -> Void) async throws
 
     /// Returns the node's record for a new registration.
@@ -26,6 +26,6 @@ protocol NodeServices: Sendable {
     func refresh(_ record: inout NodeRecord) async
 }
 
-/// Makes an agent's equipment. `emit` passes an event to the agent's plan.
+/// Makes an agent's ``NodeServices``. `emit` passes an event to the agent's plan.
 typealias NodeServicesFactory<Equipment: NodeServices> =
     (_ context: NodeContext, _ emit: @escaping @Sendable (Event) -> Void) async throws -> Equipment

@@ -2,7 +2,7 @@ import AgentCore
 import Containers
 import LocalNode
 
-/// Lists the runtimes and parts that an agent is made of.
+/// Lists the runtimes and services that an agent is made of.
 enum ServiceList {
     /// Returns the runtimes beside the one for processes.
     static func runtimes(_ context: NodeContext, process: ProcessRuntime, walled: IsolatedEngine?) throws -> [any Runtime]
@@ -10,7 +10,7 @@ enum ServiceList {
         try ContainerRuntime(context, process: process, walled: walled).map { [$0] } ?? []
     }
 
-    /// Returns the parts, in the order in which they prepare and amend a run.
+    /// Returns the services, in the order in which they prepare and amend a run.
     static func all(
         _ context: NodeContext, walled: IsolatedEngine?, commands: InstanceCommands, volumes: NodeVolumes,
         runtimes: Runtimes

@@ -8,7 +8,7 @@ package struct DiskSpace: Sendable {
     private let bytes: Amount
     private let inodes: Amount
 
-    /// The share of a disk that must stay free. That would be too much of a large one, so the other two cap it.
+    /// The part of a disk that must stay free: a fraction of its capacity, capped by `bytes` and `inodes` for large disks.
     package struct Reserve: Sendable {
         package static let full = Reserve(divisor: 20, bytes: 1 << 30, inodes: 20_000)
         package static let filling = Reserve(divisor: 7, bytes: 10 << 30, inodes: 100_000)
@@ -23,8 +23,8 @@ package struct DiskSpace: Sendable {
         self.inodes = inodes
     }
 
-    /// Returns what the node reports now. A full disk needs half as much again as its reserve, so the state does not flap.
-    /// The result has no changing figure, so a disk that stays full costs the store no write.
+    /// Returns the disk that the node reports as full now. A full disk recovers only at 1.5 times its reserve, so the state
+    /// does not flap. The result has no changing figure, so a disk that stays full causes no write to the store.
     package static func fullDisk(among disks: [DiskSpace], after last: FullDisk?, below reserve: Reserve = .full)
         -> FullDisk?
     {

@@ -23,7 +23,7 @@ package struct HealthJudge: Hashable, Sendable {
     private var changedAt: BootTime
     /// How often the run has turned unhealthy without a steady time in between.
     private var relapses = 0
-    /// How often only the answer has changed.
+    /// How often the check's answer has changed while the health stayed the same.
     private var rewordings = 0
 
     /// How long a run must pass after its second relapse and later ones.

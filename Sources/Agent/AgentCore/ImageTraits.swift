@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// The declarations of a run's image that count for it. Only its preparation finds them out.
+/// The declarations that a run inherits from its image. They are known only after the run's preparation.
 package struct ImageTraits: Record {
     /// Its `HEALTHCHECK`.
     package var check: HealthCheck?

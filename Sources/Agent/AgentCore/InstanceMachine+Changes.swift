@@ -3,7 +3,7 @@ import RunModel
 
 /// Follows the changes of an assignment that keeps its token: a new revision, an order to restart, other bindings.
 extension InstanceMachine {
-    /// Why the live run must make way for a new one; nil if it may stay.
+    /// Why the live run must be replaced; nil if it may stay.
     var replacementReason: String? {
         guard let record, let assignment = record.assignment else { return nil }
         if let reason = record.change(in: assignment) { return reason }
@@ -11,7 +11,7 @@ extension InstanceMachine {
         return hasLostPorts ? "restarts, because the note of its ports was lost" : nil
     }
 
-    /// Brings the record of an instance without a run up to its assignment.
+    /// Updates the record of an instance without a run to match its assignment.
     mutating func acceptChanges(_ now: Now) {
         guard var record, let assignment = record.assignment else { return }
         let isRevised = record.isRevised(by: assignment)
@@ -34,7 +34,8 @@ extension InstanceMachine {
         self.record = record
     }
 
-    /// Tells a run that may stay of other bindings. The debt is saved first, so a kill can repeat a signal but not lose it.
+    /// Tells a run that its bindings have changed, without a restart. The pending change is saved first, so an agent that is
+    /// killed may repeat a signal but never loses one.
     mutating func rebind(_ key: RunKey, _ now: Now) -> [Effect] {
         guard let last = record, let assignment = last.assignment else { return [] }
         let bound = assignment.bound(after: last.bound)

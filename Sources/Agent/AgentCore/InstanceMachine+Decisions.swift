@@ -2,7 +2,7 @@ import LaunchModel
 import RunModel
 
 extension InstanceMachine {
-    /// Compares the wish with the state and returns the effects to perform now, in order.
+    /// Compares the desired state with the actual one, and returns the effects to perform now, in order.
     mutating func settle(_ now: Now, _ authority: Authority, _ volumes: Volumes, _ fate: Fate) -> [Effect] {
         if state.run == nil { record?.portHolders = nil }
         var effects = advance(now, authority, volumes, fate)

@@ -5,7 +5,8 @@ extension InstanceMachine {
     /// Its component's check, or else its image's.
     private var ownCheck: HealthCheck? { record?.assignment?.component.health ?? record?.image?.check }
 
-    /// The next port with a route that must accept one connection. A run with a check of its own needs that only on trial.
+    /// The next port with a route that must accept one connection. A run with a health check of its own needs that only
+    /// during probation.
     private var duePort: String? {
         guard let record, let assignment = record.assignment, record.state != .running,
             ownCheck == nil || (assignment.provesRoutes == true && record.unhealthy == nil)
@@ -33,7 +34,8 @@ extension InstanceMachine {
             && image.hasPassed != true && duePort == nil
     }
 
-    /// Has a run probed for as long as it is up. An adopted run keeps its health until the probes say otherwise.
+    /// Starts and ends the health probes, which go on while the run is up. An adopted run keeps its health until the probes
+    /// say otherwise.
     mutating func settleChecks(_ now: Now) -> [Effect] {
         if let (key, port) = checked {
             guard case .up(let run, _) = state, run.key == key else {
@@ -54,7 +56,7 @@ extension InstanceMachine {
         return [.check(run.key, HealthJudge(check, health, upSince: since, now.boot), target)]
     }
 
-    /// Confirms that the healthy time which the engine has timed still lasts.
+    /// Confirms to the engine that the run is still healthy at the end of its probation.
     mutating func confirmTrial(_ now: Now) {
         let due = notes.confirmAt.take() ?? now.boot + Self.confirmationDelay
         guard state.upSince != nil, notes.endDueAt == nil, let record, record.state == .running,

@@ -18,7 +18,8 @@ package struct PrimaryWatch: Hashable, Sendable {
         spareFailures = rule.check.threshold - 1
     }
 
-    /// Counts a probe, and returns whether the role has changed. One pass makes a primary, since clients are waiting.
+    /// Counts a probe, and returns whether the role has changed. One passed probe makes the run the primary, because clients
+    /// are waiting.
     package mutating func count(hasPassed: Bool) -> Bool {
         let next = hasPassed || (isPrimary && spareFailures > 0)
         spareFailures = hasPassed ? rule.check.threshold - 1 : max(spareFailures - 1, 0)

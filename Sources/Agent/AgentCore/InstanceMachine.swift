@@ -15,9 +15,9 @@ struct Authority: Hashable, Sendable {
 
 /// Decides for one instance when its runs start and end, and what is reported.
 ///
-/// The methods for events only record what happened. ``settle(_:_:_:_:)`` then compares the wish with the state and
-/// returns the effects. It is level-triggered: a second call in the same situation returns nothing, and a machine that
-/// was restored from the files continues where the last one stopped.
+/// The methods for events only record what happened. ``settle(_:_:_:_:)`` then compares the desired state with the actual
+/// one and returns the effects. It is level-triggered: a second call in the same situation returns nothing, and a machine
+/// that was restored from the files continues where the last one stopped.
 struct InstanceMachine: Sendable {
     /// The instance's files, once the effects returned so far have been performed.
     enum Disk: Hashable {
@@ -26,7 +26,7 @@ struct InstanceMachine: Sendable {
         case directory(saved: InstanceRecord?)
     }
 
-    /// The knowledge of the present run that the next agent can do without.
+    /// State of the present run that is kept only in memory, because the next agent does not need it.
     struct RunNotes {
         var sentRebinding: Rebinding?
         /// When to try again after a rebinding has failed.
@@ -36,7 +36,7 @@ struct InstanceMachine: Sendable {
         var openRoutePorts = 0
         /// Set when the main process is dead: the moment until which the run's report may wait for its end.
         var endDueAt: BootTime?
-        /// When to confirm that the run has passed its trial.
+        /// When to confirm that the run has passed its probation.
         var confirmAt: BootTime?
     }
 
@@ -58,9 +58,11 @@ struct InstanceMachine: Sendable {
 
     /// A run with a deadline starts only if it has at least this much time.
     static let shortestLife: Duration = .seconds(1)
-    /// A container engine usually tells an end within this time, and one report then does for both.
+    /// A container engine usually reports a container's exit within this time, so the agent writes one report instead of
+    /// two.
     static let endPatience: Duration = .seconds(2)
-    /// An agent that was stopped for a while hears of a run's end and of its trial's end together, in any order.
+    /// The delay before a probation is confirmed. An agent that was suspended learns of a run's exit and of the end of its
+    /// probation together, in any order.
     static let confirmationDelay: Duration = .milliseconds(100)
     /// A report names at most this many missing permissions.
     static let mostRefusals = 8
@@ -128,7 +130,7 @@ struct InstanceMachine: Sendable {
     /// Whether the machine can be dropped, because the instance has no assignment, run or directory.
     var isOver: Bool { store.wish == .absent && state.run == nil && !hasDirectory && state != .clearing }
 
-    /// Whether a settled machine stays as it is until an event concerns it.
+    /// Whether the run is up and has no timer pending, so that only an event can change the machine.
     func isAtRest(_ now: BootTime) -> Bool {
         if case .up = state { nextWake(after: now) == nil } else { false }
     }

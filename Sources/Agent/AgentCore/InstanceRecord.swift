@@ -38,7 +38,8 @@ package struct InstanceRecord: Record {
     /// Whether the instance has failed and only a person can start it again.
     var hasFailedForGood: Bool?
 
-    /// The assignment's numbers that the state is about. They lag behind while a run that must be replaced lives.
+    /// The assignment's version numbers that the reported state refers to. They lag behind while a run that must be replaced
+    /// lives.
     var revision: Int?
     var restart: Int?
     var boundVersion: Int?
@@ -57,7 +58,7 @@ package struct InstanceRecord: Record {
     var unhealthy: String?
     /// The live run passes the check `primary`; nil for false.
     var isPrimary: Bool?
-    /// The ``since`` of the healthy time that has passed its trial.
+    /// The ``since`` of the healthy period that has passed its probation.
     var stableSince: Timestamp?
     /// Set from the preparation of a run to its start. The end of the last attempt has been handled then.
     var isPreparing: Bool?
@@ -93,7 +94,7 @@ package struct InstanceRecord: Record {
 
     var report: Report? {
         guard let state else { return nil }
-        // The count of preparations stops where it matters, so that the report stops changing.
+        // Failed preparations count only up to `troublingFailures`, so that the report stops changing.
         let failures = max(failuresInRow, min(failedPreparations ?? 0, Report.troublingFailures))
         var report = Report(
             token: token, generation: generation, state: state, since: since, pid: pid, startedAt: startedAt,

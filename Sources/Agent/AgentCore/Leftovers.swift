@@ -44,7 +44,7 @@ struct Leftovers: Sendable {
 
     private func isForeign(_ kept: KeptDirectory) -> Bool { kept.cluster != nil && kept.cluster != cluster }
 
-    /// Gives the retired directories that were moved away their time.
+    /// Sets the expiry time of the retired directories that were moved away.
     mutating func retire(_ now: Now) -> [Effect] {
         let due = moved.filter { $0.value.until == nil && !isForeign($0.value) && orders[.retired($0.key)] != nil }
         var effects: [Effect] = []
@@ -90,7 +90,7 @@ struct Leftovers: Sendable {
         if succeeded { moved[id] = nil } else { removeAgainAt = now.boot + InstanceState.retryPause }
     }
 
-    /// Returns the orders whose directories are all gone, or have their time.
+    /// Returns the completed orders: their directories are all gone or, if they are retired, have an expiry time.
     func carriedOut(_ machines: some Collection<InstanceMachine>) -> [Deletion.Subject: Int64] {
         guard !orders.isEmpty else { return [:] }
         let left = machines.filter(isDoomed).map(\.directory) + moved.filter { isDoomed($0.key, $0.value) }.keys

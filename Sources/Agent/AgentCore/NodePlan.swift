@@ -12,7 +12,7 @@ package struct NodePlan: Sendable {
     /// From this moment on, `on-disconnect: keep` instances start even if only the files know their assignments. The
     /// delay lets the store say first whether these still exist.
     private var trustsFilesFrom: BootTime
-    /// The instances that time or the lease alone may move, in order. An idle node looks at no others.
+    /// The instances whose state may change by time or by the lease alone, in order. An idle node checks no others.
     private var restless: [InstanceID] = []
     /// The instances whose runs have deadlines, in order.
     private var timed: [InstanceID] = []
@@ -183,7 +183,7 @@ package struct NodePlan: Sendable {
             if machines[instance]?.isOver ?? false { machines[instance] = nil }
         }
         effects += volumes.settle(machines, now.boot)
-        // A changed record is always saved, so time changes nothing without an effect.
+        // Every change of a record causes a `save`, so a periodic event without effects has changed nothing.
         hasChanged = hasNews || !effects.isEmpty
         if hasChanged {
             timed = machines.values.compactMap { $0.state.run?.deadline == nil ? nil : $0.instance }.sorted()

@@ -7,7 +7,7 @@ package enum PortHolder: String, Codable, Sendable {
     case nobody
     case stranger
 
-    /// The failure of a check, or of a route, that meets a stranger.
+    /// The error text for a check or a route whose port is held by another program.
     package static func complaint(about port: Int) -> String {
         "port \(port) is held by a program that is not part of this instance"
     }

@@ -19,7 +19,7 @@ package struct PreflightPlan: Sendable {
             self.modRevision = modRevision
         }
 
-        /// Whether both ask for the same, whatever their results.
+        /// Whether both orders ask for the same preflight, ignoring their results.
         fileprivate func asksLike(_ other: Order) -> Bool {
             var asked = other.preflight
             asked.result = preflight.result
@@ -127,7 +127,7 @@ package struct PreflightPlan: Sendable {
 }
 
 extension PreflightPlan.Entry {
-    /// A retry keeps the last failure on show, so that a lasting one costs the store nothing.
+    /// The last failure stays in the result during a retry, so that a lasting failure causes no further writes to the store.
     fileprivate mutating func begin(step: String) {
         guard result?.failure == nil else { return }
         result = Preflight.Result()

@@ -27,11 +27,11 @@ extension InstanceMachine {
         -> [Effect]
     {
         let keys = volumeKeys(of: component)
-        // Without the store, nobody knows whether a volume that this assignment has not used yet is lost or doomed.
+        // Wait for the store before using a volume for the first time: the volume may be lost, or about to be deleted.
         guard store.isConfirmed || hasUsed(keys), !keys.contains(where: { volumes.isHeld($0, from: key.token) }) else {
             return []
         }
-        // A retry keeps the report of the failure, so that a lasting one costs the store nothing.
+        // A retry keeps the report of the failure, so that a lasting failure causes no further writes to the store.
         if record?.failedPreparations == nil { record?.enter(.starting, now) }
         record?.isPreparing = true
         let preparation = Preparation(

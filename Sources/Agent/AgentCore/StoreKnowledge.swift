@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// The store's demand for an instance on this node, as far as the agent knows it.
+/// The desired state of an instance on this node, as far as the agent knows it from the store.
 package enum DesiredInstance: Hashable, Sendable {
     /// The store was not read yet, and no file says what it wanted before.
     case unknown
@@ -21,7 +21,7 @@ package enum DesiredInstance: Hashable, Sendable {
 /// The agent's knowledge of an instance's keys in the store.
 struct StoreKnowledge: Sendable {
     var wish = DesiredInstance.unknown
-    /// Whether the wish was read under the current registration.
+    /// Whether the desired state was read under the current registration.
     private(set) var isConfirmed = false
     /// The token of the report that the store has under the current registration.
     var reportedToken: Int64?
@@ -30,7 +30,7 @@ struct StoreKnowledge: Sendable {
     /// The store's cluster; nil until the node has registered.
     var cluster: String?
 
-    /// Records a wish that was read under the current registration.
+    /// Records a desired state that was read under the current registration.
     mutating func confirm(_ wish: DesiredInstance) {
         self.wish = wish
         isConfirmed = true

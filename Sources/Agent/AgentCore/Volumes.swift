@@ -49,7 +49,8 @@ struct Volumes: Sendable {
 
     func isUnknown(_ key: VolumeKey) -> Bool { onDisk[key] == nil && stored[key.id] == nil }
 
-    /// Whether an assignment must wait for an order first. So a launch after `destroy --volumes` begins empty.
+    /// Whether an assignment must wait until the volume has been deleted. So a launch after `destroy --volumes` begins
+    /// empty.
     func isHeld(_ key: VolumeKey, from token: Int64) -> Bool {
         if removing.contains(key) || orders[.volume(key.id)] != nil { return true }
         guard let record = onDisk[key] ?? stored[key.id], let order = order(against: key.id, record) else {
@@ -99,7 +100,7 @@ struct Volumes: Sendable {
         }
     }
 
-    /// Takes the size of a volume in use only if it differs by a tenth and a mebibyte, to spare the store.
+    /// Records a volume's size. To save writes to the store, that of a volume in use must have changed by 10% and by 1 MiB.
     mutating func measured(_ key: VolumeKey, _ bytes: Int64, _ now: BootTime) {
         guard case .measuring(let isInUse) = gauges[key] else { return }
         gauges[key] = isInUse ? .inUse(measureAt: now + Self.measureInterval) : .settled
@@ -125,7 +126,8 @@ struct Volumes: Sendable {
             switch subject {
             case .volume(let id):
                 let key = VolumeKey(cluster: cluster, id)
-                // An order against a volume in use is dropped. If it waited, it would strike long after it was given.
+                // An order to delete a volume in use is dropped. If it waited, it could delete the volume long after it was
+                // given.
                 let isRefused = onDisk[key] != nil && machines.values.contains { $0.claims(id, before: order) }
                 return !removing.contains(key) && (isUnknown(key) || isRefused)
             case .volumes(let assembly):

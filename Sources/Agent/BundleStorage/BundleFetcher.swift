@@ -39,7 +39,7 @@ actor BundleFetcher {
         return digests.filter { !failed.contains($0) }
     }
 
-    /// Fulfils wishes, one at a time, until the task is cancelled.
+    /// Fetches the queued bundles, one at a time, until the task is cancelled.
     func run() async {
         for await digest in wishes.stream where !Task.isCancelled {
             do {

@@ -1,7 +1,7 @@
 import EtcdClient
 import LaunchModel
 
-/// Finds out which bundles the engine has given a node a reason to have.
+/// Finds the bundles that a node's assignments and preflights need.
 package struct BundleNeeds {
     private let client: EtcdClient
     private let node: String

@@ -45,7 +45,7 @@ struct BundleReplication {
         }
     }
 
-    /// The first bundle on an empty shelf can wait, because its sender has just made the other copies.
+    /// A node without bundles checks less often, because the sender of its first bundle has just made the other copies.
     private var pause: Duration { context.configuration.leaseTTL * (isEmpty ? 2 : 0.5) }
 
     private mutating func makeRound() async throws {
@@ -83,7 +83,7 @@ struct BundleReplication {
         await restoreCopies(of: wanted.filter { $0.value > 0 && !settled.contains($0.key) }.map(\.key))
     }
 
-    /// Returns the shelf's stock without the bundles that no revision names.
+    /// Returns the sizes of the node's bundles, without the bundles that no revision names.
     private func wantedBundles() async throws -> [String: Int] {
         let (stock, unused) = try await blocking { [storage] in (try storage.takeStock(), storage.unused) }
         return stock.filter { !unused.contains($0.key) }

@@ -173,7 +173,7 @@ final class BundleStore: Sendable {
         }
     }
 
-    /// The bundles that are on their way out.
+    /// The bundles that no revision names, and that will be dropped after their grace.
     var unused: Set<String> { retention.withLock { Set($0.unusedSince.keys) } }
 
     private func checkRoom(for bytes: Int, in folder: OpenFile) throws {

@@ -6,7 +6,7 @@ import LaunchModel
 import LocalNode
 import Trust
 
-/// # NodeFiles: the agent's part in bringing files to components
+/// # NodeFiles: the agent's service that brings files to components
 ///
 /// ```
 ///   megam, peers ──▶ FileService ──▶ BundleStore ◀── BundleFetcher ──▶ peers
@@ -14,8 +14,8 @@ import Trust
 ///              a run's directory ◀─────┘    └── BundleReplication: restores copies, and drops unused bundles
 /// ```
 ///
-/// A bundle is checked against its digest when it arrives, and again before it is unpacked. This part writes nothing to the
-/// store and watches nothing; on a node without bundles it reads nothing either.
+/// A bundle is checked against its digest when it arrives, and again before it is unpacked. This service writes nothing to
+/// the store and watches nothing; on a node without bundles it reads nothing either.
 package struct NodeFiles: AgentService, Preflighting {
     private let context: NodeContext
     private let storage: BundleStore
@@ -38,7 +38,7 @@ package struct NodeFiles: AgentService, Preflighting {
         try await blocking { try installation.install(packed) }
     }
 
-    /// Fetches the bundle to the shelf. It is unpacked later, because the old run still uses the directory.
+    /// Fetches the bundle into the ``BundleStore``. It is unpacked later, because the old run still uses the directory.
     package func preflight(_ component: ComponentSpecification, progress: @escaping PreparedRun.Progress)
         async throws(Preflight.Failure)
     {
@@ -48,10 +48,10 @@ package struct NodeFiles: AgentService, Preflighting {
         }
     }
 
-    /// Returns an intact copy of a bundle, from the shelf or from a peer.
+    /// Returns an intact copy of a bundle, from this node or from a peer.
     package func obtain(_ bundle: FileBundle) async throws -> PackedBundle { try await fetcher.obtain(bundle.digest) }
 
-    /// Returns the context of a build. Of a large one, it fetches only the parts that the shelf lacks.
+    /// Returns the context of a build. Of a large one, it fetches only the parts that this node lacks.
     func obtain(context bundle: FileBundle) async throws -> PackedContext {
         let storage = storage
         let packed = try await obtain(bundle)

@@ -13,7 +13,7 @@ struct Retention {
 
     func isPromised(_ digest: String) -> Bool { promised[digest] != nil }
 
-    /// Makes the next review return something again that could not be dropped, if it is still unused then.
+    /// After a failed deletion, makes the next review return the digest again if it is still unused then.
     mutating func keepDue(_ digest: String, at start: ContinuousClock.Instant, grace: Duration) {
         if !isPromised(digest) { unusedSince[digest] = start - grace }
     }

@@ -32,10 +32,10 @@ struct UseSurvey {
             }
             return !unseen.isEmpty
         }
-        // A record that does not open may name any bundle.
+        // A sealed record that cannot be decrypted may name any bundle.
         guard areOpen else { return held }
         for list in lists where !unseen.isEmpty {
-            // The list stays on the shelf, so it is fetched once, and outlasts its other holders.
+            // The list stays in the bundle store, so it is fetched once, and outlasts its other holders.
             if let packed = try? await fetcher.obtain(list.digest) {
                 unseen.subtract(try await blocking { try PartList.digests(in: packed) })
             } else if try await !isLost(list) {

@@ -63,7 +63,7 @@ struct ClusterBackup: Sendable {
 
             let outdated = earlier.filter { !$0.isKept(beside: name.number) }
             for old in outdated { try await bucket.delete(label: old) }
-            // This also takes the snapshots of attempts that have ended before their label.
+            // This also deletes the snapshots of attempts that ended before they wrote their label.
             let kept = Set((earlier + [name]).filter { $0.isKept(beside: name.number) }.map(\.snapshot))
             let unnamed = saved.map(\.id).filter { !kept.contains($0) }
             guard !unnamed.isEmpty else { return }

@@ -58,7 +58,8 @@ struct ClusterDrill: Sendable {
         let home = context.data.path
         try await blocking {
             try removeIfPresent(stage)
-            // The bundles are the largest part, and the disk's reserve takes the store.
+            // Only the bundles are counted, because they are the largest part. The store's snapshot fits into the disk's
+            // reserve.
             try RestoreChecks.requireSpace(for: ComponentFile.diskUse(of: "\(home)/files"), at: home)
             try makeDirectory(stage, mode: 0o700)
         }

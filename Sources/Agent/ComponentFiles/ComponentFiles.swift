@@ -1,4 +1,4 @@
-// # ComponentFiles: all that the agent does in a directory that a component can write
+// # ComponentFiles: safe access to directories that a component can write
 //
 // The agent is root, and the component can replace any entry by a link at any moment. So a `ComponentFile` is found name by
 // name from a *top*, a path that only the agent can change, and no step follows a link. All later work uses its descriptor.

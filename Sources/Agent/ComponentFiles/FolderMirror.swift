@@ -174,7 +174,7 @@ package struct FolderMirror: Sendable {
         return found.st_ctim.tv_sec >= formerBegan.seconds - Self.writebackSeconds
     }
 
-    /// Returns false for a file that is better linked, or has no room.
+    /// Returns false for a file that is better linked, or for which the disk has no space.
     private mutating func copy(
         _ name: FileName, _ path: String, _ found: stat, isNew: Bool, isCopied: Bool, _ from: OpenFolder,
         _ folder: OpenFolder

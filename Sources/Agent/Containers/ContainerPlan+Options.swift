@@ -36,7 +36,7 @@ extension ContainerPlan {
             // When memory runs out, the kernel kills a copy before any of production.
             host.oomScoreAdj = 1_000
         }
-        // The plan has refused these without their permission. They stay out all the same.
+        // The agent's plan refuses these options without their permission. Leaving them out here is a second safeguard.
         if isConfined != true {
             host.capAdd = options.capAdd
             host.sysctls = options.sysctls
@@ -46,7 +46,8 @@ extension ContainerPlan {
             if options.nodeNamespaces?.contains("ipc") == true { host.ipcMode = "host" }
         }
         if run.key.instance.trial != nil, run.component.container?.hasOwnBridge == true {
-            // The node forwards no such packet unless the walls raise its TTL, which holds before the lock does.
+            // The TTL of 1 isolates the copy until its `PacketLock` is loaded: the node forwards such a packet only if the
+            // isolation rules raise its TTL.
             locksPackets = true
             var sysctls: [String: String] = host.sysctls ?? [:]
             sysctls["net.ipv4.ip_default_ttl"] = "1"
@@ -67,7 +68,8 @@ extension ContainerPlan {
         if isOnBridge, hasNames == true, geteuid() == 0 { answerNames(of: run, on: engine) }
     }
 
-    /// A hook has no more power than its container. The plan has refused such a hook, and this holds all the same.
+    /// A hook has no more privileges than its container. The agent's plan refuses such a hook, and this is a second
+    /// safeguard.
     private func confined(_ hook: ContainerHook) -> ContainerHook {
         var hook = hook
         if isConfined == true { (hook.user, hook.isPrivileged) = (nil, nil) }

@@ -13,7 +13,8 @@ extension ContainerSettings {
         // These sockets send only echo requests, from the container's own address. The kernel refuses an unmapped group.
         sysctls["net.ipv4.ping_group_range"] = engine.highestGroup.map { "0 \($0)" }
         hostConfig.sysctls = sysctls.merging(hostConfig.sysctls ?? [:]) { _, own in own }
-        // Some programs for ping need raw sockets. In a secure cluster those could forge the address that the walls go by.
+        // Some programs for ping need raw sockets. In a secure cluster those could forge the address that network isolation
+        // relies on.
         let named = Set((hostConfig.capDrop ?? []) + (hostConfig.capAdd ?? []))
         if isConfined == nil, hostConfig.privileged != true, named.isDisjoint(with: ["ALL", "NET_RAW"]) {
             hostConfig.capAdd = (hostConfig.capAdd ?? []) + ["NET_RAW"]

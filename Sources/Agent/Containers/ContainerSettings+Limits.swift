@@ -1,7 +1,7 @@
 import LaunchModel
 
 extension ContainerSettings.Host {
-    /// A confined container may give way to others, but must not outweigh them.
+    /// A confined container may have fewer CPU shares than the default, but not more.
     mutating func weigh(cpuShares shares: Int?, isConfined: Bool?) {
         cpuShares = isConfined == true ? shares.map { min($0, ContainerOptions.usualCPUShares) } : shares
     }

@@ -15,7 +15,8 @@ extension ContainerSettings {
         // podman would give an added capability to any other user outright. Docker only lets root have it.
         let isRoot = ["", "0", "root"].contains(name?.prefix { $0 != ":" } ?? "")
         guard isRoot, isConfined != true, hostConfig.privileged != true else { return }
-        // A device in a volume outlasts the container that the engine keeps from opening it.
+        // No MKNOD in a secure cluster: the container cannot open a device file that it makes, but the file would stay in
+        // its volume.
         let usual = isConfined == nil ? ["AUDIT_WRITE", "MKNOD"] : ["AUDIT_WRITE"]
         let named = Set((hostConfig.capDrop ?? []) + (hostConfig.capAdd ?? []))
         let missing = usual.filter { named.isDisjoint(with: ["ALL", $0]) }

@@ -67,7 +67,7 @@ actor ContainerSupervisor {
         var pauses = Self.pauses
         while true {
             let signal = byForce ? SIGKILL : stopSignal
-            // The direct way also works while the engine is down.
+            // Signalling the process directly also works while the engine is down.
             if run.signalAttended(signal) { return }
             if let id, isStarted || byForce, (try? await engine.signal(id, signal)) != nil, isStarted { return }
             try? await pauses.sleep()
@@ -243,7 +243,8 @@ actor ContainerSupervisor {
             }
         }
         guard failedHook == nil else { return try await engine.signal(id, SIGKILL) }
-        // The agent must hear of a dead process too. It would take one that is not named for invisible, and so for alive.
+        // Record the pid of a dead process too. Without a pid, the agent assumes that the process is alive in another
+        // namespace.
         try run.recordAttended(Kernel.confirm(state.pid, inContainer: id) ?? (hasEnded(state.pid) ? state.pid : nil))
         isAnnounced = true
     }

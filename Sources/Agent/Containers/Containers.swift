@@ -1,17 +1,17 @@
 /// # Containers: components as containers of Docker or podman
 ///
-/// A container's run is a guard's run like any other. The guard's child is an attendant, which creates and starts the
-/// container, copies its output and notes its end. So logs, adoption and deadlines work as they do for a process, and
-/// go on while gulpd is dead.
+/// A container's run is a guard's run like any other. The guard's child is an attendant (``ContainerSupervisor``), which
+/// creates and starts the container, copies its output and notes its end. So logs, adoption and deadlines work as they do
+/// for a process, and go on while gulpd is dead.
 ///
 /// ```
-///  ContainerRuntime ── ContainerPlan ──► gulp-guard ──► Attendant ──► engine ──► container
+///  ContainerRuntime ── ContainerPlan ──► gulp-guard ──► attendant ──► engine ──► container
 ///     │      ▲                                              │           ▲
 ///     │      └────────────── ContainerNote ◄────────────────┘           │
 ///     └── ImagePull, CommandChecks, LeftoverContainers ─────────────────┘
 /// ```
 ///
-/// In a secure cluster, pulls and builds without the permission `metadata` go through a ``IsolatedEngine``.
+/// In a secure cluster, pulls and builds without the permission `metadata` go through an ``IsolatedEngine``.
 ///
 /// **Promises.**
 /// - Each run has a new container, which is started at most once.

@@ -10,7 +10,7 @@ struct EngineTraits: Sendable {
     var sharesPids = false
     /// The highest group that its containers can have, counted from 0 without a gap; nil if that is unknown.
     var highestGroup: Int?
-    /// Leads a path of the engine to the same file here, also if the engine has mounts of its own.
+    /// The prefix under which the engine's paths are found here, also if the engine has a mount namespace of its own.
     var root = ""
 }
 

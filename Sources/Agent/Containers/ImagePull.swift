@@ -11,7 +11,7 @@ package struct ImagePull: Sendable {
 
     /// - Parameters:
     ///   - login: the organisation's, which comes before those in the node's files.
-    ///   - walled: for a pull that must obey the walls, and not reach the metadata addresses.
+    ///   - walled: for a pull that must obey network isolation, and not reach the metadata addresses.
     package init(
         on engine: ContainerEngine, _ images: PrivateImages, login: RegistryCredentials?, walled: IsolatedEngine? = nil
     ) {
@@ -92,7 +92,7 @@ package struct ImagePull: Sendable {
         do {
             try await walled.use(for: images.puller, runsSteps: false) { try await $0.pull(image, as: login) }
         } catch is IsolatedEngine.Obstacle {
-            // A refusal would leave a node with Docker without any image.
+            // The node has no isolated service, as with Docker. Refusing the pull would leave it without any image.
             try await walled.requireReach(ofRegistryOf: image, for: images.puller)
             try await engine.pull(image, as: login)
         }

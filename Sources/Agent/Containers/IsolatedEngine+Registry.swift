@@ -11,10 +11,10 @@ extension IsolatedEngine {
         (Reach.privateRanges + ["0.0.0.0/8", "127.0.0.0/8", "\(NameRecord.network).0.0.0/8", "::/127"])
         .compactMap(IPNetwork.init)
 
-    /// Throws unless the walls let an organisation connect to an image's registry.
+    /// Throws unless the isolation rules let an organisation connect to an image's registry.
     ///
-    /// It is for an engine without a second service, such as Docker, whose own calls pass the walls. A public registry at the
-    /// usual port is not tried, because the engine may reach it only by its mirror or its proxy.
+    /// It is for an engine without a second service, such as Docker, whose own calls bypass those rules. A public registry
+    /// at the usual port is not tried, because the engine may reach it only by its mirror or its proxy.
     func requireReach(ofRegistryOf image: ImageName, for organisation: String?) async throws {
         guard let caller = try await context.isolatedCaller(for: organisation) else { return }
         let parts = HostAndPort.Parts(image.registry)

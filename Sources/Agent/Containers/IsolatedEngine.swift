@@ -5,7 +5,8 @@ import LocalNode
 import NIOConcurrencyHelpers
 import Waiting
 
-/// Provides a second service of the node's podman, which cannot reach the cloud's metadata addresses, and obeys the walls.
+/// Provides a second service of the node's podman, which cannot reach the cloud's metadata addresses, and obeys network
+/// isolation.
 ///
 /// An engine itself fetches images and the URL of an `ADD`, as root on the node's network. The second service has the first
 /// one's flags, environment and images, but the group that the packet filter refuses. It lasts for one build or pull.
@@ -40,7 +41,7 @@ package struct IsolatedEngine: Sendable {
 
     private var closesMetadata: Bool { !context.configuration.closedAddresses.isEmpty }
 
-    /// Whether the node has metadata addresses to close, or walls to obey.
+    /// Whether the node has metadata addresses to close, or network isolation to apply.
     package func isNeeded(for organisation: String?) async throws -> Bool {
         if closesMetadata { return true }
         return try await context.isolatedCaller(for: organisation) != nil

@@ -4,7 +4,7 @@ import LaunchModel
 import LocalNode
 import NIOCore
 
-/// The agent's part that deals with images apart from any run. It tells `megam` and gateways which build a tag names, and
+/// The agent's service that deals with images apart from any run. It tells `megam` and gateways which build a tag names, and
 /// pulls an image while the run that is to be replaced still serves.
 package struct NodeImages: AgentService {
     private let resolver: ImageResolver

@@ -21,9 +21,9 @@ package struct PrivateImages: Sendable {
     /// The notes of the same node, to which a pull adds its image.
     let own: OwnImages
     private let root: String
-    /// The runs of an open cluster have none, and may use every image.
+    /// The organisation, as a file name. It is nil for the runs of an open cluster, which may use every image.
     private var organisation: String?
-    /// The organisation by its own name.
+    /// The organisation's name, unchanged.
     let puller: String?
 
     private var arrivals: String { "\(root)/arriving" }

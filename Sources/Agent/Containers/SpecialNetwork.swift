@@ -90,7 +90,7 @@ struct SpecialNetwork: Codable, Sendable {
         guard let found = findOwner(), let network = try await engine.network(of: found.id) else {
             throw AgentError("\(other), whose network it shares, is not running on this node")
         }
-        // The walls go by the owner's MAC address.
+        // The isolation rules identify a shared network by its owner's MAC address.
         guard reachesMetadata || found.settings.macPrefix != .metadata else {
             throw AgentError("\(other) still has the network of the revoked permission metadata; restart it")
         }
@@ -100,7 +100,8 @@ struct SpecialNetwork: Codable, Sendable {
 }
 
 extension ContainerPlan {
-    /// Notes a special network, as the last step of the plan. The MAC address stays, because it records the run's walls.
+    /// Notes a special network, as the last step of the plan. The MAC address stays, because it records how the run is
+    /// isolated.
     mutating func use(_ network: SpecialNetwork?, options: ContainerOptions?) {
         guard let network else { return }
         specialNetwork = network

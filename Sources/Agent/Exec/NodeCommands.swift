@@ -12,7 +12,7 @@ import Synchronization
 import Trust
 import Waiting
 
-/// # NodeCommands: the agent's part for `megam exec`, `run` and `forward`
+/// # NodeCommands: the agent's service for `megam exec`, `run` and `forward`
 ///
 /// ```
 ///   stream ◀──▶ NodeCommands ◀── frames ──▶ gulp-guard --command ──▶ the command

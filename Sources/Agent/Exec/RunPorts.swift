@@ -6,7 +6,7 @@ import LocalNode
 import NIOCore
 import Waiting
 
-/// Connects to a port of a run, and never to another program: the agent is root, and no wall would stop it.
+/// Connects to a port of a run, and never to another program: the agent is root, and no isolation rule would stop it.
 package struct RunPorts: Sendable {
     private let context: NodeContext
     private let processes: @Sendable (RunKey) async -> RunProcesses?

@@ -1,7 +1,7 @@
 import Glibc
 import LocalNode
 
-/// A sign that differs after any change of the packet filter. Taking it starts no program.
+/// A value that differs after any change of the packet filter. Reading it starts no program.
 struct FilterFingerprint: Equatable, Sendable {
     /// The number of nftables' last transaction; nil if the kernel does not answer.
     private let generation = Self.readGeneration()

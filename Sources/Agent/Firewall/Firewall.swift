@@ -2,15 +2,15 @@
 ///
 /// ```
 ///   FilterFingerprint ──a change──▶ FirewallController ──▶ Ruleset ──┬──▶ OwnTables       gulp's tables come back
-///                                   ▲                      ├──▶ HostPlan        the table gulp_host_…
-///               runs, nodes ── HostFacts                   └──▶ FirewallEdit    marked rules in the owner's chains
+///                                            ▲                       ├──▶ HostPlan        the table gulp_host_…
+///                        runs, nodes ── HostFacts                    └──▶ FirewallEdit    marked rules in the owner's chains
 /// ```
 ///
 /// A packet must pass every table of the kernel, so no table of ours can overrule the owner's. Our table marks the
 /// connections of containers and nodes, and one rule in each of the owner's closed chains accepts that mark. The table also
 /// applies the owner's rules for arriving packets to published ports, and stands in for the container engine's lost rules.
 ///
-/// The types in `Reading` and `Planning` decide without I/O. `NodeFirewall` is the agent's part.
+/// The types in `Reading` and `Planning` decide without I/O. `NodeFirewall` is the agent's service.
 ///
 /// **Promises.**
 /// - We change no rule or policy of the owner's. Ours have the comment `gulp`.

@@ -16,7 +16,7 @@ struct FirewallController {
         var engineMasquerades: Bool?
     }
 
-    /// All that can make a look necessary.
+    /// The inputs of a check of the packet filter. A change of any of them causes another check.
     private struct Inputs: Equatable {
         var pulse: FilterFingerprint
         var runs: RunSurvey
@@ -76,7 +76,7 @@ struct FirewallController {
     private var notePath: String { "\(context.data.path)/firewall" }
     private var table: String { "gulp_host_\(context.data.identity)" }
 
-    /// Whether a container may start only after a look that knows of it.
+    /// Whether a container may start only after a check of the packet filter that includes its ports.
     var concernsContainers: Bool { hasFirewall || carriesPorts || note.docker != nil }
 
     init(_ context: NodeContext, servesOthers: Bool, findProcesses: @escaping ListenerSurvey.ProcessFinder) {
@@ -92,8 +92,8 @@ struct FirewallController {
     ///
     /// - Parameters:
     ///   - nodes: nil if the store has not named them since the agent's start.
-    ///   - ownPorts: those of the door, and of the components' queues.
-    ///   - requests: another number asks for a look.
+    ///   - ownPorts: those of ingress, and of the components' queues.
+    ///   - requests: a new value asks for a check of the packet filter.
     mutating func keep(admitted: [InstanceID: RunSurvey.Run], nodes: [String]?, ownPorts: [Int], requests: Int)
         async throws
     {
@@ -139,7 +139,8 @@ struct FirewallController {
         var ruleset: Ruleset?
         do { ruleset = try await Ruleset.read(isBrief: !servesOthers) } catch { failure = error }
         try Task.checkCancellation()
-        // The walls come first, and must not depend on the reading of other people's rules.
+        // gulp's own tables are restored first, even if other people's rules cannot be read: network isolation depends on
+        // them.
         var listed = ruleset
         if listed == nil, servesOthers { listed = try? await Ruleset.read(isBrief: true) }
         if listed == nil, let failure, !blind.isDue(FilterFingerprint(), at: .now) { throw failure }

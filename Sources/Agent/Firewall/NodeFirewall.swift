@@ -9,19 +9,19 @@ import LocalNode
 import Synchronization
 import Waiting
 
-/// The agent's part for the packet filter: see ``Firewall``.
+/// The agent's service for the packet filter: see ``Firewall``.
 package final class NodeFirewall: AgentService {
     private struct Shared {
         var admitted: [InstanceID: RunSurvey.Run] = [:]
         /// The addresses of the other nodes, by name; nil until the store has answered.
         var nodes: [String: String]?
-        /// The number of looks that have been asked for, and the highest that a finished round has known of.
+        /// The number of checks that have been requested, and the highest request that a finished round has served.
         var requests = 0, served = 0
         var concernsContainers = true
         var facts = HostFacts()
     }
 
-    /// The packet filter at one pulse, and those of its rules whose text somebody has needed.
+    /// The packet filter at one fingerprint, and the rules whose text has been looked up.
     private struct Listing {
         var pulse: FilterFingerprint
         var ruleset: Ruleset
@@ -107,7 +107,7 @@ package final class NodeFirewall: AgentService {
 
     /// Returns the packet filter, which is listed again only after a change.
     func ruleset() async throws -> Ruleset {
-        // The pulse comes first, so a change during the listing causes another one.
+        // Take the fingerprint first, so that a change during the listing causes another listing.
         let pulse = FilterFingerprint()
         if let known = listing.withLock({ $0 }), pulse.isReadable, known.pulse == pulse { return known.ruleset }
         let ruleset = try await Ruleset.read()

@@ -83,7 +83,7 @@ struct CommitFetch: Sendable {
         return Outcome(commit: commit, files: files, warnings: whole.warnings)
     }
 
-    /// Finds the way to a submodule, by a look: a fetch would wait much longer for a dead host.
+    /// Finds a remote that reaches a submodule, by `git ls-remote`: a fetch would wait much longer for a dead host.
     ///
     /// At GitHub a deploy key opens only one repository, so the source's token is tried after it.
     private func reach(_ remote: GitRemote) async throws -> GitRemote {

@@ -29,7 +29,8 @@ struct GitFailure: Error {
     /// Whether the host does not hand out a commit by its id, or lacks the commit.
     var refusesID: Bool { says(["not our ref", "unadvertised object", "couldn't find remote ref"]) }
 
-    /// A look has no commit that could be at fault.
+    /// The fault of a failed `git ls-remote`. That fetches no commit, so a fault of the commit means that there are too many
+    /// refs.
     var faultOfLook: GitFault {
         guard fault.isOfCommit else { return fault }
         return GitFault(

@@ -22,7 +22,7 @@ struct GitSettings: Sendable {
     /// The server that `.lfsconfig` names.
     var lfsServer: String? { values["lfs.url"] ?? values["remote.origin.lfsurl"] }
 
-    /// The submodules of `.gitmodules`, by their paths. Their names are never used, because one may climb.
+    /// The submodules of `.gitmodules`, by their paths. Their names are never used, because a name may contain `..`.
     var submodules: [BundlePath: Submodule] {
         var found: [BundlePath: Submodule] = [:]
         for key in values.keys.sorted() where key.hasPrefix("submodule.") && key.hasSuffix(".path") {

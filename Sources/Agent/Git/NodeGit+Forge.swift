@@ -7,7 +7,7 @@ import Waiting
 import WebClient
 
 extension NodeGit {
-    /// Sends a request to a forge's API, within the organisation's walls. It follows no redirect.
+    /// Sends a request to a forge's API, under the organisation's isolation rules. It follows no redirect.
     func send(_ request: ForgeRequest, for organisation: String) async throws -> ForgeAnswer {
         let texts: [String] = [request.method] + Array(request.headers.keys) + Array(request.headers.values)
         guard let url = WebURL(request.url), texts.allSatisfy({ text in text.utf8.allSatisfy { $0 >= 0x20 } }) else {

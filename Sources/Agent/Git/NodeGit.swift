@@ -7,7 +7,7 @@ import LaunchModel
 import LocalNode
 import Waiting
 
-/// # NodeGit: the agent's part that calls repositories and forges
+/// # NodeGit: the agent's service that calls repositories and forges
 ///
 /// ```
 ///   engine, gateway ── GitCall ──▶ NodeGit ─┬─ GitFolder: git, ssh, git-lfs ──▶ CommitFetch ──▶ WaitingCommits
@@ -15,7 +15,7 @@ import Waiting
 /// ```
 ///
 /// An organisation chooses these addresses, and a redirect, a submodule or an LFS server may name further ones. So the
-/// programs run as that organisation, and the kernel's walls judge each connection.
+/// programs run as that organisation, and the kernel's isolation rules judge each connection.
 ///
 /// No file of a commit is written under its own name. Its blobs go from a bare repository into one bundle, and the
 /// repository is deleted at the end of the call. docs/contributing/decisions/pushes.md gives the reasons.

@@ -3,7 +3,7 @@ import RunModel
 
 /// The file with a run's deadline. It has two slots, each a padded record with a checksum.
 ///
-/// A renewal overwrites one slot in place, which takes no room on the disk: a full disk does not end a run whose lease
+/// A renewal overwrites one slot in place, which takes no space on the disk: a full disk does not end a run whose lease
 /// is fine. (On a file system that never overwrites, such as btrfs, it may.) The deadline only ever moves to later, so
 /// the later whole slot is the valid one, and a renewal writes over the other: if it is torn, the deadline is as before.
 struct DeadlineFile {

@@ -1,4 +1,4 @@
-/// # Guard
+/// # Guard: the small process that supervises one run
 ///
 /// A guard is a small process that holds one run of a component: the child and its pipes. It has no connections. gulpd
 /// starts, watches and ends it through files in the run's directory. So a run outlives the gulpd that started it, and
@@ -16,10 +16,10 @@
 /// | `deadline` | create, renew | the moment on CLOCK_BOOTTIME at which the run is killed, or none; in two slots |
 /// | `lock` | launch | locked by the guard for as long as it lives; the kernel unlocks it whatever kills the guard |
 /// | `guard` | launch and guard | the guard's pid, start time and boot |
-/// | `child` | guard | the child's pid, start time and boot, once its command was executed (`child.room` is the room for it) |
+/// | `child` | guard | the child's pid, start time and boot, once its command was executed (`child.room` reserves its space) |
 /// | `attended` | an attendant | the same of a container's first process (Attendance.swift) |
 /// | `stop` | requestStop | nothing: its being there is the request |
-/// | `exit` | guard | the outcome; appears when nothing of the run is alive (`exit.room` is the room for it) |
+/// | `exit` | guard | the outcome; appears when nothing of the run is alive (`exit.room` reserves its space) |
 /// | `log.N` | guard | what the child wrote; N is the number of log bytes written before this file |
 /// | `unfinished.STREAM` | guard | the beginning of a line that the child has not ended yet |
 /// | `guard-errors` | guard | its standard error, for the rare case |

@@ -159,8 +159,8 @@ struct LogWriter: ~Copyable {
         Self.empty(&batch)
     }
 
-    /// Makes sure that a file with room is open. It starts the next file if the current one is full, or if somebody has
-    /// removed, moved or truncated it.
+    /// Makes sure that a file with space left is open. It starts the next file if the current one is full, or if somebody
+    /// has removed, moved or truncated it.
     private mutating func openFile() -> Bool {
         let found = file >= 0 ? presentSize() : nil
         if found == size && size < limitBytes { return true }

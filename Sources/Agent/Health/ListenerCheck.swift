@@ -24,7 +24,8 @@ final class ListenerCheck: Sendable {
         self.processes = processes
     }
 
-    /// Says who would accept a connection, before it is made. On a node without isolation anybody counts as the run.
+    /// Returns which program would accept a connection, before it is made. On a node without isolation any program counts as
+    /// the run.
     func holder(at address: SocketAddress?) async -> PortHolder {
         await ownership?.holder(of: target, at: address) ?? .own
     }

@@ -9,7 +9,7 @@ import NIOCore
 import Synchronization
 import Waiting
 
-/// Finds out whose program a door or a check would reach at a port of one run, without calling it.
+/// Finds out whose program an ingress node or a check would reach at a port of one run, without calling it.
 ///
 /// It goes by the socket's user, which a run can neither forge nor hide.
 final class PortOwnership: Sendable {

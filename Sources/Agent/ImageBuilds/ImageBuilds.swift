@@ -8,7 +8,7 @@ import LocalNode
 import NIOCore
 import Waiting
 
-/// # ImageBuilds: the agent's part that builds images, and loads those that another node has built
+/// # ImageBuilds: the agent's service that builds images, and loads those that another node has built
 ///
 /// ```
 ///   megam, gateway ── BuildOrder ──▶ BuildQueue ──▶ ImageBuilder: BuildKit or engine ─▶ ImageSender ─▶ three holders

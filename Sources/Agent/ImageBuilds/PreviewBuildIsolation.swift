@@ -4,7 +4,7 @@ import Synchronization
 
 /// Lets the builders of previews call the internet, and nothing else. They run the code of anybody who can push a branch.
 ///
-/// The tables hold whether or not the node has walls between organisations, or metadata addresses to close.
+/// The tables hold whether or not the node has network isolation between organisations, or metadata addresses to close.
 final class PreviewBuildIsolation: Sendable {
     private let context: NodeContext
     private let last = Mutex<InternetBounds?>(nil)

@@ -8,7 +8,7 @@ import Retry
 import Synchronization
 import Waiting
 
-/// Keeps HAProxy running, and brings it and its files to the layout that the wishes ask for.
+/// Keeps HAProxy running, and brings it and its files to the layout that the store asks for.
 ///
 /// Commands come first and the files second, so a change is live before the disk is asked, and also on a full one.
 struct Controller {
@@ -35,7 +35,8 @@ struct Controller {
     private var unresolved: Set<String> = []
     private var unsaved: Set<String> = []
     private var problems: [Cause] = []
-    /// The number of the wishes that ``layout`` follows, and when the machine is next asked about ports and names.
+    /// The number of the ``StoreLink/News`` that ``layout`` follows, and when the machine is next asked about ports and
+    /// names.
     private var followed = (number: 0, revision: Int64(0), until: ContinuousClock.now)
     /// An earlier gulpd may have reloaded just before its end.
     private var reloadedAt = ContinuousClock.now
@@ -65,13 +66,13 @@ struct Controller {
         mustReload = !isSaved
         heldPorts = Set(layout.tcpPorts)
         heldSixPorts = Set(layout.sixPorts ?? [])
-        // A door counts as serving until it knows better, so that the engine waits for it.
+        // The node counts as serving until its first check shows otherwise, so that the engine waits for it.
         status = IngressStatus(revision: 0, isServing: true, httpPort: settings.http.port, httpsPort: settings.https.port)
     }
 
-    /// Does what is due, and returns the door's status.
+    /// Does what is due, and returns the ingress node's status.
     ///
-    /// - Parameter news: nil while the store has not answered. The door then serves its files.
+    /// - Parameter news: nil while the store has not answered. HAProxy then serves the saved files.
     mutating func turn(towards news: StoreLink.News?) async -> IngressStatus {
         guard retryAt <= .now else { return status }
         var failure: [Cause] = []
@@ -114,7 +115,7 @@ struct Controller {
             files.setChanging(mustReload)
         }
         if mustReload {
-            // A worker without connections ends at once, and its ring with it.
+            // Read the request log first: after the reload, a worker without connections exits at once, and its log is lost.
             await readLog(processes)
             processes = try await proxy.reload(processes)
             noteFresh(processes.worker)
@@ -271,7 +272,7 @@ struct Controller {
             guard let refusal = try await run(commands, worker) else { continue }
             findings.refusedCertificates[file.path] = refusal
             for command in Command.abandoning(file.path) { _ = try await run([command], worker) }
-            // Saving deletes its file and the mark.
+            // The next save deletes the refused certificate's file, and the marker file `changing`.
             isSaved = false
         }
     }
@@ -312,7 +313,7 @@ struct Controller {
 
     private mutating func measure(_ worker: Int32) async throws {
         let seconds = measuredAt.duration(to: .now) / .seconds(1)
-        // HAProxy needs 20 ms of CPU to list a thousand servers, so a large door is asked less often.
+        // HAProxy needs 20 ms of CPU to list a thousand servers, so it is asked less often if it has many.
         let interval = min(5, 1 + layout.servers.values.reduce(0) { $0 + $1.count } / 250)
         guard seconds >= Double(interval) - 0.1 else { return }
         measuredAt = .now

@@ -6,11 +6,11 @@ import IngressCore
 import LocalNode
 import Waiting
 
-/// Starts, reloads and commands the HAProxy of a door's directory, through the socket of its master.
+/// Starts, reloads and commands the HAProxy of an ingress node's directory, through the socket of its master.
 struct HAProxy: Sendable {
     let directory: String
     let program: String
-    /// Blocking work of the door runs here.
+    /// The blocking work of ingress runs here.
     let queue = DispatchQueue(label: "door")
 
     /// The package's unit serves the directory that this link leads to.

@@ -3,11 +3,11 @@ import IngressCore
 import LaunchModel
 import LocalNode
 
-/// A door's directory. Only gulpd's user can enter it.
+/// An ingress node's directory. Only gulpd's user can enter it.
 ///
 /// ```
 /// current -> a or b          the folder in use; the next layout goes into the other
-/// a/, b/                     haproxy.cfg, the maps, the list of certificates, the page's keys, and layout.json, from which they follow
+/// a/, b/                     haproxy.cfg, the maps, the list of certificates, the web UI's keys, and layout.json, from which they follow
 /// certificates/DIGEST.pem    a chain and its key
 /// changing                   the running HAProxy may differ from the files
 /// master.sock, haproxy.pid   HAProxy's own
@@ -57,7 +57,7 @@ struct HAProxyFiles: Sendable {
         try replaceFile("\(path)/\(relative)", Array(pem.utf8), isDurable: true)
     }
 
-    /// The mark need not be durable, because no HAProxy survives a power failure.
+    /// Creates or deletes the marker file `changing`. It need not be durable, because no HAProxy survives a power failure.
     func setChanging(_ isChanging: Bool) {
         if isChanging { try? replaceFile(mark, []) } else { unlink(mark) }
     }

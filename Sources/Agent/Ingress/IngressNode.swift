@@ -9,18 +9,18 @@ import Logging
 import Synchronization
 import Waiting
 
-/// # Door: the controller of a node's HAProxy
+/// # IngressNode: the controller of a node's HAProxy
 ///
 /// ```
-///   store ──▶ StoreLink ──Wishes──▶ Controller ──commands──▶ HAProxy ◀── clients
+///   store ──▶ StoreLink ── News ──▶ Controller ──commands──▶ HAProxy ◀── clients
 ///     ▲           │                   │   └──▶ HAProxyFiles ──────┘
-///     └───────────┴◀── IngressStatus ────┤
+///     └───────────┴◀── IngressStatus ─┤
 ///                       Telemetry ◀───┘ traffic
 /// ```
 ///
-/// `DoorCore` decides. HAProxy outlives gulpd, and its files always describe a whole layout, so it serves and restarts while
-/// gulpd or the store is down. A door reports a revision only when it serves it and has saved it. The engine relies on that
-/// when it stops an old run. docs/contributing/decisions/ingress.md has the reasons.
+/// `IngressCore` decides. HAProxy outlives gulpd, and its files always describe a whole layout, so it serves and restarts
+/// while gulpd or the store is down. An ingress node reports a revision only when it serves it and has saved it. The engine
+/// relies on that when it stops an old run. docs/contributing/decisions/ingress.md has the reasons.
 package final class IngressNode: AgentService {
     private let context: NodeContext
     private let directory: String
@@ -32,10 +32,10 @@ package final class IngressNode: AgentService {
         directory = context.data.path + "/door"
     }
 
-    /// nil until the door has had its first turn.
+    /// nil until the controller's first turn.
     var observation: IngressObservation? { served.withLock { $0 } }
 
-    /// The address for an AAAA record; nil unless the door serves HTTPS by IPv6.
+    /// The address for an AAAA record; nil unless the ingress node serves HTTPS by IPv6.
     package var ipv6Address: String? {
         guard let observation, observation.layout.sixPorts?.contains(observation.settings.https.port) == true,
             let listing = try? readSmallFile("/proc/net/if_inet6")
@@ -47,7 +47,7 @@ package final class IngressNode: AgentService {
 
     package func makeService(firstMethod: Int) -> (any RPCLoopService)? { RequestLogService(logs) }
 
-    /// Returns at once on a node that is no door and has not been one.
+    /// Returns at once unless this is an ingress node, or has been one.
     package func run() async {
         guard context.configuration.isDoor || access(directory, F_OK) == 0 else { return }
         let proxy = HAProxy(directory: directory, program: context.configuration.door.program)

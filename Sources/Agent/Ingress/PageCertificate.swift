@@ -2,7 +2,7 @@ import Certificates
 import Foundation
 import Trust
 
-/// The certificate for the page's IP addresses. A voter signs its own, so the key never leaves the machine and a renewal
+/// The certificate for the web UI's IP addresses. A voter signs its own, so the key never leaves the machine and a renewal
 /// needs no store.
 struct PageCertificate {
     private let trust: MachineTrust?

@@ -11,9 +11,9 @@ import Synchronization
 import Trust
 import Waiting
 
-/// Follows the keys that a door serves, and writes its status. No call to the store holds up the controller.
+/// Follows the keys that an ingress node serves, and writes its status. No call to the store holds up the controller.
 final class StoreLink: Sendable {
-    /// The wishes, and a number that grows with each change of them.
+    /// The desired state of ingress, and a number that grows with each change of it.
     struct News: Sendable {
         var wishes = DesiredIngress()
         var number = 0

@@ -8,13 +8,13 @@ import Logging
 import Trust
 import Waiting
 
-/// # Isolation: a component's place on a node of a secure cluster
+/// # Isolation: a component's user, limits and credentials in a secure cluster
 ///
 /// ```
-///   permissions ──▶ Confinement ──▶ Isolation ──▶ AssemblyUsers    who it runs as
-///                                       ├───────▶ Enclosure        what it sees (the guard builds it)
-///                                       ├───────▶ MetadataFilter   what it may not call
-///                                       └───────▶ RunCredentials   how the store knows it
+///   permissions ──▶ Confinement ──▶ Isolation ──▶ AssemblyUsers    the user that it runs as
+///                                       ├───────▶ MountNamespace   the files that it sees (the guard builds it)
+///                                       ├───────▶ MetadataFilter   the addresses that it may not call
+///                                       └───────▶ RunCredentials   its identity in the store
 /// ```
 ///
 /// `Confinement` decides, and the others act. The agent's plan has checked the permissions before a run gets here. A part
@@ -88,7 +88,7 @@ package final class Isolation: Sendable {
         let unprivileged = run.owner.flatMap { $0.uid == 0 ? nil : $0 }
         try filter.set(
             assembly, closedFor: rights.reachesMetadata ? nil : [own.uid] + (unprivileged.map { [$0.uid] } ?? []))
-        // The container engine needs no way in, and a process of root may change to any user.
+        // The container engine needs no permission to enter, and a process of root may change to any user.
         let mode: mode_t = run.component.kind == .container ? 0o700 : unprivileged == nil ? 0o711 : 0o710
         let folder = context.data.folder(of: run.key.instance)
         guard chown(folder, 0, unprivileged?.gid ?? 0) == 0, chmod(folder, mode) == 0 else {

@@ -51,7 +51,7 @@ struct MetadataRules: Hashable {
 }
 
 extension AgentConfiguration {
-    /// The addresses of metadata services, to which neither a component nor a door may connect.
+    /// The addresses of metadata services, to which neither a component nor an ingress node may connect.
     package var closedAddresses: [String] { MetadataRules.addresses(named: metadataAddresses, onNodeAt: advertiseHost) }
 
     /// Whether an IP address is among the ``closedAddresses``, however it is spelt.

@@ -95,7 +95,8 @@ final class PeerExchange: Sendable {
                     state.withLock { $0.isStoredAsReady = true }
                     announce()
                 }
-                // It follows the record, so a step on another host finds the outputs of the one before it.
+                // The progress is written after the record, so that a step on another host finds the outputs of the step
+                // before it.
                 if let progress { try await keep(progress, of: own.instance.assembly) }
                 hasComplained = false
             } catch {

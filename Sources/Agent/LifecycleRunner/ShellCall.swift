@@ -52,7 +52,7 @@ struct ShellCall {
             try replaceFile(file, Array(content.utf8))
         }
         var variables = surroundings.variables
-        // The outputs are the runner's voice, and the component's first port may be another node's.
+        // Only the runner may write MEGAM_OUTPUTS, by which it reports to the agent. PORT may belong to another TOSCA node.
         (variables["MEGAM_OUTPUTS"], variables["PORT"]) = (nil, nil)
         variables.merge(call.variables) { _, input in input }
         variables["MEGAM_OPERATION"] = call.title

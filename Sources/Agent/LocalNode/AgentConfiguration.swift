@@ -60,7 +60,7 @@ public struct AgentConfiguration: Sendable {
     package var door = IngressConfiguration()
     package var builder = BuilderConfiguration()
     package var storeUpload: StoreUpload?
-    /// Whether the node tests the ways of its traffic.
+    /// Whether the node tests the network paths of its traffic.
     package var probesPaths = true
     /// The hosts of `--host-whitelist`, in lower case. `*` stands for all.
     package var listedHosts: Set<String> = ["*"]
@@ -120,7 +120,7 @@ public struct AgentConfiguration: Sendable {
     }
 }
 
-/// The settings of a node that is a door.
+/// The settings of an ingress node.
 package struct IngressConfiguration: Sendable {
     /// nil for the usual port, at all addresses unless the node is on loopback.
     package var http: HostAndPort?

@@ -15,13 +15,13 @@ package protocol AgentService: Sendable {
     /// Works in the background until the task is cancelled. It may return earlier.
     func run() async
 
-    /// The gRPC methods that the part serves on the agent's port.
+    /// The gRPC methods that it serves on the agent's port.
     var methods: [RPCMethod] { get }
 
-    /// The start of the HTTP paths that the part serves there, such as `/files/`.
+    /// The start of the HTTP paths that it serves there, such as `/files/`.
     var httpPrefix: String? { get }
 
-    /// Makes the service of one event loop. `call.method - firstMethod` is an index into ``methods``.
+    /// Makes the handler of one event loop's calls. `call.method - firstMethod` is an index into ``methods``.
     func makeService(firstMethod: Int) -> (any RPCLoopService)?
 }
 

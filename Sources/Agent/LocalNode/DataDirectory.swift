@@ -31,7 +31,7 @@ import Synchronization
 /// volumes/CLUSTER/INSTANCE.NAME/data   a volume; the component's user owns it
 /// cluster                  the cluster that the agent works for (ClusterNote)
 /// private-images/ID/       the organisations that may use an image which a login has fetched (PrivateImages)
-/// kept/INSTANCE@TOKEN/     directories of instances that had to make room for another of that name
+/// kept/INSTANCE@TOKEN/     directories of instances that were moved away for another of that name
 /// damaged/                 directories that could not be understood, for a person to look at
 /// ```
 ///
@@ -90,7 +90,8 @@ package final class DataDirectory: Sendable {
     /// Moves an instance's directory to `kept/` and returns its name there.
     package func keep(_ instance: InstanceID, token: Int64) throws(AgentError) -> KeptDirectory.ID {
         var id = KeptDirectory.ID(instance, token: token)
-        // Tokens repeat across clusters and after lost records. A higher one falls under no more orders than the true one.
+        // Tokens repeat across clusters and after lost records. A higher token is safe, because no more deletion orders
+        // cover it than cover the true one.
         while access(keptDirectory(id), F_OK) == 0, id.token < .max { id.token += 1 }
         let place = keptDirectory(id)
         guard rename(folder(of: instance), place) == 0 else {

@@ -1,6 +1,6 @@
-// # NodeKit: the ground that the agent shares with its runtimes and parts
+// # LocalNode: the node's directories, volumes, packet filter and processes, which the agent's runtimes and services share
 //
-// The agent is extended in two ways, each from a module that imports this one and not the agent:
+// The module also defines the two protocols by which the agent is extended:
 //
 // - A `Runtime` holds the runs of one kind of component. `ProcessRuntime` is here, because others may build on it.
 // - An `AgentService` adds to each run's surroundings, serves calls on the agent's port, or works in the background.
@@ -11,4 +11,4 @@
 // ```
 //
 // A `PreparedRun` passes along this line. Both kinds of extension get the configuration, the `DataDirectory` and the
-// store from a `NodeContext`. `ServiceList.swift` in the module Agent lists them.
+// store from a `NodeContext`. `ServiceList` and `HostServices` in the module Agent list them.

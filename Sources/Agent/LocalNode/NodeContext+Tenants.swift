@@ -8,7 +8,7 @@ package struct Tenant: Sendable {
     /// nil in an open cluster.
     package let organisation: String?
     package let guests: Guests?
-    /// The listeners that doors and checks may call at its ports.
+    /// The listeners that ingress nodes and checks may call at its ports.
     package let reach: Reach
 
     package init(_ assignment: Assignment) {

@@ -6,15 +6,15 @@ import Logging
 import RunModel
 import Synchronization
 
-/// The surroundings of an agent's runtimes and parts.
+/// The surroundings of an agent's runtimes and services.
 package final class NodeContext: Sendable {
     package let configuration: AgentConfiguration
     package let data: DataDirectory
     package let client: EtcdClient
     package let logger: Logger
-    /// Makes the parts' loops. The node's record lists those that keep failing.
+    /// Makes the services' loops. The node's record lists those that keep failing.
     package let controllers: ControllerBoard
-    /// Loads the parts' tables of nftables.
+    /// Loads the services' tables of nftables.
     package let tables = OwnTables()
     private let firstRunActions = Mutex<[@Sendable () -> Void]>([])
     private let runs = Mutex<[LiveRun]>([])
@@ -81,7 +81,8 @@ package final class NodeContext: Sendable {
         callerAdmission.withLock { $0 = admission }
     }
 
-    /// Returns the signs for a call to an address that an organisation has chosen; nil on a node without walls.
+    /// Returns the tag and the group for a call to an address that an organisation has chosen; nil without network
+    /// isolation.
     package func isolatedCaller(for organisation: String?) async throws -> IsolatedCaller? {
         guard let admit = callerAdmission.withLock({ $0 }) else { return nil }
         return try await admit(organisation ?? Ownership.standard)
@@ -93,20 +94,20 @@ package final class NodeContext: Sendable {
         set { installation.withLock { $0 = newValue } }
     }
 
-    /// The ports at which this node's door serves TCP routes. Only the door sets them.
+    /// The ports at which this node serves TCP routes. Only `IngressNode` sets them.
     package var routePorts: [Int] {
         get { tcpRoutes.withLock { $0 } }
         set { tcpRoutes.withLock { $0 = newValue } }
     }
 
-    /// The ports that the door keeps from instances; nil if the node is no door, or its door has an address of its own.
+    /// The ports that ingress keeps from instances; nil if this is no ingress node, or if ingress has an address of its own.
     package var doorPorts: [Int]? {
         let ingress = configuration.door
         let isShared = ingress.http.map { ["0.0.0.0", "::", configuration.advertiseHost].contains($0.host) } ?? true
         return configuration.isDoor && isShared ? [ingress.http?.port ?? 80, ingress.https?.port ?? 443] + routePorts : nil
     }
 
-    /// The figures of the runs to which this node's door leads. Only the door sets them.
+    /// The traffic that this ingress node passes to each run. Only `IngressNode` sets it.
     package var routeTraffic: [InstanceID: RouteTraffic] {
         get { traffic.withLock { $0 } }
         set {
@@ -115,7 +116,7 @@ package final class NodeContext: Sendable {
         }
     }
 
-    /// Calls `action` whenever ``liveRuns`` or ``routeTraffic`` stops being empty, so that a part can sleep until then. It
-    /// must be quick.
+    /// Calls `action` whenever ``liveRuns`` or ``routeTraffic`` stops being empty, so that a service can sleep until then.
+    /// It must be quick.
     package func onFirstRun(_ action: @escaping @Sendable () -> Void) { firstRunActions.withLock { $0.append(action) } }
 }

@@ -45,7 +45,7 @@ package struct PreparedRun: Sendable {
     package var hostNames: [(name: String, address: String)] = []
     /// Set for a container with names on a bridge.
     package var seat: BridgeAttachment?
-    /// Set for a trial copy: the MAC address by which its walls know its container.
+    /// Set for a trial copy: the MAC address by which the isolation rules recognise its container.
     package var macAddress: String?
     /// The file that a process with names sees as /etc/hosts.
     package var hostsFile: String?
@@ -57,7 +57,8 @@ package struct PreparedRun: Sendable {
     package var imageData: [String: String] = [:]
     /// The image's `USER`; nil or empty if it names none.
     package var imageUser: String?
-    /// The names of the image's variables. Its own way to find its authorities stays.
+    /// The names of the image's variables. If the image sets one for its certificate authorities, the agent does not replace
+    /// it.
     package var imageVariables: Set<String> = []
     /// Lines for the beginning of a container's log.
     package var notices: [String] = []
@@ -95,7 +96,7 @@ package struct PreparedRun: Sendable {
             ? .metadata : MACPrefix(IsolationTag(organisation: organisation ?? Ownership.standard))
     }
 
-    /// Whether it is a preview's, which the doors may call.
+    /// Whether the run belongs to a preview, which ingress nodes may call.
     package var isPreview: Bool { key.instance.trial != nil && component.environment[PreviewContract.variable] != nil }
 
     /// Whether it is a preview's, and a person has allowed it the internet.

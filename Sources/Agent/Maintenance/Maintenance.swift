@@ -6,7 +6,7 @@ import LaunchModel
 import LocalNode
 import Waiting
 
-/// # Maintenance: the agent's part in upgrades and reboots
+/// # Maintenance: the agent's service for upgrades and reboots
 ///
 /// ```
 ///   MaintenanceOrder ──▶ MaintenanceJob ──▶ systemd-run gulpd-upgrade ──▶ apt, which restarts this very process
@@ -14,7 +14,7 @@ import Waiting
 ///   NodeSystem.outcome ◀───────┴── files in /var/lib/gulpd-upgrade
 /// ```
 ///
-/// The script runs in a unit of its own, so it can put the former packages back if the new gulpd never starts. The part
+/// The script runs in a unit of its own, so it can put the former packages back if the new gulpd never starts. The service
 /// exists only where gulpd runs as root from its package. docs/contributing/decisions/packages.md gives the reasons.
 package struct Maintenance: AgentService {
     /// A person may install packages or updates at any time.

@@ -23,8 +23,8 @@ final class ComponentPort: Sendable {
         var secret = randomHexName() + randomHexName()
         /// New runs get the last one. Earlier ones were in use at some start, and older runs may still name them.
         var ports: [Int]
-        /// The walls of a trial copy leave it only this port, so a URL of production in its data leads nowhere.
-        /// nil until the node's first copy.
+        /// The isolation rules let a trial copy call only this port, so a URL of production in its data leads nowhere. nil
+        /// until the node's first copy.
         var copyPort: Int?
     }
 
@@ -165,7 +165,8 @@ final class ComponentPort: Sendable {
 
     /// Opens the port of trial copies if one has asked for it, and returns whether it is open.
     ///
-    /// A noted port that another program has taken is given up, because the walls would let copies call that program.
+    /// A noted port that another program has taken is given up, because the isolation rules would let copies call that
+    /// program.
     private func listenForCopies(_ server: RPCServer, _ security: RPCSecurity) async -> Bool {
         let known: Note = note.withLock { $0 }
         let isWanted = isWantedByCopy.load(ordering: .sequentiallyConsistent)

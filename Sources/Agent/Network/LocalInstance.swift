@@ -26,8 +26,8 @@ struct LocalInstance: Hashable, Sendable {
 
     var ports: Set<NetworkPort> { published.union(unpublished) }
 
-    /// The ports that the walls know by their numbers. A file may name a port that is somebody else's, so the answer
-    /// decides wherever it can.
+    /// The ports whose owner the isolation rules know by number. A file may name somebody else's port, so wherever possible
+    /// the rules go by the user of the answering socket instead.
     var isolatedPorts: Set<NetworkPort> { unpublished.union(published.filter { $0.isUDP || !listensAsUser }) }
 
     mutating func giveUp(_ ports: Set<NetworkPort>) {

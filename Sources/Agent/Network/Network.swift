@@ -1,12 +1,12 @@
-// # NodeNetwork: the private network between nodes, and the walls between organisations
+// # Network: the private network between nodes, and network isolation between organisations
 //
 // ```
 //   settings, nodes ──▶ NetworkState ──┬──▶ TunnelPlan ──▶ Tunnel          WireGuard, routes and routing rules
-//        PeerInquiry ──▶              └──▶ FilterRules ─▶ PacketFilter    PrivateRules and IsolationRules
-//                    runs ──▶ Resident ──────────┘
+//        PeerInquiry ──▶               └──▶ FilterRules ─▶ PacketFilter    PrivateRules and IsolationRules
+//                    runs ──▶ LocalInstance ─────┘
 // ```
 //
-// Nodes keep their addresses. A routing rule sends their traffic through the tunnel, so names, bindings and doors know
+// Nodes keep their addresses. A routing rule sends their traffic through the tunnel, so names, bindings and ingress know
 // nothing of it, and a running cluster can switch. `NetworkService` acts, and the other types decide without I/O.
 //
 // **Promises.**

@@ -18,7 +18,7 @@ struct NetworkInstaller {
     private(set) var hasTunnel = false
     /// The keys of the peers that answer.
     private(set) var answering: Set<String> = []
-    /// The next installation lets the walls know these.
+    /// The next installation adds these callers to the isolation rules.
     var callers: Set<IsolatedCaller> = []
 
     private var statePath: String { "\(context.data.path)/network" }
@@ -46,7 +46,7 @@ struct NetworkInstaller {
 
     /// Returns the node's report, without the silent nodes.
     ///
-    /// - Parameter isLook: also repairs the tunnel, and reads the counters and the crossings.
+    /// - Parameter isLook: also repairs the tunnel, and reads the counters and the blocked connections.
     mutating func install(
         _ state: NetworkState, _ residents: [InstanceID: LocalInstance], isLook: Bool, after last: NetworkReport
     )

@@ -15,7 +15,7 @@ struct NetworkKnowledge {
     /// Counts the admissions, and those of them that the kernel has.
     var admitted = 0, installed = -1
     var isLookDue = true
-    /// Looks are frequent until then, because handshakes are under way.
+    /// The tunnel is checked more often until then, because handshakes are under way.
     var isEagerUntil = ContinuousClock.now
     /// The nodes without a handshake.
     var unanswering: [String] = []
@@ -58,7 +58,7 @@ struct NetworkKnowledge {
         unanswering = state.nodes.keys.filter { name in
             mode != .off && state.proved[name].map { answering.contains($0.key) } != true
         }.sorted()
-        // A preview must not seem complete before the store has said which of these are alive.
+        // The report of the mode `preview` must not seem complete before the store has said which of these nodes are alive.
         let beginsPreview = report.settings.privateNetwork == .off && mode == .preview
         let silent = beginsPreview ? unanswering.forReport : mode == .off ? nil : report.silent
         (report, installed) = (new, admissions)

@@ -7,9 +7,11 @@ import Synchronization
 import Trust
 import Waiting
 
-/// The agent's part for the private network and the walls. One task installs, and the others tell it what has changed.
+/// The agent's service for the private network and network isolation. One task installs the rules, and the others tell it
+/// what has changed.
 package final class NetworkService: AgentService {
-    /// The pause between two looks at the handshakes, the crossings, and what others may have removed from the kernel.
+    /// The pause between two checks of the handshakes, the blocked connections, and what others may have removed from the
+    /// kernel.
     private static let lookInterval = Duration.seconds(10)
 
     private let context: NodeContext
@@ -46,7 +48,7 @@ package final class NetworkService: AgentService {
 
     /// Puts a run's ports and user behind the rules. It must come after all else that gives the run a port.
     ///
-    /// A trial copy is no resident, because its own walls alone judge its packets.
+    /// It skips a trial copy, because only the rules of ``TrialIsolation`` judge its packets.
     package func admit(_ run: PreparedRun) async throws {
         guard run.key.instance.trial == nil else { return }
         let (instance, organisation) = (run.key.instance, run.organisation ?? Ownership.standard)
@@ -80,7 +82,8 @@ package final class NetworkService: AgentService {
         }
     }
 
-    /// Lets new guests in at once. The next look shuts former ones out.
+    /// Admits newly allowed organisations (guests) to their ports at once. Former guests lose access at the next periodic
+    /// check.
     package func noteGuests() {
         let guests = context.tenants.compactMapValues(\.guests)
         let isNews = knowledge.withLock { known in
@@ -119,7 +122,7 @@ package final class NetworkService: AgentService {
         if isNews { changes.continuation.yield() }
     }
 
-    /// Asks for looks while the kernel needs attention.
+    /// Triggers the periodic checks while a feature is on, or its removal has failed.
     private func keepTime() async {
         for await _ in clockStarts.stream {
             var last = ContinuousClock.now

@@ -7,7 +7,7 @@ import SecretRedaction
 import Waiting
 
 extension NodeVolumes {
-    /// Makes the part with the agent's own secrets, runtimes and redaction.
+    /// Makes the service with the agent's own secrets, runtimes and redaction.
     convenience init(
         _ context: NodeContext, runtimes: Runtimes, commands: InstanceCommands, isolation: Isolation?,
         emit: @escaping @Sendable (Event) -> Void

@@ -14,7 +14,8 @@ struct SealedSecret: Error, CustomStringConvertible {
 }
 
 extension ComponentSpecification {
-    /// Returns its secrets without a trial copy's latch. Only a caller that has passed `TrialIsolation.check` may skip that.
+    /// Returns the secrets to read. For a trial copy it leaves out `TrialContract.latch`, the unreadable secret that keeps
+    /// an agent without isolation from starting it. So the caller must have passed `TrialIsolation.check`.
     func secretsToRead(for instance: InstanceID) -> [SecretReference] {
         let all: [SecretReference] = secrets ?? []
         guard instance.trial != nil else { return all }

@@ -86,7 +86,7 @@ struct ClusterCheck: Sendable {
         try await client.put(Keys.refusal(node), refusal.json, lease: keeper.lease)
     }
 
-    /// Returns when a person has said something about this node, or the store has got a cluster's name.
+    /// Returns when a person has adopted this node, or the store's cluster identity has changed.
     private func waitForChange(after revision: Int64, _ keeper: LeaseKeeper) async throws {
         try await keeper.waitForChange(of: [Keys.adoption(node), Keys.cluster], after: revision, by: client)
         if let loss = keeper.loss { throw AgentError("the lease was lost while waiting: \(loss)") }

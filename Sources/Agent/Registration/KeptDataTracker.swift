@@ -23,12 +23,12 @@ struct KeptDataTracker: Sendable {
     private var volumeKeys: [VolumeRecord.ID: (value: [UInt8], revision: Int64)] = [:]
     /// The orders that the last transaction deleted. The watch may show that later, and a second deletion would conflict.
     private var removedOrders: [Deletion.Subject: Int64] = [:]
-    /// The writes of a transaction that got no answer. Their repetition finds out what the store has.
+    /// The writes of a transaction that got no answer. Repeating them shows whether the store has committed them.
     var unanswered: [Write] = []
 
     init(node: String) { self.node = node }
 
-    /// Resets the book to the keys that were read from the store.
+    /// Resets the tracker to the keys that were read from the store.
     mutating func begin(_ kvs: [KeyValue]) {
         self = KeptDataTracker(node: node)
         for kv in kvs { enter(kv.key, kv.value, revision: kv.modRevision) }

@@ -6,7 +6,7 @@ import LocalNode
 import Logging
 import Waiting
 
-/// A time in which the node is registered: its `alive` key is there, under a lease that is kept.
+/// A period in which the node is registered: its `alive` key exists, under a lease that the agent renews.
 struct Registration: Sendable {
     /// Increases with each registration.
     var number: Int
@@ -351,7 +351,7 @@ struct Registrar: Sendable {
         case .assignment(configuration.nodeName, let instance): return .assignment(instance)
         case .deletion(configuration.nodeName, let subject): return .deletion(subject)
         case .preflight(_, let instance): return .preflight(instance)
-        // The door and the maintenance follow their keys themselves.
+        // `IngressNode` and `Maintenance` watch their keys themselves.
         case .alive, .refusal, .adoption, .other(.doorChallenge), .other(.doorCertificate), .other(.maintenance):
             return .other
         default:

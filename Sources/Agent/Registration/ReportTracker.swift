@@ -58,10 +58,10 @@ struct ReportTracker: Sendable {
     private var written: [InstanceID: Written] = [:]
     /// The awaited tokens whose assignments are gone. They never return, because a new assignment has a new token.
     private var refused: [InstanceID: Int64] = [:]
-    /// Their last write got no answer, so the store may have another report than the book says.
+    /// The instances whose last write got no answer, so the store may have a different report than this tracker assumes.
     private var doubted: Set<InstanceID> = []
 
-    /// Resets the book to the reports that were read from the store, after a registration or a conflict.
+    /// Resets the tracker to the reports that were read from the store, after a registration or a conflict.
     mutating func begin(_ stored: [InstanceID: StoredReport]) {
         written = stored.mapValues { Written(stored: $0, at: BootTime(nanoseconds: 0)) }
         doubted = []

@@ -1,7 +1,7 @@
 import LaunchModel
 import LocalNode
 
-/// Makes a component's words fit for a report: short, on one line, and without its secrets.
+/// Prepares a component's output for a report: short, on one line, and without its secrets.
 struct Redaction: Sendable {
     static let mostBytes = 300
     /// A text that ends with this much of a secret was probably cut in the middle of it.

@@ -136,7 +136,8 @@ final class RunSupervisor: Sendable {
         }
     }
 
-    /// Gives a new run the renewal that has overtaken its start. The plan sends the next one too late for the first deadline.
+    /// Applies a renewal that arrived while the run was being created. The plan's next renewal would come after the first
+    /// deadline.
     private func catchUp(_ key: RunKey, startedWith deadline: BootTime?) {
         guard let deadline else { return }
         renewalQueue.async { [self] in

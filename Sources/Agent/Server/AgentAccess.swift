@@ -39,7 +39,7 @@ enum AgentAccess {
         AgentMethod.logs: [.program(.gateway), .program(.analytics)],
         AgentMethod.collect: [.program(.analytics)],
         AgentMethod.feedback: [.program(.engine), .program(.gateway), .program(.analytics), .componentForItsAssembly],
-        // The engine carries out deployments, so it sends files, looks images up, orders builds and tests the ways.
+        // The engine carries out deployments, so it sends files, looks images up, orders builds and tests network paths.
         BundleTransfer.Method.read.rawValue: [.program(.gateway), .program(.engine), .workerForItsBundle],
         BundleTransfer.Method.write.rawValue: [.program(.gateway), .program(.engine)],
         BundleTransfer.Method.verify.rawValue: [.program(.gateway), .program(.engine), .workerForItsBundle],

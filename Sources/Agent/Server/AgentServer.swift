@@ -5,7 +5,7 @@ import NIOCore
 import NIOPosix
 import Trust
 
-/// The agent's port. It serves the calls of the agent's parts, and the lines that components wrote: over gRPC
+/// The agent's port. It serves the calls of the agent's services, and the lines that components wrote: over gRPC
 /// (`megam.Agent/Logs`), and over plain HTTP for curl (`GET /logs/INSTANCE?tail=N` and `GET /health`).
 ///
 /// In a secure cluster it speaks TLS, and ``AgentAccess`` says who may call what.

@@ -33,7 +33,7 @@ final class LogCollection: AgentService {
 
     func makeService(firstMethod: Int) -> (any RPCLoopService)? { CollectionService(self) }
 
-    /// Calls `proceed` when the analytics has stored the instance's last line, or has had its time for that.
+    /// Calls `proceed` when the analytics has stored the instance's last line, or after ``patience`` at the latest.
     func whenCollected(_ instance: InstanceID, _ proceed: @escaping @Sendable () -> Void) {
         let id: Int? = state.withLock {
             guard $0.call != nil else { return nil }

@@ -15,7 +15,7 @@ import Logging
 final class LogScanner: @unchecked Sendable {
     struct Scan {
         var response = Megam_CollectResponse()
-        /// The instances that have lines in this response, or that it had no room for.
+        /// The instances that have lines in this response, or that it had no space for.
         var unfinished: Set<InstanceID> = []
         /// Whether the next scan should follow at once.
         var hasMore = false

@@ -15,7 +15,7 @@ struct FormerPrimaries: Sendable {
     mutating func note(_ rules: NameRules, among addresses: Set<IPAddress>, containers: Set<Int32>) {
         last = last.filter { addresses.contains($0.key) }
         for (address, primary) in rules.exclusive {
-            // The same primary may gain or lose a way, as when its container's address becomes known.
+            // The same primary may gain or lose an address, as when its container's address becomes known.
             guard let former = last.updateValue(primary, forKey: address),
                 former.addresses.isDisjoint(with: primary.addresses),
                 former.ports.isDisjoint(with: primary.ports)

@@ -147,7 +147,8 @@ extension NameRules.Node {
 }
 
 extension NameRules.Fence {
-    /// They drop, so that a caller whose node is not yet known here tries again by itself.
+    /// The rules drop packets instead of refusing them, so that a caller whose node is not yet known here tries again by
+    /// itself.
     fileprivate var rules: [String] {
         let list = ports.sorted().map(\.element).joined(separator: ", ")
         let match = "iif != lo ct state new meta l4proto . th dport { \(list) } fib daddr type local"

@@ -11,7 +11,7 @@ struct NameService: Hashable {
         var description: String { "\(address)" + (port.map { ":\($0)" } ?? "") }
     }
 
-    /// The places at which the only target is found, by whichever way. It is the same while that target stays.
+    /// All addresses and ports at which the only target is reached. They stay the same while that target stays.
     struct Primary: Hashable {
         var addresses: Set<IPAddress>
         var ports: Set<Destination>
@@ -25,7 +25,7 @@ struct NameService: Hashable {
         }
     }
 
-    /// The ways of one kind of caller.
+    /// The destinations for one kind of caller.
     private struct Paths: Hashable {
         var ports: [NetworkPort: [Destination]] = [:]
         var otherPorts: [Destination] = []
@@ -47,7 +47,7 @@ struct NameService: Hashable {
         var forUDP: [Destination] { ports.filter(\.key.isUDP).sorted { $0.key < $1.key }.flatMap(\.value) + otherPorts }
     }
 
-    /// The ways of all callers, and of those in the circle.
+    /// The destinations for all callers, and for the callers that the ``AccessGroup`` admits to all ports.
     private var declared = Paths(), whole = Paths()
     private let circle: AccessGroup?
 
@@ -77,7 +77,8 @@ struct NameService: Hashable {
         guard let numbers = target.ports else { return declared.otherPorts.append(.init(address: address)) }
         let own = circle == nil ? nil : isDirect ? container : node.overlay?.address(target.address, on: target.node)
         let direct = own.map { Destination(address: $0) }
-        // The other ports have no second way, so they need not wait for the proof.
+        // Undeclared ports are reached only at the container's own address, so they need not wait for a probe of the
+        // overlay.
         if let direct { whole.otherPorts.append(direct) }
         let isProved = isDirect || own.map { proved.contains(ContainerSubnet(around: $0)) } == true
         for (text, number) in numbers.sorted(by: { $0.key < $1.key }) {

@@ -5,7 +5,7 @@ import LaunchModel
 /// ```
 ///   /megam/names/ ──▶ NameFollower ──▶ NodeNames ──▶ NameState ─┬─▶ HostsFile     name ──▶ virtual address
 ///                                          ▲                    ├─▶ NameRules     address and port ──▶ an instance
-///                          runs with names ┘                    ├─▶ Circle        who may call which container
+///                          runs with names ┘                    ├─▶ AccessGroup   the callers of each container
 ///                                                               └─▶ OverlayPlan   routes to other nodes' containers
 /// ```
 ///

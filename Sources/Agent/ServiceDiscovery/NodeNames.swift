@@ -9,8 +9,8 @@ import LocalNode
 import Synchronization
 import Waiting
 
-/// The agent's part for names. It follows the store while an instance with names is on the node, and keeps the kernel and the
-/// hosts files up to date.
+/// The agent's service for names. It follows the store while an instance with names is on the node, and keeps the kernel and
+/// the hosts files up to date.
 package final class NodeNames: AgentService {
     package typealias Locator = @Sendable (RunKey) -> ContainerPlace.State
 
@@ -75,7 +75,8 @@ package final class NodeNames: AgentService {
             if case .refused? = last.flatMap({ RunKey(instance, directoryName: $0.run) }).map(locate) { true } else {
                 false
             }
-        // The store is followed only while there is a member. Meanwhile the instance keeps its seat from others.
+        // The store is followed only while there is a member. Meanwhile the instance keeps its bridge attachment, so no
+        // other takes it.
         run.seat = run.component.isNamedContainer ? last?.seat : nil
         knowledge.withLock { [run] in
             $0.state.members[instance] = NameState.Member(run)

@@ -49,7 +49,7 @@ struct Change: Sendable {
         }
     }
 
-    /// Makes room for as many samples as `other` has, because arrays that grow by doubling waste up to half.
+    /// Reserves capacity for as many samples as `other` has, because arrays that grow by doubling waste up to half.
     mutating func reserveRoom(like other: Change) {
         series.reserveCapacity(other.series.count)
         values.reserveCapacity(other.values.count)

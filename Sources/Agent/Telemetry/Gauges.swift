@@ -8,7 +8,7 @@ struct Gauges: Sendable {
 
     static let mostNames = 32
     static let mostLines = 64
-    /// A value that is not sent again is forgotten, so that no policy goes by the last words of a hung component.
+    /// A value that is not sent again is forgotten, so that no policy acts on the last value of a hung component.
     static let lifeMilliseconds: Int64 = 60_000
 
     private(set) var entries: [Entry] = []

@@ -15,7 +15,7 @@ final class MetricSocket: Sendable {
     private let hasDropped = Atomic(false)
 
     static let mostDatagramBytes = 4_096
-    /// The room in `sockaddr_un`.
+    /// The capacity of the path in `sockaddr_un`.
     static let mostPathBytes = 107
 
     init(in directory: String) throws(AgentError) {

@@ -2,7 +2,7 @@ import Feedback
 import Glibc
 import LaunchModel
 
-/// Measures the whole machine, and the room on the file system of the agent's data.
+/// Measures the whole machine, and the space on the file system of the agent's data.
 struct NodeMeter {
     private let dataDirectory: String
     private var counters: [Metric: Double] = [:]

@@ -80,7 +80,7 @@ struct ProcessTree {
         let (growth, memory, seesDisk) = walk(files)
         let earlierTraffic = traffic
         if traffic != nil { traffic = files.network(of: "\(main)") ?? traffic }
-        // The first survey only sets the marks: an adopted run may have worked for weeks.
+        // The first survey only sets the baseline: an adopted run may have worked for weeks.
         let perSecond = surveyedAt.map { 1_000 / Double(max(1, now - $0)) } ?? 0
         // Traffic can arrive during a rest, but work cannot happen then.
         let working = Double(max(1_000, now - max(surveyedAt ?? now, restedAt))) / 1_000

@@ -1,4 +1,4 @@
-/// Keeps the latest changes, up to a number and a size. An idle run takes no room, because its sample stays the same.
+/// Keeps the latest changes, up to a number and a size. An idle run takes no space, because its sample stays the same.
 struct Ring: Sendable {
     /// Dropped changes are merged in batches, while their series are in the CPU's cache.
     private static let mergedAtOnce = 16

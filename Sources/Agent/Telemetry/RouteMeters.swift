@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// Makes the samples of the traffic that this node's door passes to runs, wherever those are.
+/// Makes the samples of the traffic that this ingress node passes to runs, wherever those are.
 struct RouteMeters {
     private var sampled: [InstanceID: (series: Series, traffic: RouteTraffic)] = [:]
 

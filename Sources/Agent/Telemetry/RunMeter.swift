@@ -47,7 +47,7 @@ final class RunMeter {
 
     /// Adds the run's sample if it has changed. It allocates only when the metrics' names change.
     ///
-    /// - Parameter values: room to work in, which all meters share.
+    /// - Parameter values: a scratch buffer, which all meters share.
     func addSample(to change: inout Change, using values: inout [Double]) {
         var none = Gauges()
         guard let socket else { return addSample(to: &change, using: &values, &none) }

@@ -30,7 +30,7 @@ struct Sampler {
 
     var hasWork: Bool { !meters.isEmpty || !context.liveRuns.isEmpty || !context.routeTraffic.isEmpty }
 
-    /// Returns the change since the last tick. The first tick only sets the marks.
+    /// Returns the change since the last tick. The first tick only sets the baseline.
     mutating func tick(at now: Int64) -> Change? {
         var change = Change(start: sampledAt ?? now, end: now, ended: followRuns())
         let seconds = Double(max(1, now - change.start)) / 1_000

@@ -13,8 +13,9 @@ import Synchronization
 ///   "NAME VALUE" ──▶ MetricSocket ──▶ Receiver ──┘
 /// ```
 ///
-/// One thread, `feedback`, samples once a second while the node has runs or its door has servers, and less often otherwise.
-/// The history is kept in memory and has a fixed limit. Nothing is written to the store, and no failure here keeps a run from starting.
+/// One thread, `feedback`, samples once a second while the node has runs or its HAProxy has servers, and less often
+/// otherwise. The history is kept in memory and has a fixed limit. Nothing is written to the store, and no failure here
+/// keeps a run from starting.
 package final class Telemetry: AgentService {
     private static let tickMilliseconds: Int64 = 1_000
     /// Readers take a frame of the last five seconds for the present.

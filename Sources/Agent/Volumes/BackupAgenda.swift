@@ -6,7 +6,8 @@ struct BackupAgenda {
     enum Step: Equatable {
         /// Reads the repository. That shows a wrong password long before the first due time, and finds earlier backups.
         case list
-        /// Reads it again between two backups, which count only while they are seen. Its failure is no failed attempt.
+        /// Reads the repository again between two backups, to confirm that they still exist. A failure does not count as a
+        /// failed backup.
         case look
         case backUp(isRetry: Bool)
         /// Sends again what the repository has lost, and gives up the backups that still lack data. Only a person orders it.
@@ -54,7 +55,8 @@ struct BackupAgenda {
         return status
     }
 
-    /// Takes a reading of the repository that no pruning of this agent has come before, and notes what has vanished.
+    /// Records a listing of the repository that was made before this agent pruned it, and notes the snapshots that have
+    /// vanished.
     static func see(
         _ listed: [BackupStatus.Snapshot], of saver: String, in status: inout BackupStatus, at now: Timestamp
     ) {

@@ -50,7 +50,7 @@ extension BackupWorker {
         return found
     }
 
-    /// Takes a reading that has come before this attempt's own changes.
+    /// Records a listing of the repository that was made before this attempt changed it.
     func see(_ own: Snapshots, _ inherited: Snapshots, _ statuses: inout Statuses) async {
         var seen = statuses
         for (index, (key, _)) in statuses.enumerated() {

@@ -201,7 +201,8 @@ struct BackupWorker: Sendable {
                 for index in statuses.indices {
                     (statuses[index].status.verifiedAt, statuses[index].status.doubt) = (.now, nil)
                 }
-                // After a backup with a wrong date all later ones fall on its day, of which `keep` would leave one.
+                // After a backup with a date in the future, all later ones get the same day, and `keep` would leave only one
+                // of them.
                 if time.milliseconds > Timestamp.now.milliseconds + 3_600_000 {
                     node.context.logger.warning(
                         "no old backup is deleted while one is dated in the future",

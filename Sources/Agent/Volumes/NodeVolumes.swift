@@ -11,7 +11,7 @@ import SecretRedaction
 import Synchronization
 import Trust
 
-/// # NodeVolumes: the agent's part in backups, exports, imports and moves of volumes
+/// # NodeVolumes: the agent's service for backups, exports, imports and moves of volumes
 ///
 /// ```
 ///   assignments ──▶ BackupWorker ──▶ Repository (restic) ──▶ S3
@@ -25,7 +25,7 @@ import Trust
 /// place by a rename, and the former content stays as a volume of another name. A node without a component that has
 /// `backup` runs no task here. docs/contributing/decisions/backups.md gives the reasons.
 package final class NodeVolumes: AgentService {
-    /// The services of the agent that this part uses.
+    /// The functions of the agent that this service uses.
     package struct Services: Sendable {
         /// Reads a stored secret of an assembly.
         package var secret: @Sendable (_ name: String, _ assembly: String) async throws -> String

@@ -49,7 +49,7 @@ final class RepositoryCache: Sendable {
 
     /// Calls `run` with the cache's descriptor, and cancels it if the organisation's caches outgrow their share.
     ///
-    /// - Returns: nil if the disk has no room for the cache. It is deleted then, and not made again.
+    /// - Returns: nil if the disk has no space for the cache. It is deleted then, and not made again.
     func use<Value: Sendable>(_ run: @escaping @Sendable (CInt) async -> Value) async -> Value? {
         guard !isGivenUp.load(ordering: .relaxed) else { return nil }
         var value: Value?

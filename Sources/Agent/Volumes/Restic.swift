@@ -7,7 +7,7 @@ struct Restic: Sendable {
         var detail: String
         var ending: ChildProcess.Ending
         var isRefusal: Bool
-        /// A lock of another restic has stood in its way.
+        /// Whether it failed because another restic holds a lock.
         var isLocked = false
         /// The repository's index lacks a part of the snapshot that it has read.
         var lacksData = false

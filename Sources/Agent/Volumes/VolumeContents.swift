@@ -3,7 +3,7 @@ import ComponentFiles
 import LaunchModel
 import LocalNode
 
-/// The agent's part that fills new volumes with the folders that their file names.
+/// The agent's service that fills new volumes with the folders that their file names.
 package struct VolumeContents: AgentService {
     private let files: NodeFiles
 

@@ -126,7 +126,8 @@ extension NodeVolumes {
             }
     }
 
-    /// A machine of one assembly takes no new backups of another organisation. Those that it has can still be restored.
+    /// A machine that is reserved for one assembly takes no new backups of another organisation. Its existing ones can still
+    /// be restored.
     private func requireRoom(for call: VolumeCall) throws {
         guard let reserved = context.configuration.labels[Reservation.label].flatMap(Reservation.init)?.assembly,
             reserved != call.instance.assembly, let organisation = call.organisation,

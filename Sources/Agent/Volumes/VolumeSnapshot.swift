@@ -9,7 +9,7 @@ import Synchronization
 
 /// An instance's volumes as they were at one moment, in stages beside them. docs/contributing/decisions/backups.md gives the reasons.
 ///
-/// It tries three ways in turn: two passes between which nothing has changed, a pass while the runs are paused, and
+/// It tries three methods in turn: two passes between which nothing has changed, a pass while the runs are paused, and
 /// SQLite's own backup for the databases that keep changing.
 struct VolumeSnapshot {
     private struct Volume: Sendable {
@@ -37,7 +37,7 @@ struct VolumeSnapshot {
     /// Empty if restic has to read the volumes themselves.
     private var volumes: [Volume] = []
     private var obstacle: String?
-    /// The files that are not of the moment.
+    /// The files that could not be copied as of the snapshot's moment.
     private var strays: [VolumeKey: Set<String>] = [:]
 
     init(of keys: [VolumeKey], on node: NodeVolumes, under limits: ToolLimits, timeout: Duration) {
@@ -111,7 +111,7 @@ struct VolumeSnapshot {
         }
     }
 
-    /// Makes a pass over all volumes. One that is interrupted leaves them half updated, and the next mends that.
+    /// Makes a pass over all volumes. An interrupted pass leaves the stages half updated, and the next pass completes them.
     private mutating func update(until deadline: BootTime? = nil) async throws {
         let (former, isQuick) = (volumes, deadline != nil)
         let (updated, failure): ([Volume], (any Error)?) = try await Self.interruptible { mayGoOn in

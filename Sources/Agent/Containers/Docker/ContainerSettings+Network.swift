@@ -29,7 +29,8 @@ extension ContainerSettings {
         hostConfig.networkMode = network
     }
 
-    /// Gives a run's container the addresses by which the packet filter knows it. Without names or walls the engine chooses.
+    /// Gives a run's container the addresses by which the packet filter knows it. Without names or network isolation, the
+    /// engine chooses them.
     mutating func connect(_ run: PreparedRun) {
         if let fixed = run.macAddress {
             useBridge(macAddress: fixed, at: run.seat?.address)

@@ -2,7 +2,7 @@
 ///
 /// ``ContainerEngine`` has the calls that running a container needs, for Docker and for podman's service. Each call
 /// opens its own connection, so the engine may restart between two. ``Registry`` asks a registry for digests. The
-/// module knows nothing of components or runs; the module Containers does.
+/// rest of the module Containers decides what to run.
 ///
 /// Every call of the engine throws this error or `CancellationError`.
 package enum DockerError: Error, Hashable, CustomStringConvertible {

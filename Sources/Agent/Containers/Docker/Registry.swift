@@ -17,7 +17,7 @@ package struct Registry {
         var isUnreachable: Bool = false
     }
 
-    /// One way to connect.
+    /// One set of settings with which to connect.
     private struct Access: Sendable {
         var scheme = "https"
         /// A file of certificates; nil for those of the system.
@@ -39,12 +39,12 @@ package struct Registry {
 
     /// Says to which IP addresses neither the image's name nor the registry's answers may lead.
     package var isClosed: (@Sendable (String) -> Bool)?
-    /// Tells the walls for whom the registry is asked.
+    /// Tells the isolation rules for which organisation the registry is called.
     var packetMark: UInt32?
     private let image: ImageName
     private let login: RegistryLogin?
     private let isInsecure: Bool
-    /// The ways that have not failed yet.
+    /// The connection settings that have not failed yet.
     private var accesses: [Access]
     private var authorization: String?
 

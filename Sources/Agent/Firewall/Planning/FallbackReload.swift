@@ -2,7 +2,8 @@
 ///
 /// Only a change of the filter can have deleted them. Each load empties their dynamic sets, and is itself a change.
 struct FallbackReload<Pulse: Equatable & Sendable>: Sendable {
-    /// A change right after our load passes for ours, and the kernel may give no pulse at all.
+    /// The tables are reloaded at least this often: a change right after our load looks like our own, and the kernel may
+    /// give no fingerprint at all.
     private static var longestPause: Duration { .seconds(300) }
 
     private var last: (pulse: Pulse, at: ContinuousClock.Instant)?
@@ -12,6 +13,6 @@ struct FallbackReload<Pulse: Equatable & Sendable>: Sendable {
         return last.pulse != pulse || now - last.at >= Self.longestPause
     }
 
-    /// - Parameter pulse: the one after the load.
+    /// - Parameter pulse: the filter's fingerprint after the load.
     mutating func noteLoad(_ pulse: Pulse, at now: ContinuousClock.Instant) { last = (pulse: pulse, at: now) }
 }

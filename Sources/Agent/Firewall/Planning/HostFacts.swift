@@ -46,7 +46,7 @@ struct HostFacts: Equatable, Sendable {
     var usesSubnets = false
     /// False if the owner has switched masquerading off on the engine's own bridge.
     var engineMasquerades = true
-    /// The ports of the agent, its queues and the door, and those that it gives out. Containers may call them.
+    /// The ports of the agent, its queues and ingress, and those that it gives out. Containers may call them.
     var servicePorts: [ClosedRange<Int>] = []
     /// Empty on a machine without a firewall.
     var listening = Listening()

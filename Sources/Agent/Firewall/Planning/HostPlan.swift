@@ -13,7 +13,7 @@ struct HostPlan: Sendable {
     private var outsideRules: [String] = []
     /// The ports that the engine's rules no longer lead to their containers.
     private(set) var lostMappings: [HostFacts.Mapping] = []
-    /// The bridges whose containers have lost their way out.
+    /// The bridges whose masquerading rule is missing, so that their containers cannot call out.
     private(set) var lostBridges: [HostFacts.Bridge] = []
     /// Whether the owner's firewall drops anything that matters here.
     private(set) var hasFirewall: Bool
@@ -63,7 +63,7 @@ struct HostPlan: Sendable {
                 outsideRules += rule(over: callers.ranges.map(Self.element)) {
                     "\(match) ip saddr \($0) \(admission)"
                 }
-                // Until the nodes are known, a door's calls could not be told from a stranger's.
+                // Until the nodes are known, an ingress node's calls cannot be told from a stranger's.
                 outsideRules.append("\(match) \(facts.nodes == nil ? "accept" : "goto closed")")
             }
         }
@@ -192,7 +192,8 @@ struct HostPlan: Sendable {
             }
     }
 
-    /// The destinations come before the engine's, which may be out of date. The sources come after all others.
+    /// The NAT chains. DNAT comes before the engine's rules, which may be out of date. Masquerading comes after all other
+    /// rules.
     private var translating: [FilterChain] {
         let ports = lostMappings.map { mapping in
             let host = mapping.host.map { "ip daddr \($0)" } ?? "ip daddr != 127.0.0.0/8 fib daddr type local"

@@ -29,7 +29,8 @@ final class Builders: Sendable {
     enum Network {
         /// The node's own, if the builder has a user namespace. Otherwise the bridge, with all addresses open.
         case node
-        /// The engine's bridge, where the packet filter holds. The walls know the organisation by the prefix.
+        /// The engine's bridge, where the packet filter applies. The isolation rules identify the organisation by the MAC
+        /// prefix.
         case bridge(MACPrefix?)
     }
 
@@ -125,7 +126,7 @@ final class Builders: Sendable {
         for name in allNames { try await dropCache(of: name, unusedFor: limit) }
     }
 
-    /// Makes room for one more builder of an organisation's previews.
+    /// Deletes the oldest caches of an organisation's previews, so that one more builder fits within the limit.
     private func dropOldestCaches(beginningWith prefix: String, beside own: String) async throws {
         let others: [(name: String, idle: Duration)] = allNames.filter { $0.hasPrefix(prefix) && $0 != own }.map {
             ($0, idleTime(of: $0) ?? .zero)

@@ -3,7 +3,7 @@ import LaunchRecords
 
 /// A host's certificate with its key, as HAProxy reads it.
 package struct CertificateFile: Hashable, Sendable {
-    /// The path in the door's directory. It follows from host and content, so no file ever changes.
+    /// The path in the ingress node's directory. It follows from host and content, so no file ever changes.
     package let path: String
     /// nil unless the text is safe to pass through HAProxy's socket, where an empty line would begin the next command.
     package let pem: String?

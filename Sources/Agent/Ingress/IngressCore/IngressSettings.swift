@@ -2,7 +2,7 @@ import HostPort
 import IngressModel
 import LaunchRecords
 
-/// The settings of a door, which hold while gulpd runs.
+/// The settings of an ingress node, which hold while gulpd runs.
 package struct IngressSettings: Hashable, Sendable {
     /// Its host is an IP address. TCP routes listen there too.
     package var http: HostAndPort
@@ -11,7 +11,7 @@ package struct IngressSettings: Hashable, Sendable {
     package var tcpPorts: [ClosedRange<Int>]
     /// The user as whom HAProxy serves; nil for that of gulpd.
     package var user: String?
-    /// No server may have such an address. A worker names its own, and must not lead the door to a metadata service.
+    /// No server may have such an address. A worker names its own, and must not lead HAProxy to a metadata service.
     package var closedNetworks: [IPNetwork] = []
 
     /// Whether the cluster may have it listen on IPv6 too. An address that a person has named stays the only one.
@@ -28,7 +28,7 @@ package struct IngressSettings: Hashable, Sendable {
     }
 }
 
-/// The store's keys that a door serves.
+/// The store's keys that an ingress node serves.
 package struct DesiredIngress: Sendable {
     /// By assembly.
     package var routes: [String: PublishedRoutes] = [:]
@@ -36,7 +36,7 @@ package struct DesiredIngress: Sendable {
     package var certificates: [String: CertificateFile] = [:]
     /// ACME's thumbprint, the trusted proxies and the choice of IPv6.
     package var cluster: IngressChallenge?
-    /// The domain, the entrance and the gateways. Only a voter's door reads them.
+    /// The domain, the public address and the gateways. Only an ingress node that is a voter reads them.
     package var hosts = HostState()
     /// By the gateway's `IP:PORT`.
     package var gatewayKeys: [String: GatewayKeys] = [:]
@@ -52,7 +52,7 @@ package struct DesiredIngress: Sendable {
         Set(targets.flatMap(\.servers).map(\.host)).filter { !IPNetwork.isAddress($0) }
     }
 
-    /// Returns the ports at which the door is to listen on IPv6.
+    /// Returns the ports at which the ingress node is to listen on IPv6.
     package func sixPorts(_ settings: IngressSettings) -> Set<Int> {
         guard settings.mayAddIPv6, cluster?.ipv6 == true else { return [] }
         return tcpPorts.filter(settings.allows(tcpPort:)).union([settings.http.port, settings.https.port])
@@ -61,9 +61,9 @@ package struct DesiredIngress: Sendable {
     private var targets: [PublishedRoutes.Target] { routes.values.flatMap(\.targets) }
 }
 
-/// The facts about the machine that the door has found out.
+/// The facts about the machine that the ingress node has found out.
 package struct Findings: Hashable, Sendable {
-    /// Why the door cannot listen at a port.
+    /// Why the ingress node cannot listen at a port.
     package var takenPorts: [Int: String] = [:]
     /// The ports at which it cannot listen on IPv6, because the machine has none or another program listens there.
     package var takenSixPorts: Set<Int> = []
@@ -71,7 +71,7 @@ package struct Findings: Hashable, Sendable {
     package var addresses: [String: String] = [:]
     /// Why HAProxy has refused a certificate, by its path.
     package var refusedCertificates: [String: String] = [:]
-    /// The certificate and the key that this machine has made for the page's IP addresses, in PEM.
+    /// The certificate and the key that this machine has made for the web UI's IP addresses, in PEM.
     package var pageCertificate: String?
 
     package init() {}

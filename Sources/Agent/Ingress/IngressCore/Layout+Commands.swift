@@ -1,7 +1,8 @@
 /// A command for HAProxy's socket.
 package struct Command: Hashable, Sendable {
     package let text: String
-    /// The answer has one of these words if the command has had its effect. Without any, it is empty then.
+    /// The answer contains one of these words if the command has succeeded. If the list is empty, an empty answer means
+    /// success.
     let signs: [String]
 
     init(_ text: String, signs: String...) {
@@ -38,7 +39,7 @@ package struct Command: Hashable, Sendable {
     }
 }
 
-/// Finds the way from one layout to the next.
+/// Works out the commands that lead from one layout to the next.
 extension Layout {
     package func needsReload(after old: Layout) -> Bool {
         slotCount != old.slotCount || tcpPorts != old.tcpPorts || thumbprint != old.thumbprint

@@ -1,6 +1,6 @@
 import HostPort
 
-/// Writes the files from which HAProxy starts. All paths are relative to the door's directory.
+/// Writes the files from which HAProxy starts. All paths are relative to the ingress node's directory.
 extension Layout {
     /// The link to the folder with the files. Replacing it changes all of them at once.
     package static let folder = "current"
@@ -37,7 +37,7 @@ extension Layout {
         var text = Self.head(user: settings.user) + (hasLog ? RequestLogs.ringSection : "")
         text += frontend("http", bindings: bindings(settings.http, settings), firstRules: challenge)
         let tls = " ssl crt-list \(Self.certificateList)\(page == nil ? " strict-sni" : "") alpn h2,http/1.1"
-        // A proxy may send the ACME service on to HTTPS before the door sees its request.
+        // A proxy may send the ACME service on to HTTPS before the ingress node sees its request.
         text += frontend(
             "https", bindings: bindings(settings.https, settings).map { $0 + tls },
             firstRules: proxies == nil ? [] : challenge)
@@ -92,7 +92,7 @@ extension Layout {
 
     /// Without `noreuseport`, another HAProxy could listen at the same port and take half of the connections. A refused
     /// connection is tried at another server, which hides a crash until the engine has withdrawn the run. A buffer
-    /// holds 64 kB of headers, with room for their index and for those that the door adds.
+    /// holds 64 kB of headers, with space for their index and for those that HAProxy adds.
     private static func head(user: String?) -> String {
         let both = """
               balance roundrobin

@@ -2,13 +2,13 @@ import HostPort
 import IngressModel
 import LaunchRecords
 
-/// Everything that a door's HAProxy serves. Its files and commands follow from this value alone.
+/// Everything that an ingress node's HAProxy serves. Its files and commands follow from this value alone.
 ///
 /// HAProxy adds servers while it runs, but no backends. So it starts with spare ones, `h0` to `hN`, and a component's port
 /// takes one of these slots for as long as it has routes. A TCP route has the backend `tPORT`, and routes with
 /// ``RouteRules`` have one of their own.
 ///
-/// A door reads the layout that an earlier release has saved, so new fields are optional.
+/// An ingress node reads the layout that an earlier release has saved, so new fields are optional.
 package struct Layout: Record {
     package struct Server: Record {
         package var instance: InstanceID
@@ -63,7 +63,7 @@ package struct Layout: Record {
     /// Makes a layout that serves nothing.
     package init() {}
 
-    /// Returns the layout that serves the wishes, and the causes of all that it leaves out.
+    /// Returns the layout that serves the desired state, and the causes of all that it leaves out.
     package func following(_ wishes: DesiredIngress, _ findings: Findings, _ settings: IngressSettings) -> (Layout, [Cause]) {
         var next = Layout()
         var problems: [Cause] = []

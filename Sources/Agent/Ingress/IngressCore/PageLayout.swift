@@ -2,15 +2,15 @@ import HostPort
 import IngressModel
 import LaunchRecords
 
-/// The part of a layout that serves the page. Only a voter's door has one.
+/// The part of a layout that serves the web UI. Only an ingress node that is a voter has one.
 ///
-/// The page is a backend in the same maps as the routes, so it costs their requests nothing.
+/// The web UI is a backend in the same maps as the routes, so it costs their requests nothing.
 package struct PageLayout: Record {
     struct Gateway: Record {
         /// `IP:PORT`.
         var address: String
         var authority: String
-        /// The certificate and the key that the door shows to it.
+        /// The certificate and the key that the ingress node shows to it.
         var pem: String
     }
 
@@ -23,7 +23,7 @@ package struct PageLayout: Record {
     static let backend = "page"
     static let certificatePath = "\(Layout.folder)/page.pem"
 
-    /// Returns nil until the store says who may reach the page.
+    /// Returns nil until the store says who may reach the web UI.
     init?(_ wishes: DesiredIngress, _ findings: Findings) {
         guard let publicAddress = wishes.hosts.entrance, !wishes.hosts.gateways.isEmpty,
             let certificate = findings.pageCertificate
@@ -57,7 +57,7 @@ package struct PageLayout: Record {
             text += "  http-request return status 403 content-type application/problem+json lf-string '\(Self.refusal)'"
             text += " unless { src -f \(Layout.folder)/page.allow } || \(Self.webhook)\n"
         }
-        // A gateway sees only the door, and one connection of HTTP/2 carries many requests.
+        // A gateway sees only the ingress node, and one connection of HTTP/2 carries many requests.
         text += """
               stick-table type ipv6 size 64k expire 1m store conn_cur
               http-request track-sc2 src,ipmask(32,64)

@@ -2,7 +2,7 @@ import LaunchRecords
 
 /// The latest requests of each launch that logs them.
 ///
-/// HAProxy writes the lines to a ring in its own memory, so it never waits for a reader or a disk. The door reads the ring
+/// HAProxy writes the lines to a ring in its own memory, so it never waits for a reader or a disk. The agent reads the ring
 /// every second. Each launch has a bound of its own here, so a busy one does not push out the past of the others.
 package struct RequestLogs: Sendable {
     /// The command whose answer has the lines of the ring, the oldest first.

@@ -2,7 +2,7 @@ import Digests
 import HostPort
 import LaunchRecords
 
-/// The rules that a door applies to the requests of a route, apart from passing them on.
+/// The rules that an ingress node applies to the requests of a route, apart from passing them on.
 ///
 /// Routes with rules get a backend whose name is a hash of this value. So a process that does not have the rules does not
 /// have the backend either, and cannot serve the route without them.

@@ -15,7 +15,7 @@ package struct TrafficMeter: Sendable {
 
     package init() {}
 
-    /// Returns the traffic since the last call. A server's first answer only sets its marks.
+    /// Returns the traffic since the last call. A server's first answer only sets its baseline.
     package mutating func measure(_ answer: String, of layout: Layout, seconds: Double) -> [InstanceID: RouteTraffic] {
         let rows = answer.utf8.split(separator: UInt8(ascii: "\n"))
         let names = rows.first.map { Self.fields(of: $0, upTo: .max).map(Self.text) } ?? []

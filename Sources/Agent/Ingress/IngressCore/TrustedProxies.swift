@@ -1,7 +1,7 @@
 import HostPort
 import LaunchRecords
 
-/// The balancers in front of a door, whose word on a client's address and on TLS counts.
+/// The load balancers in front of an ingress node, which are trusted to report a client's address and whether it used TLS.
 struct TrustedProxies: Record {
     var ranges: [String]
     var speakProxyProtocol: Bool

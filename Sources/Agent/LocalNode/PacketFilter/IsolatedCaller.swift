@@ -1,8 +1,8 @@
 import LaunchModel
 
-/// The signs by which the walls know a call that the node makes for an organisation.
+/// The tag and the group by which the isolation rules recognise a call that the node makes for an organisation.
 package struct IsolatedCaller: Hashable, Sendable {
-    /// Returns an organisation's signs once the kernel knows them; nil while the walls are off.
+    /// Returns an organisation's tag and group once the kernel knows them; nil while network isolation is off.
     package typealias Admission = @Sendable (_ organisation: String) async throws -> IsolatedCaller?
 
     /// This bit of a mark says that the lowest 16 are a tag.

@@ -55,7 +55,7 @@ package final class OwnTables: Sendable {
     ///
     /// - Parameters:
     ///   - stem: a copy of the script stays in the file `STEM.nft`, where a person can read it.
-    ///   - isUrgent: it is restored before the others, which may open the ways that it closes.
+    ///   - isUrgent: it is restored before the others, which may open the network paths that it closes.
     package func load(_ script: String, keepingAt stem: String, isUrgent: Bool = false) throws(AgentError) {
         let wasEmpty = isEmpty
         try turn.withLock { _ throws(AgentError) in try loadInTurn(script, stem, isUrgent: isUrgent) }

@@ -10,7 +10,7 @@ package enum PacketFilter {
     /// Whether the program is installed, and this process has the right to use it.
     package static var isUsable: Bool { program != nil && cguard_can_change_network() == 1 }
 
-    /// Runs a script as one transaction. It blocks. The agent's parts call it through ``OwnTables``.
+    /// Runs a script as one transaction. It blocks. The agent's services call it through ``OwnTables``.
     ///
     /// - Parameter stem: a copy of the script stays in the file `STEM.nft`, where a person can read it; nil for none.
     static func load(_ script: String, keepingAt stem: String?) throws(AgentError) {

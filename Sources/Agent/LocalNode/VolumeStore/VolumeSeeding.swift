@@ -1,7 +1,7 @@
 import AgentCore
 import LaunchModel
 
-/// A part that fills volumes from a backup, an import or another node.
+/// A service that fills volumes from a backup, an import or another node.
 package protocol VolumeSeeding: Sendable {
     /// Gives volumes the content that their assignment names, unless they have it. No run of the instance is alive.
     ///

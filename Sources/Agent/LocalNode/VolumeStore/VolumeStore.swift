@@ -123,7 +123,8 @@ package struct VolumeStore: Sendable {
         return record
     }
 
-    /// Without room for the new status, the repository is read again all the same.
+    /// Passes a backup status on to the volume's next assignment. If the disk is too full to save it, the repository is read
+    /// again all the same.
     private func handOver(_ status: BackupStatus?, in folder: String) {
         unlink("\(folder)/backups")
         if let status { try? replaceFile("\(folder)/backups", status.handedOver(at: .now).json, isDurable: true) }

@@ -17,7 +17,7 @@ struct AccessGroup: Hashable {
     /// The MAC addresses of the containers that its assembly keeps from it.
     private(set) var excluded: [String] = []
 
-    /// Returns the circles of an assembly's components that have networks.
+    /// Returns the access groups of an assembly's components that have networks.
     static func all(of assembly: String, in state: NameState) -> [String: AccessGroup] {
         guard let record = state.records[assembly] else { return [:] }
         let networks = Dictionary(record.components.map { ($0.name, $0.networks) }) { first, _ in first }

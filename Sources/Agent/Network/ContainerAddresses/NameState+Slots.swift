@@ -6,12 +6,12 @@ extension NameState {
     /// Whether a container of the node has an address in a subnet.
     var usesSubnet: Bool { members.values.contains { $0.seat?.address != nil } }
 
-    /// Returns the seat for an instance's next run: its last one, as far as that still fits.
+    /// Returns the bridge attachment for an instance's next run: its last one, as far as that still fits.
     ///
     /// New ones are random, so that a node with an old record hardly finds another container at an address.
     ///
     /// - Parameters:
-    ///   - subnet: nil for the engine's own bridge. The seat has no address either if the subnet is full.
+    ///   - subnet: nil for the engine's own bridge. The attachment has no address either if the subnet is full.
     ///   - keepsAddress: false if the engine may still hold the last address for a container that is gone.
     func seat(
         for instance: InstanceID, in subnet: ContainerSubnet?, keepsAddress: Bool,

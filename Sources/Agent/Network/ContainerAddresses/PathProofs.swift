@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// Judges the ways to other nodes' subnets by the answers to probes.
+/// Judges the network paths to other nodes' subnets by the answers to probes.
 struct PathProofs {
     /// A single lost packet must not move the traffic.
     private static let missesUntilLost = 3

@@ -61,7 +61,7 @@ final class SubnetBridge: Sendable {
         (try? await NetworkTool.iptables("--wait", "--list-rules", "DOCKER-USER")) != nil
     }
 
-    /// Downloads hang in a container whose packets are larger than the way to the internet takes.
+    /// Downloads hang in a container whose packets are larger than the MTU of the path to the internet.
     private static func uplinkMTU() async throws -> Int {
         struct Link: Decodable { var mtu: Int }
         let usual = 1_500

@@ -40,7 +40,8 @@ struct FilterRules: Hashable {
         "meta \(side)kind \"bridge\"" + (place?.uplinks ?? []).map { " \(side)name != \"\($0)\"" }.joined()
     }
 
-    /// The input of `nft -f` that replaces the rules in one transaction. The sets keep their crossings.
+    /// The input of `nft -f` that replaces the rules in one transaction. The sets of blocked connections keep their
+    /// elements.
     func script(table: String) -> String {
         let isolation = settings.walls == .off ? nil : IsolationRules(self)
         let inner = settings.privateNetwork == .off ? [] : place.map { PrivateRules(self, at: $0).chains } ?? []

@@ -2,7 +2,7 @@ import GRPC
 import LaunchModel
 import NIOCore
 
-/// Tests a node's ways on request. The gateway has checked that its caller may see them.
+/// Tests a node's network paths on request. The gateway has checked that its caller may see them.
 final class CheckService: RPCLoopService {
     private let ways: NetworkProbes
 

@@ -1,10 +1,11 @@
 import LaunchModel
 
-/// Remembers at which ports a door has had callers although the packet filter is not open, as from a load balancer.
+/// Remembers at which ports an ingress node has had callers although the packet filter is not open, as from a load balancer.
 struct InboundTrafficLedger: Sendable {
     struct Key: Record {
         var port: Int
-        /// The callers of a guarded port say nothing about a closed one.
+        /// Whether the firewall closes the port or only limits its callers. Callers seen in one state prove nothing about
+        /// the other.
         var isClosed: Bool
 
         /// A guarded site may have no visitor for days. The caller of a closed port may be only an admin, who must not
@@ -14,13 +15,13 @@ struct InboundTrafficLedger: Sendable {
 
     /// The kernel lists a connection for a minute after its end, so a person's single test must stay below this.
     private static let shortestUse: Int64 = 120_000
-    /// A busy door has a long list of connections, so it is read rarely once the use is known.
+    /// A busy ingress node has a long list of connections, so the list is read rarely once the port is known to be in use.
     private static let pauseBetweenLooks: Int64 = 600_000
 
     /// The first and the last time with a caller, in milliseconds.
     private var uses: [Key: (first: Int64, last: Int64)] = [:]
 
-    /// - Parameter used: the ``used`` of the agent's last life.
+    /// - Parameter used: the ``used`` that the previous agent has saved.
     init(used: Set<Key> = [], at now: Int64 = 0) {
         for key in used { uses[key] = (first: now - Self.shortestUse, last: now) }
     }

@@ -3,7 +3,7 @@ import LaunchModel
 import LocalNode
 import Synchronization
 
-/// Looks for the callers of a door's ports among the machine's connections, and keeps the ``InboundTrafficLedger``.
+/// Looks for the callers of an ingress node's ports among the machine's connections, and keeps the ``InboundTrafficLedger``.
 final class InboundTrafficWatch: Sendable {
     private struct Note: Record {
         var used: Set<InboundTrafficLedger.Key>

@@ -1,4 +1,4 @@
-/// The answer of the packet filter to the visitors of a door's port, over all its gates.
+/// The packet filter's verdict on the visitors of an ingress node's port, over all addresses at which they may call.
 enum InboundVerdict: Equatable, Sendable {
     case open
     /// This rule keeps some visitors out, or may do so. The owner may mean that, as for a load balancer.

@@ -2,7 +2,7 @@ import HostPort
 import IngressCore
 import LaunchModel
 
-/// The things that a door serves after a turn of its controller.
+/// The routes and ports that an ingress node serves after a turn of its controller.
 struct IngressObservation: Sendable {
     var settings: IngressSettings
     var layout = Layout()

@@ -1,7 +1,8 @@
 import Foundation
 import LocalNode
 
-/// Finds a tunnel such as cloudflared on a door's machine. It brings visitors in although the firewall closes the ports.
+/// Finds a tunnel such as cloudflared on an ingress node's machine. It brings visitors in although the firewall closes the
+/// ports.
 ///
 /// Its connections prove nothing: a local monitor makes the same ones, and a quiet site has none.
 enum LocalTunnel {

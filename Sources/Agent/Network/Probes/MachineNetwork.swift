@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// A machine's interfaces and packet filter. It works out which packets a way needs, and finds the setting that stops one.
+/// A machine's interfaces and packet filter. It works out which packets a path needs, and finds the setting that stops one.
 struct MachineNetwork: Sendable {
     /// An IPv4 address of an interface.
     struct Link: Sendable {
@@ -126,7 +126,7 @@ struct MachineNetwork: Sendable {
         return all
     }
 
-    /// Returns the gates of a door that listens at these IP addresses.
+    /// Returns the addresses and interfaces at which visitors reach an ingress node that listens at these IP addresses.
     func gates(to hosts: [String]) -> [Gate] {
         let four: [Gate] = outerLinks.map { Gate(interface: $0.name, address: $0.address.description) }
         let all: [Gate] = four + sixGates.filter { Self.isOuter($0.interface) }
@@ -136,7 +136,7 @@ struct MachineNetwork: Sendable {
         }
     }
 
-    /// Returns the rule that drops the door's answers to all visitors of a port.
+    /// Returns the rule that drops the ingress node's answers to all visitors of a port.
     func dropOfAnswers(from port: Int, at gate: Gate) -> FirewallRule? {
         let packet = Packet(
             source: AddressSet(), destination: AddressSet(of: gate.address), sourcePort: Self.callersPort,

@@ -6,12 +6,12 @@ import LocalNode
 import Synchronization
 import Waiting
 
-/// # Ways: a node tests the ways that its traffic takes
+/// # NetworkProbes: a node tests the network paths that its traffic takes
 ///
 /// ```
-///   Door, NodeNames, runs, Ring ──▶ NodeObservation ──▶ Probe ──▶ ProbeCalls ──▶ PathResult ──▶ PathLedger ──▶ the node's record
-///                                                                             ▲  └─▶ the answer to a `NodeCheck`
-///                  NodeFirewall ─────▶ Ruleset ─────────▶ MachineNetwork ─────┘ the obstacle
+///   NodeSurvey ──▶ NodeObservation ──▶ Probe ──▶ ProbeCalls ──▶ PathResult ──▶ PathLedger ──▶ the node's record
+///                                                                 ▲  └─▶ the answer to a `NodeCheck`
+///      NodeFirewall ─────▶ Ruleset ─────────▶ MachineNetwork ─────┘ the obstacle
 /// ```
 ///
 /// `NodeObservation`, `Probe`, `PathLedger`, `InboundVerdict` and `MachineNetwork` decide without I/O. The engine combines the nodes' reports,
@@ -19,13 +19,13 @@ import Waiting
 ///
 /// **Promises.**
 /// - A probe changes nothing, and resets its connection before an application can accept it.
-/// - It goes only where the door, the container or the agent in whose place it runs may go.
-/// - A round has a bounded number of probes, and the report changes only when a way breaks or works again.
+/// - It goes only where the ingress node, the container or the agent in whose place it runs may go.
+/// - A round has a bounded number of probes, and the report changes only when a path breaks or works again.
 ///
 /// docs/contributing/decisions/monitoring.md has the reasons.
 package final class NetworkProbes: AgentService {
     private static let interval = Duration.seconds(10)
-    /// The pause while a way is about to change its state.
+    /// The pause while a path is about to change its state.
     private static let shortInterval = Duration.seconds(2)
     /// podman logs each request, so it is asked less often.
     private static let engineInterval = Duration.seconds(20)
@@ -90,9 +90,10 @@ package final class NetworkProbes: AgentService {
         if report.broken.isEmpty, !before.broken.isEmpty { context.logger.info("all network probes pass again") }
     }
 
-    /// Tests the ways now. The report stays as it is, so a caller cannot make the node write.
+    /// Tests the paths now. The report stays as it is, so a caller cannot make the node write.
     ///
-    /// - Returns: nil if the organisation has too many checks under way, or the door has yet to learn of the routes in question.
+    /// - Returns: nil if the organisation has too many checks under way, or the ingress node has yet to learn of the routes
+    ///   in question.
     func check(_ query: NodeCheck.Query) async -> NodeCheck? {
         guard let slot = checks.take(for: survey.holder(ofCheckFor: query.assembly)) else { return nil }
         defer { slot.hold() }
@@ -108,7 +109,7 @@ package final class NetworkProbes: AgentService {
         let observation = await survey.observation(doubtingRing: false, renewingRing: query.assembly == nil)
         let probes = observation.probes(for: query.assembly.map(NodeObservation.Purpose.visitors) ?? .everything)
         (check.ways, check.barriers) = await tester.test(Array(probes.prefix(NodeCheck.mostPaths)), in: observation)
-        // A door without the routes has not tested them, so its answer must not pass for a success.
+        // An ingress node without the routes has not tested them, so its answer must not pass for a success.
         if isBehind, check.report.broken.isEmpty { return nil }
         check.omitted = probes.count - check.ways.count
         if query.assembly == nil {

@@ -1,14 +1,14 @@
 import HostPort
 import LaunchModel
 
-/// Everything that a node knows about its ways at one moment.
+/// Everything that a node knows about its network paths at one moment.
 struct NodeObservation: Sendable {
     enum Purpose: Equatable {
-        /// The ways that something uses now.
+        /// The paths that something uses now.
         case upkeep
-        /// The ways of one assembly's visitors.
+        /// The paths of one assembly's visitors.
         case visitors(of: String)
-        /// Also the store, and the ports of a door without routes.
+        /// Also the store, and the ports of an ingress node without routes.
         case everything
     }
 
@@ -36,7 +36,7 @@ struct NodeObservation: Sendable {
 
     /// A name with instances on several nodes is called this often, because each call takes one of them at random.
     private static let callsToSharedName = 4
-    /// The ways to this many of those nodes are tested one by one.
+    /// The paths to this many of those nodes are tested one by one.
     private static let mostNodesOfName = 4
     /// The port for a container that declares none. Its kernel answers, which is enough.
     private static let discardPort = 9
@@ -63,7 +63,7 @@ struct NodeObservation: Sendable {
     /// The instances at which HAProxy has just counted errors.
     var failingAtIngress: Set<InstanceID> = []
 
-    /// Returns the probes in a stable order, each way once.
+    /// Returns the probes in a stable order, each path once.
     func probes(for purpose: Purpose) -> [Probe] {
         var all = ingressProbes(onlyUsed: purpose == .upkeep)
         let ofInstances = portProbes + nameProbes + routeProbes
@@ -81,7 +81,7 @@ struct NodeObservation: Sendable {
         return all.filter { seen.insert($0.way).inserted }
     }
 
-    // MARK: The door
+    // MARK: Ingress
 
     private func ingressProbes(onlyUsed: Bool) -> [Probe] {
         guard let door, !(onlyUsed && door.schemes.isEmpty) else { return [] }
@@ -191,7 +191,7 @@ struct NodeObservation: Sendable {
             }
     }
 
-    /// Returns where a name leads for one target, as ``NameService`` decides it; nil if that way is not to be tested.
+    /// Returns where a name leads for one target, as ``NameService`` decides it; nil if that path is not to be tested.
     private func destination(of target: NameRecord.Target, at port: NetworkPort?, isFriend: Bool) -> Probe.Destination?
     {
         if target.node == node.name, target.isOnBridge == true {
@@ -200,7 +200,7 @@ struct NodeObservation: Sendable {
             else { return nil }
             return .init(address: address, port: port?.number ?? Self.discardPort, isTranslated: true)
         }
-        // The mirrors' probes test the way to the undeclared ports of other nodes.
+        // The mirrors' probes test the path to the undeclared ports of other nodes.
         guard let port, let mapped = target.ports?.first(where: { NetworkPort($0.key) == port })?.value,
             (1...65_535).contains(mapped), let host = names.address(ofHost: target.host), node.mayCall(host)
         else { return nil }

@@ -9,7 +9,7 @@ import LocalNode
 import Synchronization
 import Waiting
 
-/// Gathers a ``NodeObservation`` from the agent's other parts.
+/// Gathers a ``NodeObservation`` from the agent's other services.
 final class NodeSurvey: Sendable {
     /// Each node tests the agents of the next nodes in the order of their names, so each is tested by as many.
     private static let neighbourCount = 2
@@ -46,7 +46,7 @@ final class NodeSurvey: Sendable {
         Self.holder(ofCheckFor: assembly, door: door?.observation, names: names?.state)
     }
 
-    /// The admins have a share, and so have all assemblies together of which the node has yet to learn.
+    /// The admins have one share. All assemblies that the node does not know yet have another one together.
     static func holder(ofCheckFor assembly: String?, door: IngressObservation?, names: NameState?) -> String {
         guard let assembly else { return "the admins" }
         return door?.organisations[assembly] ?? names?.records[assembly]?.organisation ?? "the unknown"
@@ -65,7 +65,7 @@ final class NodeSurvey: Sendable {
         observation.tunnel = tunnel().flatMap { $0.settings.privateNetwork == .on ? $0 : nil }
         observation.silentMirrors = names?.report?.silent ?? []
         observation.agentPort = configuration.listenPort
-        // A trial copy's ways are closed on purpose. A door tests its way to a preview by its own layout.
+        // A trial copy's network paths are closed on purpose. An ingress node tests its path to a preview by its own layout.
         let live = context.liveRuns.filter { $0.key.instance.trial == nil }
         observation.hasEngine = engine != nil
         observation.hasContainers = engine != nil && live.contains { $0.kind == .container }

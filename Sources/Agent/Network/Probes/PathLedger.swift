@@ -1,14 +1,14 @@
 import LaunchModel
 
-/// Chooses the ways of each round, and turns single results into verdicts that do not flap.
+/// Chooses the network paths of each round, and turns single results into verdicts that do not flap.
 struct PathLedger {
-    /// A round tests at most this many ways. The others take turns.
+    /// A round tests at most this many paths. The others take turns.
     static let mostPerRound = 64
     private static let failuresUntilBroken = 3
     private static let successesUntilFine = 2
 
     private var verdicts: [NetworkPath: PathResult] = [:]
-    /// The number of results in a row that contradict a way's verdict.
+    /// The number of results in a row that contradict a path's verdict.
     private var streaks: [NetworkPath: Int] = [:]
     private var order: [NetworkPath] = []
     private var round = 0
@@ -16,19 +16,19 @@ struct PathLedger {
     /// Whether a verdict is about to change.
     var isUnsettled: Bool { !streaks.isEmpty }
 
-    /// The broken ways. An instance that does not listen comes last, so it cannot hide a fault of the machine.
+    /// The broken paths. An instance that does not listen comes last, so it cannot hide a fault of the machine.
     var broken: [PathResult] {
         let all = order.compactMap { verdicts[$0] }
         let ranked = all.filter { !$0.isRefusal } + all.filter(\.isRefusal)
         return Array(ranked.prefix(PathReport.longestList))
     }
 
-    /// Whether a way of this kind is broken, or has just failed.
+    /// Whether a path of this kind is broken, or has just failed.
     func watches(_ hop: NetworkPath.Hop) -> Bool {
         verdicts.keys.contains { $0.hop == hop } || streaks.keys.contains { $0.hop == hop }
     }
 
-    /// Returns the ways of the next round. Those of the node itself and those in doubt share half of it.
+    /// Returns the paths of the next round. Those of the node itself and those in doubt share half of it.
     ///
     /// - Parameter failing: the instances at which HAProxy has just counted errors.
     mutating func choose(among paths: [NetworkPath], preferring failing: Set<InstanceID>) -> Set<NetworkPath> {
@@ -45,7 +45,7 @@ struct PathLedger {
         paths.count <= size ? paths : (0..<size).map { paths[(round * size + $0) % paths.count] }
     }
 
-    /// Takes the results of a round. A way that is not planned any more is forgotten.
+    /// Takes the results of a round. A path that is not planned any more is forgotten.
     mutating func note(_ results: [PathResult], planned: Set<NetworkPath>) {
         verdicts = verdicts.filter { planned.contains($0.key) }
         streaks = streaks.filter { planned.contains($0.key) }

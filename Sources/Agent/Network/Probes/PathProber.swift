@@ -134,7 +134,7 @@ final class PathProber: Sendable {
         return .rule(text, in: "\(rule.table) \(rule.chain)")
     }
 
-    /// Judges a port of the door. Callers from outside count for more than the rules.
+    /// Judges an ingress port. Connections from outside are better evidence than the firewall's rules.
     private func judge(_ path: NetworkPath, listeningAt hosts: [String], in network: MachineNetwork?, of observation: NodeObservation) async
         -> PathResult
     {
@@ -146,7 +146,7 @@ final class PathProber: Sendable {
                 of: NetworkPort(port), at: gate.address, to: nil, through: gate.interface)
             guard var exposure = found else { return PathResult(path, .unknown) }
             if let rule = network.dropOfAnswers(from: port, at: gate) { exposure = .closed(by: rule, isCertain: true) }
-            // A rule that admits an address to all ports may be for an admin, and then opens the door to no visitor.
+            // A rule that admits an address to all ports may be for an admin, and then lets no visitor in.
             if case .limited(let rule) = exposure {
                 let callers: AddressSet? = try? await firewall.trustedCallers(
                     aloneAdmittedTo: NetworkPort(port), at: gate.address, through: gate.interface)
@@ -173,7 +173,7 @@ final class PathProber: Sendable {
         }
     }
 
-    /// Whether the node is a door, and a tunnel on it may bring the visitors.
+    /// Whether this is an ingress node, and a tunnel on it may bring the visitors.
     func hasLocalTunnel(in observation: NodeObservation) async -> Bool {
         guard observation.door != nil, let network = await inspect(observation) else { return false }
         return await hasLocalTunnel(in: observation, on: network)

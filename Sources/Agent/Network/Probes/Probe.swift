@@ -1,7 +1,7 @@
 import HostPort
 import LaunchModel
 
-/// The test of one way.
+/// The test of one network path.
 struct Probe: Hashable, Sendable {
     /// One socket's part in a probe.
     struct Call: Hashable, Sendable {
@@ -22,10 +22,10 @@ struct Probe: Hashable, Sendable {
     }
 
     enum Method: Hashable, Sendable {
-        /// The way works if one of them gets an answer.
+        /// The path works if one of them gets an answer.
         case calls([Call])
-        /// Nothing on this machine can send a packet from outside, so the packet filter is read. It has the door's IP
-        /// addresses.
+        /// Nothing on this machine can send a packet from outside, so the packet filter is read. It has the ingress node's
+        /// IP addresses.
         case filter(listeningAt: [String])
         /// Another part of the agent has tested it.
         case known(PathResult.Failure?, detail: String? = nil)
@@ -62,17 +62,17 @@ struct Probe: Hashable, Sendable {
     var origin: Origin?
     var destination: Destination?
 
-    /// Says what the outcome of its calls means for the way.
+    /// Says what the outcome of its calls means for the path.
     ///
     /// - Parameter hasResolved: whether a resolver has ever answered a container of this node.
     func result(of failure: PathResult.Failure?, obstacle: PathObstacle?, hasResolved: Bool) -> PathResult {
         let state: PathResult.State =
             switch (way.hop, failure) {
             case (_, nil): .ok
-            // A reset has come all the way back. Whether a component listens is for its health check to say.
+            // A reset shows that the path works. Whether a component listens is for its health check to say.
             case (.name, .refused) where obstacle == nil: .ok
             case (.port, .refused): .ok
-            // The doors and the other containers test the rest of this way.
+            // The ingress nodes and the other containers test the rest of this path.
             case (.port, .silent), (.port, .unreachable): .unknown
             // A machine without DNS is not broken.
             case (.resolver, _) where obstacle == nil && !hasResolved: .unknown

@@ -9,7 +9,7 @@ enum ProbeCalls {
     enum Outcome: Equatable {
         case answered
         case failed(PathResult.Failure)
-        /// The node could not make the call, which says nothing about the way.
+        /// The node could not make the call, which says nothing about the path.
         case untested
     }
 

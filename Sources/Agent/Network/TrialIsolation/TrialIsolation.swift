@@ -8,7 +8,7 @@ import Synchronization
 import Trust
 import Waiting
 
-/// # TrialIsolation: the agent's part that keeps trial copies from everything else
+/// # TrialIsolation: the agent's service that keeps trial copies from everything else
 ///
 /// ```
 ///   each prepared run ──▶ TrialIsolation ──▶ TrialMembers ──▶ TrialRules ──▶ the tables gulp_trial_…
@@ -17,11 +17,11 @@ import Waiting
 /// ```
 ///
 /// **Promises.**
-/// - A copy's container starts only while the kernel has been given its walls. The organisations' walls play no part.
+/// - A copy's container starts only while the kernel has its isolation rules. Those between organisations play no part.
 /// - A copy reaches its own trial and its own queues, and the store if it has a primary and declares `TRIAL_FROM`.
 /// - Without the tables, a copy's packets reach nothing, because its ``PacketLock`` stays closed.
 /// - Only its own trial and the node's root reach a copy.
-/// - A preview differs in two ways. The nodes reach its TCP ports, for their doors. It reaches the internet if it has
+/// - A preview differs in two ways. The nodes reach its TCP ports, for ingress. It reaches the internet if it has
 ///   `MEGAM_PREVIEW_INTERNET`.
 /// - A node without copies keeps no table and no timer.
 ///
@@ -121,13 +121,13 @@ package final class TrialIsolation: AgentService {
         }
     }
 
-    /// Throws if the instance is a copy's, and the kernel has not been given the walls. A reboot takes them away.
+    /// Throws if the instance is a copy's, and its isolation rules are not in the kernel. A reboot removes them.
     static func requireIsolation(around instance: InstanceID, _ context: NodeContext) throws(AgentError) {
         guard instance.trial != nil, !context.tables.has(stem: notePath(context)) else { return }
         throw AgentError("the rules that isolate \(instance) are not in the node's packet filter; see gulpd's log there")
     }
 
-    /// Puts a copy's run behind the walls, and closes any other run's ports and address to the copies.
+    /// Isolates a copy's run, and closes any other run's ports and address to the copies.
     ///
     /// It must come after all that gives the run a port, an address or names.
     package func admit(_ run: inout PreparedRun) async throws {
@@ -178,7 +178,7 @@ package final class TrialIsolation: AgentService {
         let known = walled.withLock { $0 }
         var rest = known
         rest.giveUp(ports, address)
-        // A fault of the walls must not hold up a run that has nothing to do with them.
+        // A failure to load the isolation rules must not hold up a run that they do not concern.
         guard rest != known else { return }
         try await checkInheritedIsolation()
         try await blocking {
@@ -219,7 +219,8 @@ package final class TrialIsolation: AgentService {
         await watching?.value
     }
 
-    /// Notes a loss of the walls from the time when no agent ran. It must precede this agent's first load, which hides that.
+    /// Notes whether the isolation rules were lost while no agent ran. It must precede this agent's first load, which hides
+    /// that.
     private func checkInheritedIsolation() async throws {
         let known: TrialMembers = walled.withLock { $0 }
         // No container has outlived a reboot.
@@ -251,7 +252,8 @@ package final class TrialIsolation: AgentService {
         }
     }
 
-    /// Lets the door of a new node reach the previews, and closes that node to them. After a failure the last bounds stay.
+    /// Lets a new ingress node reach the previews, and keeps the previews from calling any new node. After a failure the
+    /// last bounds stay.
     private func followNodes() async {
         let loop = ControlLoop(to: "follow the nodes for the previews", logger: context.logger)
         await loop.run(first: .after(Self.boundsInterval)) {
@@ -272,7 +274,8 @@ package final class TrialIsolation: AgentService {
         }
     }
 
-    /// Wakes the keeper of the tables at each change of the packet filter, which it would notice only after seconds.
+    /// Wakes the task that restores the tables at each change of the packet filter, which it would notice only after
+    /// seconds.
     ///
     /// A table with the flag `owner` would outlast a flush, but it ends with its process, and breaks the reload of a
     /// ruleset that was saved with it.

@@ -1,7 +1,8 @@
 import LaunchModel
 import LocalNode
 
-/// The instances of trial copies on this node. They are saved, so that the walls return after a reboot without the store.
+/// The instances of trial copies on this node. They are saved, so that the isolation rules return after a reboot without the
+/// store.
 struct TrialMembers: Record {
     /// The addresses and ports by which the packet filter knows a copy's instance.
     struct Member: Record {
@@ -18,11 +19,11 @@ struct TrialMembers: Record {
         /// The instance whose network it shares. Its packets have that one's MAC address.
         var networkOwner: InstanceID?
         var hasImageCheck = false
-        /// Whether the walls have refused a call from its network.
+        /// Whether the isolation rules have refused a call from its network.
         var wasRefused = false
-        /// Whether the walls were gone for a moment while it was a member.
+        /// Whether the isolation rules were gone for a moment while it was a member.
         var hasLostWalls = false
-        /// Whether it is a preview's, whose TCP ports the doors may call; nil for false.
+        /// Whether it is a preview's, whose TCP ports the ingress nodes may call; nil for false.
         var isServed: Bool?
         /// Whether it is a preview's that may call the internet; nil for false.
         var hasInternet: Bool?
@@ -34,7 +35,7 @@ struct TrialMembers: Record {
     }
 
     private(set) var all: [InstanceID: Member] = [:]
-    /// The boot ID of the kernel that was last given their walls.
+    /// The boot ID of the kernel that was last given their isolation rules.
     var boot: String?
     /// nil unless a member is a preview's.
     var bounds: InternetBounds?
@@ -94,7 +95,7 @@ struct TrialMembers: Record {
         for instance in instances { all[instance] = nil }
     }
 
-    /// Notes the MAC addresses of which the walls have refused a call.
+    /// Notes the MAC addresses of which the isolation rules have refused a call.
     mutating func noteRefusals(of sources: [String]) {
         let refused = Set(sources.map(Self.firstFiveBytes))
         for (instance, member) in all where refused.contains(Self.firstFiveBytes(of: member.macAddress)) {
@@ -102,7 +103,7 @@ struct TrialMembers: Record {
         }
     }
 
-    /// Notes that another program has taken the walls from all members.
+    /// Notes for all members that another program has removed their isolation rules.
     mutating func noteLossOfIsolation() {
         for instance in Array(all.keys) { all[instance]?.hasLostWalls = true }
     }

@@ -4,7 +4,8 @@ import LocalNode
 /// The two tables of nftables around a node's trials: one for routed packets, and one for the frames within a bridge.
 ///
 /// They list what a copy may call, and judge each of its packets before any address is translated. A copy answers only
-/// on connections that have a bit in their mark, which its own trial's calls and root's get, and for a preview the doors'.
+/// on connections that have a bit in their mark, which its own trial's calls and root's get, and for a preview the ingress
+/// nodes'.
 ///
 /// A copy's container has a ``PacketLock``, which only the bridge's table opens. Its packets then have a TTL of 1, which only
 /// the other table raises.
@@ -41,7 +42,8 @@ struct TrialRules {
         return words.filter { MACPrefix(of: $0) != nil }
     }
 
-    /// Returns whether the output of `nft list table` has the walls of each trial. A saved ruleset may have older ones.
+    /// Returns whether the output of `nft list table` has the isolation rules of each trial. A saved ruleset may have older
+    /// ones.
     static func covers(_ trials: [TrialID], inListing listing: String) -> Bool {
         trials.allSatisfy { listing.contains(label(of: $0)) }
     }
@@ -81,8 +83,8 @@ struct TrialRules {
         return shared + ofTrials + hooked + chainsAgainstComponents
     }
 
-    /// A component calls from a node's address too, and would pass the door's password by. Where the organisations' walls
-    /// give its connections a tag, at the priorities -160 and -150, it can be told from a door.
+    /// A component also calls from a node's address, and so could bypass the password that ingress asks for. If network
+    /// isolation tags its connections, at the priorities -160 and -150, they can be told from those of an ingress node.
     private var chainsAgainstComponents: [FilterChain] {
         let refusal = "ct mark & \(IsolatedCaller.tagFlag) != 0 goto refuse"
         let all: [FilterChain] = [

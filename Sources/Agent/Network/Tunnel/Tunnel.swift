@@ -3,7 +3,7 @@ import Foundation
 import LaunchModel
 import LocalNode
 
-/// Puts a ``TunnelPlan`` into the kernel. Each call mends whatever is missing.
+/// Puts a ``TunnelPlan`` into the kernel. Each call restores whatever is missing.
 struct Tunnel {
     private struct Rule: Decodable { var priority: Int }
 
@@ -76,7 +76,8 @@ struct Tunnel {
         )
     }
 
-    /// A strict check of the reverse path would refuse the peers' ARP requests, since the way back is the tunnel.
+    /// A strict check of the reverse path would refuse the peers' ARP requests, since the route back leads through the
+    /// tunnel.
     static func loosenReversePath(of interface: String) {
         func path(_ name: String) -> String { "/proc/sys/net/ipv4/conf/\(name)/rp_filter" }
         let modes = ["all", interface].compactMap { try? readSmallFile(path($0))?.first }

@@ -24,7 +24,7 @@ struct TunnelPlan: Hashable {
 
     var own: NodeAddress
     var peers: [NetworkState.Claim]
-    /// In a preview the peers only shake hands.
+    /// False in the mode `preview`, in which the peers only exchange handshakes.
     var carriesTraffic: Bool
 
     /// The input of `wg syncconf`.

@@ -8,7 +8,7 @@ import LocalNode
 import NIOCore
 import Waiting
 
-/// # NodeArchives: the cluster's bucket for components that back themselves up
+/// # ArchiveFront: the cluster's bucket for components that back themselves up
 ///
 /// ```
 ///   component ── S3 ──▶ ArchiveFront ──▶ VoterLink ──▶ a voter's NodeVolumes ──▶ BucketArchives ──▶ the bucket
