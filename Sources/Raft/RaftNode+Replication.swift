@@ -163,7 +163,7 @@ extension RaftNode {
             sendAppend(position)
         }
         guard message.from != id else { return }
-        // The window may have room for several messages now.
+        // The window may have space for several messages now.
         while sendAppend(position, evenIfEmpty: false) {}
         if message.from == transferee, membership.progress.rows[position].match == log.lastIndex {
             askForElection(message.from)

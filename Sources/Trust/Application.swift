@@ -76,7 +76,7 @@ package struct Admission: Sendable, Codable {
     /// The digest of the application.
     let request: Data
     package let certificate: Certificate
-    /// The first has signed the certificate and this answer.
+    /// The trusted authorities. The first has signed the certificate and this answer.
     package let trusted: [Certificate]
     let successions: [Succession]
     package let labels: [String: String]

@@ -51,7 +51,8 @@ extension EtcdClient {
         return settings
     }
 
-    /// A person's machine has no gulpd that follows the revocations. Returns nil if the store does not give them.
+    /// Reads the revoked keys from the store, because a person's machine has no gulpd that follows them. Returns nil if the
+    /// read fails.
     private func storedRevocations() async -> RevokedKeys? {
         var options = GetOptions()
         options.keysOnly = true

@@ -14,7 +14,7 @@ package struct JoinURL: Hashable, Sendable, CustomStringConvertible {
 
     /// How the machine knows the right cluster.
     package enum Anchor: Hashable, Sendable {
-        /// The URL is older than the authority, so the secret is the only proof. This many machines found the cluster.
+        /// The URL was made before the authority, so the secret is the only proof. The value is the number of founders.
         case founders(Int)
         /// The fingerprint of an authority of the cluster. Such a URL never founds one.
         case pin(String)
@@ -38,7 +38,7 @@ package struct JoinURL: Hashable, Sendable, CustomStringConvertible {
         self.anchor = anchor
     }
 
-    /// Whether a text is meant as such a URL, also a damaged one. It must then never be used as an open cluster's.
+    /// Whether a text looks like a join URL, even a damaged one. Such a text must never be used as an open cluster's URL.
     package static func isMeant(by text: String) -> Bool {
         text.utf8.contains(UInt8(ascii: "#")) || text.hasPrefix(membersScheme) || hidingSecrets(in: text) != text
     }

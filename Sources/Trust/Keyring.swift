@@ -5,16 +5,16 @@ import Foundation
 package struct Keyring: Sendable, Codable {
     /// Grows with every change.
     package private(set) var version = 1
-    /// It signs the machines' certificates.
+    /// The authority that signs the machines' certificates.
     package private(set) var authority: Authority
     /// During a rotation's first step: trusted already, and about to sign.
     package private(set) var nextAuthority: Authority?
     /// During a rotation's second step: no longer signing, and still trusted.
     package private(set) var formerAuthority: Certificate?
     package private(set) var successions: [Succession] = []
-    /// It seals what is written from now on.
+    /// The key that seals new values.
     package private(set) var sealingKey: SecretKey
-    /// They open what was written before their rotation, also in old backups. The oldest is first.
+    /// The keys that open values from before a rotation, also in old backups. The oldest is first.
     package private(set) var formerSealingKeys: [SecretKey] = []
 
     /// Makes the keys of a new cluster.
@@ -40,7 +40,8 @@ package struct Keyring: Sendable, Codable {
         version += 1
     }
 
-    /// Keeps keys that came after this version, as a restore of an older backup finds them. They only open.
+    /// Adds sealing keys that are newer than this keyring, as after the restore of an older backup. They open values, and
+    /// never seal any.
     package mutating func remember(_ later: [SecretKey]) {
         let known = Set(sealingKeys)
         // The cluster's first key stays first.
@@ -81,8 +82,8 @@ package enum Rotation: String, Sendable, Codable {
     case switched
 }
 
-/// An authority's word that another one follows it. So a machine that was off during a rotation, or that has an old URL,
-/// still recognises the cluster.
+/// An authority's signed statement that names its successor. With it, a machine that was off during a rotation, or that has
+/// an old URL, still recognises the cluster.
 package struct Succession: Hashable, Sendable, Codable {
     private static let purpose = "succession"
 

@@ -4,7 +4,8 @@ import Foundation
 
 /// The ways in which a machine gets its certificate.
 extension MachineTrust {
-    /// Makes this machine a voter with this keyring, on its own word: the first founder, or one that restores a backup.
+    /// Makes this machine a voter with this keyring, and issues its certificate locally. This is for the first founder, and
+    /// for a machine that restores a backup.
     package static func found(
         in directory: TrustDirectory, name: String, hosts: [String], keyring: Keyring, founding: Founding?,
         stage: Stage = .secure, at now: Date = Date()

@@ -25,9 +25,10 @@ package final class MachineTrust: Sendable {
         package var founding: Founding?
     }
 
-    /// With this the first machine admits the other founders, without whom there is no quorum.
+    /// The data with which the first machine admits the other founders. It is kept here because the store has no quorum
+    /// without them.
     package struct Founding: Sendable, Codable {
-        /// That of the voters' first URL.
+        /// The secret of the voters' first join URL.
         package var secret: SecretKey
         package var discoveryURL: String?
         /// The name of each founder, by the fingerprint of its key.
@@ -103,7 +104,7 @@ package final class MachineTrust: Sendable {
             let known = self.revocations
             let all = known.merging(revocations.map { ($0.id, $0) }) { first, _ in first }
             guard all.count > known.count else { return }
-            // A full disk must not keep a revoked machine in.
+            // Update the memory first, so that a revoked machine is refused even if the disk is full.
             state.withLock { $0.revocations = all }
             notify()
             try directory.write(TrustJSON.bytes(of: all), to: directory.revocationsFile)

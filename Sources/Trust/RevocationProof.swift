@@ -1,8 +1,8 @@
 import Certificates
 import Foundation
 
-/// The authority's word that a key is revoked. A revoked machine cannot read the store, and anybody could send it a plain
-/// refusal. The proof has no date, because a revocation is never taken back.
+/// The authority's signed statement that a key is revoked. A revoked machine cannot read the store, and anybody could send
+/// it an unsigned refusal. The proof has no date, because a revocation is never taken back.
 package struct RevocationProof: Hashable, Sendable, Codable {
     private static let purpose = "revocation"
 

@@ -16,7 +16,7 @@ package enum TrustMethod: String, Sendable, CaseIterable {
     case revoke = "Revoke"
     case changeKeys = "ChangeKeys"
     case exportKeys = "ExportKeys"
-    /// Module Sealing has its call.
+    /// Its request is ``ScopeKeysCall``.
     case scopeKeys = "ScopeKeys"
     case isRoot = "IsRoot"
     case machineTicket = "MachineTicket"

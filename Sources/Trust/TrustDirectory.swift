@@ -24,7 +24,7 @@ package struct TrustDirectory: Hashable, Sendable {
     var membershipFile: String { path + "/machine.json" }
     var revocationsFile: String { path + "/revoked.json" }
 
-    /// Whether the machine was admitted to a cluster. From then on it never serves without asking who is there.
+    /// Whether the machine was admitted to a cluster. From then on it always checks the identity of its callers.
     package var isAdmitted: Bool { access(membershipFile, F_OK) == 0 || errno == EACCES }
 
     /// The settings with which this machine calls others.

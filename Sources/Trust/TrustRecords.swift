@@ -41,7 +41,7 @@ package enum Stage: Int, Sendable, Codable, Comparable {
 /// The facts about a secure cluster that are no secret.
 package struct TrustState: Hashable, Sendable, Codable {
     package var stage: Stage
-    /// The keyring's. A machine with another one renews its certificate.
+    /// The keyring's version. A machine with another version renews its certificate.
     package private(set) var version: Int
     /// The fingerprint of the authority that signs.
     package private(set) var authority: String

@@ -1,4 +1,4 @@
-// # BenchKit: measures gulpd and etcd from outside, under the same loads
+// # StoreBenchmark: measures gulpd and etcd from outside, under the same loads
 //
 // `Runner` goes through the rows of the table (`Row`). For a measurement, `TestCluster` starts the servers, and `LoadGenerator` sends the
 // requests of a `RequestSource` and checks the answers. A `Curve` shows how a figure changes as the load or the data grows.

@@ -65,7 +65,7 @@ final class TestCluster {
     private var rootToken: String?
 
     /// - Parameters:
-    ///   - quotaBytes: the room for data that is more than either program has by default.
+    ///   - quotaBytes: the space quota, for more data than either program allows by default.
     ///   - isSecure: with mutual TLS for clients and peers, and with logins on.
     init(
         _ contestant: Contestant, _ programs: Programs, members count: Int = 1, quotaBytes: Int? = nil,

@@ -64,7 +64,7 @@ final class SimulatedNode {
             name: name, address: Self.address, agentAddress: "\(Self.address):0",
             capacity: Resources(millicores: 8_000, memoryBytes: 32 << 30), version: "simulated")
         record.features = [Feature.revisions.rawValue] + Capability.names(of: .agent)
-        // It has no process that could crash during a trial.
+        // It has no process that could crash during probation.
         record.features?.removeAll { $0 == Capability.confirmsTrials.name }
         let presence = NodePresence(since: .now, pid: 1)
         let own = KeyRange.prefix(Keys.agent(name))

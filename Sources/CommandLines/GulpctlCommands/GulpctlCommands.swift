@@ -7,7 +7,7 @@ import Release
 ///   argv ─▶ FlagParser ─▶ Command ─▶ request ─▶ EtcdConnection ─▶ response ─▶ OutputFormat ─▶ stdout
 ///                          │                    (ClusterConnection: the library's EtcdClient)
 ///                          ├── watch: WatchSession (one stream, resumed when it is lost)
-///                          ├── lock, elect: Tenure (a lease of their own, until a signal)
+///                          ├── lock, elect: LeasedHold (a lease of their own, until a signal)
 ///                          ├── make-mirror: Mirror; check perf, check datascale: WriteLoad
 ///                          └── check data: no connection; a stopped member's files (Storage)
 /// ```

@@ -1,6 +1,6 @@
-/// The service that every agent offers beside the store: the lines that the components on its node wrote.
+/// The messages of the services that every agent offers beside the store, such as its components' logs, metrics and files.
 ///
-/// The store holds what is small and decides; what is large and many, as logs are, is asked of the node that has it, at
+/// The store holds only small records. Bulk data, such as logs, is fetched from the node that has it, at
 /// ``NodeRecord/agentAddress``. The messages are generated from `Protos/agent.proto` by swift-protobuf and committed;
 /// `Protos/generate.sh` makes them again.
 @_exported import SwiftProtobuf

@@ -9,7 +9,7 @@ public final class BulkMessage: Sendable {
 
     /// The number of bytes written.
     public let byteCount: Int
-    /// Begins with room for the prefix and the head. Taken out once, so that it has one owner and is not copied when they are filled in.
+    /// Begins with space for the prefix and the head. Taken out once, so that it has one owner and is not copied when they are filled in.
     private let buffer: NIOLockedValueBox<ByteBuffer>
 
     public init(_ write: (inout ByteBuffer) throws -> Void) rethrows {

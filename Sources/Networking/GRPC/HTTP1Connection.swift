@@ -78,7 +78,7 @@ final class HTTP1Connection: ChannelDuplexHandler {
         readOn()
     }
 
-    /// Reads from the socket only what there is room for.
+    /// Reads from the socket only what there is space for.
     func read(context: ChannelHandlerContext) {
         if farewell == nil, input.readableBytes > Self.maxBytesAhead { readIsPending = true } else { context.read() }
     }
@@ -126,7 +126,7 @@ final class HTTP1Connection: ChannelDuplexHandler {
 
     /// Serves what was received as far as it goes.
     ///
-    /// An answer given at once makes room for the next request before this returns. A client may have sent thousands of them,
+    /// An answer given at once makes space for the next request before this returns. A client may have sent thousands of them,
     /// so they are served in a loop here and not each deeper on the stack than the one before.
     private func readOn() {
         guard !isReadingOn else { return }

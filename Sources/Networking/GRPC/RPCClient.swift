@@ -166,8 +166,8 @@ public final class RPCClient: Sendable {
         get async { (try? await eventLoop.submit { self.connection.value.acceptsCalls }.get()) ?? false }
     }
 
-    /// Whether the server was asked whether it lives and has not answered yet. The way to it may be broken: a new connection may
-    /// stand long before this one counts as lost.
+    /// Whether a ping to the server is still unanswered. The network path may be broken, and a new connection may be ready
+    /// long before this one counts as lost.
     public var isUnresponsive: Bool {
         get async { (try? await eventLoop.submit { self.connection.value.isUnresponsive }.get()) ?? true }
     }

@@ -20,7 +20,7 @@ public struct RPCServerOptions: Sendable {
     /// Requests that all connections of one event loop may hold, in bytes (open calls, metadata, unfinished messages);
     /// past it those connections end that hold most.
     public var maxHeldRequestBytes = 256 << 20
-    /// The same for answers that clients have not taken. It has room for the largest answer there can be.
+    /// The same for answers that clients have not taken. It has space for the largest answer there can be.
     public var maxHeldAnswerBytes = 5 << 29
     /// Streams of one connection that may end by a reset within a second; past it the connection ends
     /// with ENHANCE_YOUR_CALM ("rapid reset", CVE-2023-44487).

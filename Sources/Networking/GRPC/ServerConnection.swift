@@ -429,7 +429,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     }
 
     override func pingReceived() {
-        // gRPC's clients measure the way by a PING for what they are sent.
+        // gRPC's clients answer received data with a PING, to measure the network path.
         let hasSent = hasSentSincePing
         hasSentSincePing = false
         if hasSent { pingAllowance.hasAnswered = true }

@@ -1,7 +1,7 @@
 import HostPort
 import REST
 
-/// The rules of a port that only a cluster's doors may call. They show a certificate, so their headers are believed.
+/// The rules of a port that only a cluster's ingress nodes may call. They show a certificate, so their headers are trusted.
 package struct IngressPort: Sendable {
     let authorityFile: String
     private let nameForLinks: @Sendable () -> String?
@@ -21,7 +21,7 @@ package struct IngressPort: Sendable {
         if !addresses.isEmpty { headers["megam-gateways"] = addresses.joined(separator: " ") }
     }
 
-    /// Describes the call as the door has got it.
+    /// Describes the call as the ingress node received it.
     func amend(_ head: inout CallHead, host: String) {
         let ingress = [IPNetwork(head.peer)].compactMap(\.self)
         head.peer = ForwardedFor.client(peer: head.peer, header: head.headers["x-forwarded-for"], proxies: ingress)

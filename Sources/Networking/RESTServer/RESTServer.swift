@@ -28,7 +28,7 @@ public struct RESTServer: Sendable {
         public var identity: (certificate: String, key: String)?
         /// Takes the place of ``identity`` for a port that only a secure cluster's own callers use.
         package var clusterPort: ClusterPort?
-        /// Set if only doors may call. It needs ``identity``.
+        /// Set if only ingress nodes may call. It needs ``identity``.
         package var doors: IngressPort?
         /// A connection is closed when it has sent no request or taken no bytes for this long. Balancers reuse idle
         /// connections for 60 s.

@@ -1,6 +1,6 @@
 import Linearizability
 
-/// The requests and answers of all clients of a run. At the end, a model that shares nothing with `Store` judges
+/// The requests and answers of all clients of a run. At the end, a model that shares nothing with `StateMachine` judges
 /// whether one sequential store could have produced them.
 ///
 /// Every request that may change something is in it from when it reached a member, answered or not; every read and every refusal

@@ -72,7 +72,7 @@ extension SimulatedCluster {
     private func agree() {
         guard failure == nil else { return }
         clientsBeginAnew = false
-        // A leader with room for few uncommitted bytes revokes few leases at a time, and tries the others again later.
+        // A leader with space for few uncommitted bytes revokes few leases at a time, and tries the others again later.
         let hasLittleRoom = swarm.maxUncommittedBytes < 1_000
         let revocations = hasLittleRoom ? Int64(oracle.leases.count) * LeaseTable.reportAgainAfter / 1_000 : 0
         let end = now + 20 * swarm.electionTimeout + 6 * swarm.patience + 60_000_000 + revocations

@@ -147,7 +147,8 @@ extension SimulatedCluster {
 
     // MARK: The two clients
 
-    /// Returns the next request of one of the trial's clients, and has it ask a healthy member; nil for other clients.
+    /// Returns the next request of one of the ``SicknessPeriod``'s clients, and has it ask a healthy member; nil for other
+    /// clients.
     func trialRequest(of number: Int) -> ClientRequest? {
         guard let trial, number == SicknessPeriod.keeper || number == SicknessPeriod.writer else { return nil }
         clients[number].member = random.pick(trial.places)

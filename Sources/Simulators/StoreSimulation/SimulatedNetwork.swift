@@ -110,7 +110,7 @@ struct SimulatedNetwork {
     }
 }
 
-/// The way from one member to another; the way back is another link.
+/// The network path from one member to another. The opposite direction is another link.
 struct Link {
     var from: Int
     var to: Int

@@ -1,7 +1,7 @@
 // # The platform's simulator: members, engines and agents in one process, from one seed
 //
 //   Scenario ──▶ People ──▶ Operations ──┐                      ┌──▶ StoreCluster: the store's own simulation
-//      │         Engine, Caretaker ──────┼──▶ Network ──────────┤
+//      │         Engine ─────────────────┼──▶ Network ──────────┤
 //      │         Agent ──────────────────┘                      └──▶ the agents' ports
 //      └──▶ faults    └──▶ ScriptedServices ──▶ ScriptedRun
 //

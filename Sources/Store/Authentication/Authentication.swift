@@ -1,6 +1,6 @@
-// # Logins: passwords and tokens
+// # Authentication: passwords and tokens
 //
-// This module finds out who a caller is. `Store` decides what that caller may do.
+// This module finds out who a caller is. `StateMachine` decides what that caller may do.
 //
 //     password ──► HashingQueue ──► Password.matches ──► a token ──► TokenCache ──► TokenHolder
 //                  (own threads)                         │           (one per loop)

@@ -13,7 +13,7 @@ struct TokenStore {
         var revision: Int64
     }
 
-    /// A token of the largest size has room for a registration and a note of each member.
+    /// A token of the largest size has space for a registration and a note of each member.
     private static let mostKeys = 2 * DiscoveryProtocol.sizes.upperBound + 2
     private let client: EtcdClient
     private let token: String

@@ -57,7 +57,8 @@ final class CallRouter: RPCLoopService {
                 // This member may have missed an assignment. The client must try another, and not give up.
                 route.service.end(call, .noLeader)
             } else if isFinal, calls.leadership.leader == .none, call.requiresLeader {
-                // It may have missed the login too, and a watch that gets a refusal ends for good.
+                // Without a leader this member may have missed the caller's login, and a refusal would end a watch
+                // permanently.
                 route.service.end(call, .loginInterrupted)
             } else if isFinal {
                 route.service.refuse(call, error)

@@ -7,7 +7,7 @@
 ///                               └────────────── LoopRouters ◄──── answers ─────────────┘
 /// ```
 ///
-/// Each event loop has its own router and its own services, so nothing on this way takes a lock of its own.
+/// Each event loop has its own router and its own services, so nothing on this path takes a lock of its own.
 ///
 /// - ``Member`` starts the runtime and listens for clients.
 /// - `Services` has one class for each service, with its state and its list of methods. ``APITable`` joins the lists.

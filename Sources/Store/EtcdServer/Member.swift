@@ -111,7 +111,7 @@ public final class Member: Sendable {
     /// Begins to serve new clients on the sockets of another server, such as a proxy's.
     package func takeListeners(of other: RPCServer) async throws { try await other.handOverListeners(to: server) }
 
-    /// The member's way to ask its peers outside the log; nil once it has stopped.
+    /// Asks the member's peers outside the log; nil once the member has stopped.
     package var survey: PeerSurvey? { local.survey }
 
     /// True once the member has made itself known through the log, so that it has a leader and has caught up with

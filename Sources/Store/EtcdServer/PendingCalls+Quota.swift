@@ -1,13 +1,13 @@
 import GRPC
 import Replica
 
-/// Writes that need room under the quota.
+/// Writes that need space under the quota.
 extension PendingCalls {
     /// The bytes that etcd counts for a write beside the write's own.
     private static let overhead = 256
 
-    /// Proposes a write if the state has room for it. Otherwise raises the alarm through the log, as etcd does, and refuses the
-    /// call when the alarm stands. A write that is refused for its size takes no room and raises no alarm.
+    /// Proposes a write if the state has space for it. Otherwise raises the alarm through the log, as etcd does, and refuses the
+    /// call when the alarm stands. A write that is refused for its size takes no space and raises no alarm.
     ///
     /// - Parameter reserve: a write that may use any of the reserve also passes the alarm.
     func proposeIfRoom(
@@ -23,14 +23,14 @@ extension PendingCalls {
             return try propose(.store(raise), by: .member, for: call, requestBytes: 1, .spaceAlarm)
         }
         // No member applies a put while an alarm stands, so clear the alarms just for this write. If this member fails
-        // in between, the next write that finds no room raises them again.
+        // in between, the next write that finds no space raises them again.
         let lifted = reserve > .nothing ? member.status.alarms.filter { $0.kind == .noSpace } : []
         for alarm in lifted { proposeWithoutCall(.alarm(AlarmCommand(.deactivate, alarm))) }
         try propose(.store(command), by: caller, for: call, requestBytes: requestBytes, .reservedRoom)
         for alarm in lifted { proposeWithoutCall(.alarm(AlarmCommand(.activate, alarm))) }
     }
 
-    /// Gives back the room of a write that put nothing.
+    /// Gives back the space of a write that put nothing.
     /// - Returns: the refusal for a write that raised the alarm; nil if the call's service is to answer.
     func settleRoom(of waiting: PendingCall, _ answer: LoopAnswer.Body) -> GRPCStatus? {
         if waiting.detail == .spaceAlarm, case .command(.success) = answer { return GRPCStatus(StoreError.noSpace) }

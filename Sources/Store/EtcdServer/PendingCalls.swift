@@ -7,9 +7,9 @@ struct PendingCall {
     /// The facts about a request that are needed again with its answer.
     enum Detail: Equatable {
         case plain
-        /// The write has reserved room under the quota.
+        /// The write has reserved space under the quota.
         case reservedRoom
-        /// The write found no room, so the alarm was proposed in its place.
+        /// The write found no space, so the alarm was proposed in its place.
         case spaceAlarm
         /// The compaction is answered only when its records are gone.
         case physicalCompaction
@@ -243,7 +243,7 @@ final class PendingCalls {
 }
 
 extension Array {
-    /// Moves the elements out, and leaves room for as many. Batches are much alike, and growing would copy them.
+    /// Moves the elements out, and leaves space for as many. Batches are much alike, and growing would copy them.
     fileprivate mutating func takeBatch() -> [Element] {
         var next: [Element] = []
         next.reserveCapacity(Swift.min(count, 256))

@@ -41,7 +41,7 @@ extension MemberConfiguration {
         return address
     }
 
-    /// Refuses an agent that listens everywhere and nobody can be told where.
+    /// Refuses an agent that listens on all addresses and has no address to advertise.
     func checkAgentAddress() throws(ConfigurationError) {
         guard let agent, let listen = agent.listen, listen.isUnspecified, agent.advertise == nil, memberAddress == nil
         else { return }

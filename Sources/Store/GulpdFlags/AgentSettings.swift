@@ -31,11 +31,11 @@ public struct AgentSettings: Hashable, Sendable {
     public var containerEngine: String?
     /// The addresses that a secure cluster closes to components; nil for the default.
     public var metadataAddresses: [String]?
-    /// They count only with a container engine.
+    /// The settings for image builds. They apply only with a container engine.
     public var builder = BuilderFlags()
-    /// They count only with the label `door=true`.
+    /// The settings of an ingress node. They apply only with the label `door=true`.
     public var door = IngressFlags()
-    /// Whether the agent tests the ways of its traffic.
+    /// Whether the agent probes the network paths of its traffic.
     package var probesPaths = true
 
     public init(
@@ -119,7 +119,7 @@ public struct AgentSettings: Hashable, Sendable {
         }
         self.init()
         dataDirectory = settings.given("agent-data-dir")
-        // Its path goes to the components' guards and into their environment, which are texts.
+        // The directory's path is passed as text to the components' guards and environment, so it must be UTF-8.
         if dataDirectory == nil, let directory = settings.given("data-dir"), !SystemText.isUnicode(directory) {
             throw ConfigurationError(
                 "--data-dir \(directory) is not UTF-8, and components cannot live there; name a directory for them by "

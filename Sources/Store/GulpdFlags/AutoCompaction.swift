@@ -8,7 +8,8 @@ public enum AutoCompaction: Hashable, Sendable {
     /// All but so many of the newest revisions.
     case revision(count: Int64)
 
-    /// Where nobody set it and agents are registered, which write by themselves: an hour of history.
+    /// Keeps an hour of history. It applies if compaction is not configured and agents are registered, because agents write
+    /// all the time.
     public static let ofPlatform = periodic(nanoseconds: 3_600_000_000_000)
 
     /// - Parameters:

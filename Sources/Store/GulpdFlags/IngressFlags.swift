@@ -1,6 +1,6 @@
 import HostPort
 
-/// The settings of an agent whose node is a door.
+/// The settings of an agent on an ingress node.
 public struct IngressFlags: Hashable, Sendable {
     /// nil for the default.
     public var http: HostAndPort?

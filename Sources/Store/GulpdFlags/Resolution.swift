@@ -118,7 +118,7 @@ extension MemberConfiguration {
         catchUpEntries = try settings.integer("snapshot-catchup-entries")
         if catchUpEntries == 0 { catchUpEntries = MemberConfiguration().catchUpEntries }
         catchUp = try CatchUpSettings(settings)
-        // As etcd has it, 0 and less stand for the default, and less than 100 ms for that.
+        // As in etcd, 0 or less means the default, and an interval below 100 ms is raised to 100 ms.
         if case let interval = settings.duration("watch-progress-notify-interval"), interval > 0 {
             watchProgressIntervalMilliseconds = max(100, Int(interval / 1_000_000))
         }

@@ -40,7 +40,7 @@ public enum SystemText {
         }
     }
 
-    /// Whether the bytes of a text are UTF-8, so that everybody may use it as it stands.
+    /// Whether the bytes of a text are valid UTF-8, so that it can be used as an ordinary string.
     public static func isUnicode(_ text: String) -> Bool { !text.unicodeScalars.contains(where: isHeld) }
 
     private static func isHeld(_ scalar: Unicode.Scalar) -> Bool { scalar.value & 0x1fff00 == plane }

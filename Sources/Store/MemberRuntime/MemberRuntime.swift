@@ -15,7 +15,7 @@
 ///
 /// - `Start`: ``Bootstrap`` opens the data, and ``LocalMember`` starts and stops the threads.
 /// - `Membership`: ``Enrolment`` decides who a member without data is; ``PeerRoster`` and ``PeerSurvey`` track the peers.
-/// - `Port`: ``MemberPort`` is the API's only way in, and ``LoopOutlet`` is the way back.
+/// - `Port`: ``MemberPort`` takes all of the API's requests, and ``LoopOutlet`` returns the answers.
 /// - `Threads`: ``Pipeline`` joins the three stages; a ``StageWorker`` decides which thread runs a stage's turn.
 /// - `Drivers`: ``ConsensusDriver``, ``LogDriver`` and ``ApplyDriver`` perform the effects of one stage each.
 /// - `Corruption`: ``CorruptionCheck`` decides when the members compare their data, and ``HashVerdict`` who is wrong.

@@ -26,7 +26,8 @@ struct CallerRule: Sendable {
     /// The token for the reads that the proxy makes for its health pages.
     var ownToken: String? { machine.map { Identity.delegationPrefix + Identity.machine($0).uri } }
 
-    /// A worker passes on nothing for strangers but their requests for a certificate.
+    /// Whether discovery requests are passed on. A worker of a secure cluster passes on nothing for unidentified callers
+    /// except requests for a certificate.
     var servesDiscovery: Bool { !isClosed || machine?.role == .voter }
 
     /// Returns the token with which a call goes to the voter.

@@ -16,9 +16,9 @@
 /// - In a secure cluster, the identity in a caller's certificate becomes its token (``CallerRule``).
 ///
 /// An idle node only renews its leases. The answers tell the proxy that its member is well and whether the members have
-/// changed (``RenewalStreams``), and how large the herd is that would look for another member with it (``ReconnectPacing``).
+/// changed (``RenewalStreams``), and how many proxies would look for another member with it (``ReconnectPacing``).
 ///
-/// All state lives on one event loop, so nothing here takes a lock. ``ProxyServer`` is the way in from other threads.
+/// All state lives on one event loop, so nothing here takes a lock. ``ProxyServer`` is the interface for other threads.
 /// ``TCPGateway`` is the simpler sibling, which passes bytes on without reading them. ``BareProxy`` serves simulated nodes.
 
 @_exported import EtcdServer

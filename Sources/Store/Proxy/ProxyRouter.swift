@@ -30,7 +30,8 @@ final class ProxyRouter: JSONGateway {
     static let tickInterval = TimeAmount.milliseconds(500)
     /// Bytes of a stream that may wait for its client before the member is made to wait.
     private static let largestBacklog = 1 << 20
-    /// In a secure cluster, strangers must not use up the room that ``Upstream`` has for the node's own calls.
+    /// In a secure cluster, unidentified callers must not use up the capacity that ``Upstream`` has for the node's own
+    /// calls.
     private static let mostOpenCalls = 128
     private static let largestOpenRequest = 128 << 10
 

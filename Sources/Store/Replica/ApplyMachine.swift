@@ -88,7 +88,8 @@ public struct ApplyMachine<History: HistoryLog> {
 
     /// The configuration after the last entry applied.
     public var configuration: ConfState { list.configuration }
-    /// The members, sorted by id. A joining member has only its peers' word until the first snapshot arrives.
+    /// The members, sorted by id. Until its first snapshot arrives, a joining member has only the list that its peers
+    /// reported.
     public var members: [MemberAttributes] { list.members }
     /// The ids of all removed members, sorted.
     public var removedMembers: [MemberID] { list.removed }
@@ -216,7 +217,8 @@ public struct ApplyMachine<History: HistoryLog> {
         batch.clusterVersion = version
     }
 
-    /// Judges the watches at once, so that none gets an event from after the end of its assignment.
+    /// Updates the roster and ends forbidden watches at once, so that no watch gets an event from after the end of its
+    /// caller's assignment.
     private mutating func updateRoster(_ batch: inout AppliedBatch) throws {
         let change = try store.updateRoster()
         if change.isEmpty { return }
@@ -280,7 +282,8 @@ public struct ApplyMachine<History: HistoryLog> {
 
     private func refusal(of proposal: Proposal) -> AuthError? {
         guard store.auth.isEnabled else {
-            // Older programs refuse every named caller. While one may be a member, all must do the same.
+            // Older programs refuse every named caller. While such a program may be a member, all members must refuse them
+            // too, or their states would differ.
             return clusterVersion < .logins && !proposal.caller.isNameless ? .oldRevision : nil
         }
         switch proposal.command {

@@ -37,7 +37,7 @@ public struct ConsensusEffects: Sendable {
     public var resignation: (reason: Sickness, successor: MemberID)?
     /// Reads that must go to the leader, because this member does not lead.
     public var redirectedReads: [(token: ReadToken, leader: MemberID)] = []
-    /// Proposals that did not enter the log and never will; their clients hear it now.
+    /// Proposals that did not enter the log and never will. Their clients get the refusal now.
     public var refusedProposals: [(requestID: RequestID, reason: RefusalReason)] = []
     /// How many proposals were made once more, because a leader may have lost them.
     public var proposedAgain = 0

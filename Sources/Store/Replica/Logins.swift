@@ -71,7 +71,7 @@ extension Caller {
     package func encode(into out: inout [UInt8]) {
         func append(_ kind: Kind, _ name: some Collection<UInt8>, _ revision: UInt64 = 0) {
             out.appendLittleEndian(UInt64(kind.rawValue) << 56 | min(revision, AuthLimits.revision))
-            // No user has a longer name. It becomes the empty one, which has no rights either.
+            // No user has a longer name. A name over the limit is encoded as the empty name, which has no rights either.
             let count = name.count <= AuthLimits.nameBytes ? name.count : 0
             out.appendLittleEndian(UInt16(count))
             if count > 0 { out.append(contentsOf: name) }

@@ -78,7 +78,7 @@ public struct Proposal: Sendable {
     /// - Parameter bytes: an estimate of the command's size.
     public func encoded(commandBytes bytes: Int = 0) -> [UInt8] {
         var out: [UInt8] = []
-        // Leave room for the stamp, which is appended later.
+        // Leave space for the stamp, which is appended later.
         out.reserveCapacity(bytes + 64 + SessionStamp.byteCount)
         encode(into: &out)
         return out
@@ -151,7 +151,7 @@ public enum ProposalError: Error, Equatable, CustomStringConvertible {
     case invalidText
     case unknownFormat(UInt8)
     case unknownCommand(UInt8)
-    /// A change of the members stands outside a configuration change, or disagrees with the one that carries it.
+    /// A change of the members appears outside a configuration change, or disagrees with the one that carries it.
     case misplacedMembershipChange
     case invalidStamp
     case unknownCaller

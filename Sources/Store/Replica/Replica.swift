@@ -19,7 +19,7 @@
 /// randomness are handed in.
 ///
 /// Safety also rests on the order in which effects are performed. The folder `Order` holds that order, and both
-/// `MemberRuntime` (with threads) and `Simulation` (in virtual time) run it:
+/// `MemberRuntime` (with threads) and `StoreSimulation` (in virtual time) run it:
 /// - ``EffectOrder`` decides which effects of consensus happen at once and which wait for the log.
 /// - ``LogMachine`` groups appends and lists the steps before and after each sync.
 /// - ``StageReceipt`` carries finished work back to consensus.

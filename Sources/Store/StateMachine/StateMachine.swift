@@ -1,4 +1,4 @@
-// The store: a multi-version map from keys to values with etcd's semantics, deterministic and without I/O of its own.
+// The store's state machine: a multi-version map from keys to values with etcd's semantics, deterministic and without I/O of its own.
 //
 // ```
 //   StoreCommand ──apply──▶ StoreCore ──rows, notes──▶ History (RocksDB or memory)

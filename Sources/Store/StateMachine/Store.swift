@@ -1,3 +1,4 @@
+/// A member's keys, revisions, leases and users. It applies commands and answers reads, and keeps its records in `History`.
 public struct Store<History: HistoryLog> {
     public var history: History
     var core: StoreCore
@@ -156,7 +157,8 @@ public struct Store<History: HistoryLog> {
         try read(transaction, within: nil)
     }
 
-    /// The same, unless that takes more `Effort`: then nil, and a view answers it on another thread.
+    /// Answers a read-only transaction, or returns nil if that takes more than `effort`. A view then answers it on another
+    /// thread.
     public func readTransaction(
         _ transaction: TransactionCommand, effort: Int
     ) throws -> Result<TransactionResult, StoreError>? {

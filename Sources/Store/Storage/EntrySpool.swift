@@ -41,7 +41,7 @@ package final class EntrySpool {
     package var lastIndex: LogIndex { tail.last?.index ?? beforeTail.index }
 
     /// Adds the entries that follow `lastIndex`.
-    /// - Throws: also when the file is larger than the room left on the disk, because a full disk ends the member.
+    /// - Throws: also when the file is larger than the space left on the disk, because a full disk ends the member.
     package func append(_ entries: [Entry]) throws {
         for entry in entries {
             precondition(entry.index == lastIndex.next, "entry \(entry.index) does not follow \(lastIndex)")

@@ -15,7 +15,7 @@ package enum Files {
         return Int(status.st_size)
     }
 
-    /// The room left on the file system of `path`; nil if it does not tell.
+    /// The space left on the file system of `path`; nil if it does not tell.
     static func freeBytes(at path: String) -> Int? {
         var disk = statvfs()
         guard statvfs(path, &disk) == 0, disk.f_blocks > 0 else { return nil }

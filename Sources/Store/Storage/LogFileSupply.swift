@@ -3,7 +3,7 @@ import Synchronization
 
 /// Makes files ready for the log before it needs them, and takes back those that it has been trimmed beyond.
 ///
-/// A new name in a directory, a new file's room and a deletion each wait for the file system's journal, which may have much else to
+/// A new name in a directory, a new file's space and a deletion each wait for the file system's journal, which may have much else to
 /// write; a record in a file that is ready waits for its own bytes alone. So `work` is for another thread than the log's. Where
 /// it has not kept up, `take` does it.
 ///
@@ -43,7 +43,8 @@ final class LogFileSupply: Sendable {
     /// The log is about to need another file.
     func wantNext() { isWanting.store(true, ordering: .relaxed) }
 
-    /// Begins with what an earlier process had made ready, and clears away what it had not. Nothing else uses the files yet.
+    /// Reuses the next file if an earlier process has prepared it fully, and deletes the other unused files. Nothing else
+    /// uses the files yet.
     func begin(with unused: [String]) throws {
         try next.withLock { next in
             for path in unused {
@@ -60,7 +61,7 @@ final class LogFileSupply: Sendable {
         if !unused.isEmpty { try Files.sync(directory) }
     }
 
-    /// The next file, which has room for `needed` bytes.
+    /// The next file, which has space for `needed` bytes.
     func claimNextFile(withRoomFor needed: Int) throws -> (segment: LogSegment, file: LogFile) {
         // The number goes with the file: the next that is made ready must not take this one's name.
         let (number, file) = try next.withLock { next in
@@ -149,7 +150,7 @@ final class LogFile: Sendable {
 
     deinit { close(descriptor) }
 
-    /// Gives the file this size, and the room for it.
+    /// Gives the file this size, and the space for it.
     func resize(to size: Int) throws {
         guard ftruncate(descriptor, off_t(size)) == 0 else { throw Files.error("set the size of", path) }
         let failure = posix_fallocate(descriptor, 0, off_t(size))

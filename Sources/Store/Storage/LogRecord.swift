@@ -75,7 +75,8 @@ struct LogRecord: Equatable {
         return Self.aligned(size)
     }
 
-    /// Whether a header may say so. It spares the checksum of most of what is no record.
+    /// Whether a record's header can have these parts and this length. This cheap check rejects most invalid bytes without a
+    /// checksum.
     static func couldHave(parts: UInt32, length: Int) -> Bool {
         guard parts <= Parts.known.rawValue else { return false }
         let parts = Parts(rawValue: UInt8(parts))
@@ -245,7 +246,7 @@ enum SealedNote {
         return bytes
     }
 
-    /// The content, or nil when the bytes are not what was sealed.
+    /// Returns the content, or nil if the format or the checksum is wrong.
     static func open(_ bytes: [UInt8]) -> [UInt8]? {
         bytes.withUnsafeBytes { bytes in
             var reader = ByteReader(bytes)

@@ -74,7 +74,7 @@ struct LogSegment {
 struct LogSegmentReader {
     enum Item: Equatable {
         case record(mark: RecordMark, parts: UInt8, content: Range<Int>)
-        /// Zeros, or no room for one more.
+        /// The end of the file's records: zeros follow, or there is no space for another record.
         case end
         /// The bytes there are no record, or not the expected one.
         case invalid

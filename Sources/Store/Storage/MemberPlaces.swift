@@ -1,6 +1,6 @@
 import Raft
 
-/// Where a member's parts lie, and the refusals of a directory that lacks one of them or holds somebody else's.
+/// The paths of a member's files, and the errors for a directory that lacks one of them or holds another member's.
 struct MemberPlaces {
     let dataDirectory: String
     let log: LogFiles

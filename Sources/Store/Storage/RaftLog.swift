@@ -54,7 +54,7 @@ public final class RaftLog: Sendable {
         return (log, recovered)
     }
 
-    /// A log to go on with after what was read. Nothing changes before the first write or `begin`.
+    /// Continues the log after the records that were read. No file changes before the first write or `begin`.
     init(_ files: LogFiles, _ reading: LogReading, durability: Durability, segmentSize: Int) {
         supply = LogFileSupply(
             directory: files.records, last: reading.segments.last?.number ?? 0, size: segmentSize)
@@ -168,7 +168,7 @@ private struct Contents {
 
     // MARK: Beginning
 
-    /// Makes the log ready to be written, all that was read of it durable, and then its witness note say what it holds now.
+    /// Prepares the log for writes, makes all records that were read durable, and then updates the witness note.
     mutating func begin() throws -> [String] {
         try prepare()
         let witness = try WitnessFile(path: files.witnessPath)

@@ -56,7 +56,7 @@ final class ReadAhead: Sendable {
         filled.signal()
     }
 
-    /// False when nobody wants more.
+    /// Queues a part for the consumer. Returns false if the consumer has abandoned the reading.
     private func put(_ part: HistoryPart) -> Bool {
         room.wait()
         let isWanted = line.withLock { line in
@@ -84,7 +84,7 @@ final class ReadAhead: Sendable {
 
     private func abandon() {
         line.withLock { $0.isAbandoned = true }
-        // For the part that it may be waiting with, and the one after.
+        // Signal twice: for the part with which the reading thread may be waiting, and for the next one.
         room.signal()
         room.signal()
     }

@@ -1,13 +1,13 @@
-/// Gives the room of removed records back to the file system.
+/// Gives the space of removed records back to the file system.
 extension StateFiles {
     /// The bytes in blob files to which no table refers any more.
     public var unusedBlobBytes: Int { property("live-blob-file-garbage-size") }
 
-    /// Gives back the room that removed records took, while reads and writes go on. Waits for it, and throws if it was not done: the files
+    /// Gives back the space that removed records took, while reads and writes go on. Waits for it, and throws if it was not done: the files
     /// then still hold all records in use. One call at a time.
     /// - Parameters:
     ///   - all: rewrites every file.
-    ///   - inUse: about how large they will be. If the disk has less room than that, nothing is begun: a disk that becomes full would end the member.
+    ///   - inUse: about how large they will be. If the disk has less space than that, nothing is begun: a disk that becomes full would end the member.
     public func compact(all: Bool, inUse: Int = 0) throws {
         if let free = Files.freeBytes(at: path) {
             guard free >= inUse else {
@@ -39,7 +39,7 @@ extension StateFiles {
     /// Copies the blobs in use to new files. RocksDB's own merges pause meanwhile, because each would copy them all again.
     private func rewriteBlobFiles() throws(RocksDBError) {
         let outcome = Result { () throws(RocksDBError) in
-            // A change may take effect and still fail, if the disk has no room for its note.
+            // A change may take effect and still fail, if the disk has no space for its note.
             try database.change(["enable_blob_garbage_collection": "true", "disable_auto_compactions": "true"])
             try database.compact(from: [], to: [0xff], all: true)
         }

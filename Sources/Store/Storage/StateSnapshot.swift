@@ -31,7 +31,7 @@ public final class StateSnapshot: Sendable {
         try stream.withLock { try $0.next(maxBytes: maxBytes) }
     }
 
-    /// Goes on where a receiver stands. Returns false, and changes nothing, for a position in another snapshot.
+    /// Continues from the receiver's position. Returns false, and changes nothing, for a position in another snapshot.
     public func seek(to position: SnapshotPosition) -> Bool {
         guard position.id == id else { return false }
         stream.withLock { $0.seek(to: position) }

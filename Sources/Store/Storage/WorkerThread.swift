@@ -55,7 +55,7 @@ package final class WorkerThread: Sendable {
     /// Lets the thread end by itself. Call either this or ``join()``.
     package func detach() { pthread_detach(handle) }
 
-    /// Runs something that waits on a thread of its own, which nobody joins.
+    /// Runs blocking work on a detached thread.
     package static func run(name: String, _ body: sending @escaping () -> Void) {
         WorkerThread(name: name, body).detach()
     }

@@ -31,7 +31,8 @@ extension PeerTransport {
             ask(address, from: member, timeout: timeout, loop: loop, options: options).map { answer in
                 first.succeed(answer.report)
             }.flatMapErrorThrowing { error in
-                // There is a cluster, and the caller would found another if nobody answered.
+                // This refusal proves that a cluster exists. Pass it on, because without any answer the caller would found a
+                // second one.
                 if let refusal = error as? HandshakeRefusal, refusal.reason == .noCommonVersion { first.fail(refusal) }
                 logger.log(
                     level: isNewTLSFailure(error, at: address) ? .warning : .debug, "no answer about the cluster",

@@ -74,8 +74,8 @@ final class ConnectionRegistry: Sendable {
         state.withLockedValue { $0.streams.updateValue(channel, forKey: member) }
     }
 
-    /// The same for all streams of `member`. It dials again when nothing was read for `unacknowledgedTimeout`, and must
-    /// get no more room by that.
+    /// Returns the inflow that all streams of `member` share. The member dials again when nothing was read for
+    /// `unacknowledgedTimeout`, and must not gain buffer space by that.
     func inflow(from member: MemberID, limit: Int) -> Inflow {
         state.withLockedValue { state in
             if let inflow = state.inflows[member] { return inflow }

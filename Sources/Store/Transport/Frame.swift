@@ -21,7 +21,7 @@ struct Frame: Equatable {
         case snapshotBegin = 5
         case snapshotChunk = 6
         case snapshotEnd = 7
-        /// The receiver's last word on a snapshot: kept, or not and why.
+        /// The receiver's final answer to a snapshot: accepted, or refused with a reason.
         case snapshotAccepted = 8
         case snapshotRefused = 9
         /// The receiver's answer to the begin of a resumable snapshot (`SnapshotSink.position`).

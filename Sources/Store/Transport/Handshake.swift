@@ -9,7 +9,7 @@ enum ConnectionKind: UInt8 {
     case query = 2
     /// One snapshot, from the dialler.
     case snapshot = 3
-    /// The same, but the receiver says where to begin. A member that does not know this kind is dialled again.
+    /// A snapshot for which the receiver says where to begin. A member that does not know this kind is dialled again.
     case resumableSnapshot = 4
 }
 
@@ -141,7 +141,7 @@ struct Welcome: Equatable {
     var lowestVersion = PeerProtocol.lowestVersion
     var clusterID: UInt64
     var member: MemberID
-    /// nil when the connection stands.
+    /// Nil if the connection is accepted.
     var refusal: HandshakeRefusal?
 
     func encode(into buffer: inout ByteBuffer) {

@@ -77,7 +77,7 @@ final class OutboundHandler: ChannelInboundHandler {
 
     func close() { context?.close(promise: nil) }
 
-    /// Writes what waits, in slices, until the socket's buffer is full; then waits for it to have room. Unwritten
+    /// Writes what waits, in slices, until the socket's buffer is full; then waits for it to have space. Unwritten
     /// messages stay in the queue, where an urgent one may still overtake them.
     func pump() {
         guard phase == .established, let context else { return }

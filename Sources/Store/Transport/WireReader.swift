@@ -6,7 +6,7 @@ struct WireError: Error, Equatable, CustomStringConvertible {
     init(_ description: String) { self.description = description }
 }
 
-/// Reads what a peer sent, believing nothing: no length is followed and no room is made for a count before the bytes
+/// Reads what a peer sent, believing nothing: no length is followed and no space is made for a count before the bytes
 /// that are there bear it out.
 struct WireReader {
     private var buffer: ByteBuffer

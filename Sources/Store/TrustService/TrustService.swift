@@ -1,8 +1,8 @@
 // # TrustService: the authority of a secure cluster, as each member serves it
 //
 // ```
-//   gulp.Trust/… ──▶ Server finds the caller ──▶ TrustAuthority ──▶ the keyring in DATA/trust/
-//                                                      └──────────▶ records in /gulp/trust/, as a client of its own member
+//   gulp.Trust/… ──▶ EtcdServer finds the caller ──▶ TrustAuthority ──▶ the keyring in DATA/trust/
+//                                                          └──────────▶ records in /gulp/trust/, as a client of its own member
 // ```
 //
 // Every member has the keyring, so no call waits for the leader unless it writes a record. A renewal writes only if the

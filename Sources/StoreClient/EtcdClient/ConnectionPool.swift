@@ -127,7 +127,7 @@ actor ConnectionPool {
 
     func succeeded(_ endpoint: EtcdEndpoint) { states[endpoint]?.backOff.succeeded() }
 
-    /// A call failed in a way that speaks against the endpoint: it is left alone for a while.
+    /// Records a failure that the endpoint is to blame for, so that calls avoid the endpoint for a while.
     func failed(_ pick: Pick, _ error: EtcdError) async {
         states[pick.endpoint]?.failure = error.message
         states[pick.endpoint]?.backOff.failed(.now, limits: options.backOff)

@@ -42,7 +42,7 @@ extension EtcdClient {
         return leadership
     }
 
-    /// The leader's key and what it says; nil: there is no leader.
+    /// Returns the leader's key and value, or nil if there is no leader.
     public func leader(of name: some EtcdBytes, timeout: Duration? = nil) async throws -> KeyValue? {
         try await get(electionRange(name), options: .first(by: .createRevision), timeout: timeout).first
     }
@@ -61,7 +61,7 @@ extension EtcdClient {
                         }
                         if told != .some(read.first) { continuation.yield(read.first) }
                         told = .some(read.first)
-                        // With a leader, only a change of its own key is news.
+                        // While there is a leader, only a change of its own key matters.
                         let watched = read.first.map { KeyRange.key($0.key) } ?? range
                         try await self.waitForChange(in: [watched], after: read.header.revision)
                     }

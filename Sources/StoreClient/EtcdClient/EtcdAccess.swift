@@ -131,7 +131,7 @@ package struct EtcdAccess: Sendable, Hashable, CustomStringConvertible {
         let nearest = min(password?.rank ?? .max, file?.rank ?? .max)
         // With a password of its own, a name may hold a colon, as in etcdctl.
         if parts.count == 2, user.rank < nearest { return EtcdCredentials(user: parts[0], password: parts[1]) }
-        // The rest of `name:password` in a variable must not become a name, which logs show.
+        // The password in a variable's `name:password` must not become part of the user's name, because logs show the name.
         let name = user.rank > nearest ? parts[0] : user.text
         if let file, file.rank == nearest {
             let credentials = EtcdCredentials(user: name, passwordFile: file.text)

@@ -131,7 +131,7 @@ public final class EtcdClient: Sendable {
         try self.init(endpoints: parsed, options: options)
     }
 
-    /// The endpoints that calls go round now.
+    /// The endpoints among which calls currently rotate.
     public var endpoints: [EtcdEndpoint] {
         get async { await pool.endpoints }
     }
@@ -151,7 +151,7 @@ public final class EtcdClient: Sendable {
         _ = try await login.ticket(for: pick, before: deadline)
     }
 
-    /// The time of a call that names none.
+    /// The timeout of a call that specifies none.
     package var requestTimeout: Duration { options.requestTimeout }
 
     /// The token that calls carry now, with which another client of the same user can start.

@@ -7,7 +7,7 @@ public struct EtcdClientOptions: Sendable {
     public var requestTimeout: Duration = .seconds(10)
     /// How long one attempt of a call that is safe to repeat may take before another endpoint is asked.
     public var attemptTimeout: Duration = .seconds(3)
-    /// How long a connection may take to stand, HTTP/2 included.
+    /// How long it may take to establish a connection, HTTP/2 included.
     public var connectTimeout: Duration = .seconds(2)
     /// How long an endpoint is left alone after it failed: the first time, and at most.
     public var backOff: ClosedRange<Duration> = .milliseconds(50) ... .seconds(2)
@@ -48,7 +48,7 @@ public struct EtcdClientOptions: Sendable {
     /// wait a quarter of a second for those of other nodes, and its quiet watches follow the revision only every 30 s.
     public var isInBackground = false
 
-    /// Seals and opens the values that may hold secrets. `sealSecrets()` of module Sealing sets it. ``EtcdClient/call(_:_:timeout:mayRepeat:needsLeader:at:)``
+    /// Seals and opens the values that may hold secrets. `sealSecrets()` of module Trust sets it. ``EtcdClient/call(_:_:timeout:mayRepeat:needsLeader:at:)``
     /// bypasses it.
     package var sealer: (any ValueSealer)?
 

@@ -19,7 +19,7 @@ public struct EtcdError: Error, Sendable, Hashable, CustomStringConvertible {
     /// Why TLS has failed, if no endpoint could be reached for that reason. It is not part of the error's equality.
     public internal(set) var tlsFailure: TLSFailure?
 
-    /// Why a connection with TLS does not stand.
+    /// Why a TLS connection could not be established.
     public enum TLSFailure: Sendable, Hashable {
         /// The server's certificate has expired, has another name, or is not from a trusted authority.
         case serverNotTrusted

@@ -61,8 +61,7 @@ extension EtcdMethod where Request == Etcdserverpb_LeaseRevokeRequest, Response 
 
 extension EtcdMethod
 where Request == Etcdserverpb_LeaseKeepAliveRequest, Response == Etcdserverpb_LeaseKeepAliveResponse {
-    /// A stream both ways of which one message each way is used: the server answers what it was asked and
-    /// ends with the client's half-close.
+    /// A bidirectional stream that is used for one request and one answer. The server ends it after the client's half-close.
     public static var leaseKeepAlive: Self {
         Self(path: "/etcdserverpb.Lease/LeaseKeepAlive", isRepeatable: true, header: { $0.header })
     }

@@ -5,9 +5,9 @@ import Synchronization
 /// The lease is renewed when a third of its time has passed, and again and again after a failure, by whichever
 /// member answers, until the last certain moment. That moment counts from before a renewal was sent: the cluster
 /// cannot have ended the lease earlier, unless somebody revoked it. The clock runs on while the machine sleeps
-/// (CLOCK_BOOTTIME), and ``certainUntil`` is right even while the keeper's own task is held up.
+/// (CLOCK_BOOTTIME), and ``certainUntil`` is right even while the renewing task is held up.
 ///
-/// The keeper ends when the lease is lost. Whether the cluster still has a lease that could not be
+/// Renewing ends when the lease is lost. Whether the cluster still has a lease that could not be
 /// renewed in time is unknown; ``EtcdClient/keepLease(_:)`` with its number finds out.
 public final class LeaseKeeper: Sendable {
     /// Why a lease is not kept any longer.
@@ -164,7 +164,7 @@ public final class LeaseKeeper: Sendable {
 }
 
 extension EtcdClient {
-    /// Grants a lease and keeps it alive for as long as the keeper lives.
+    /// Grants a lease and keeps it alive for as long as the returned ``LeaseKeeper`` exists.
     public func keepLease(timeToLive: Duration, timeout: Duration? = nil) async throws -> LeaseKeeper {
         LeaseKeeper(try await grantLease(timeToLive: timeToLive, timeout: timeout), client: self)
     }

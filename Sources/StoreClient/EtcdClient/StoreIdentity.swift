@@ -50,7 +50,7 @@ final class StoreIdentity: Sendable {
         return true
     }
 
-    /// Has a keeper ended when the store is replaced.
+    /// Registers a ``LeaseKeeper``, so that it loses its lease when the store is replaced.
     func add(_ keeper: LeaseKeeper) {
         let clusterID = state.withLock { state in
             state.keepers.removeAll { $0.keeper == nil }

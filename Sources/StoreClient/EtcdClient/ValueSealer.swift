@@ -2,7 +2,7 @@ import EtcdAPI
 import Retry
 import Waiting
 
-/// Seals the values of certain keys before a client sends them, and opens them in its answers. Module Sealing has the one
+/// Seals the values of certain keys before a client sends them, and opens them in its answers. Module Trust has the one
 /// implementation, which needs the cluster's authority.
 package protocol ValueSealer: Sendable {
     /// Whether the transaction writes such a key, or compares its value.

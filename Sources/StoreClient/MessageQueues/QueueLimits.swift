@@ -6,7 +6,7 @@ public struct QueueLimits: Sendable {
     public var messages: Int64 = 100_000
     /// The sum of their sizes.
     public var bytes: Int64 = 64 << 20
-    /// This many of the newest messages stay for readers after all groups have acknowledged them, if there is room.
+    /// This many of the newest messages stay for readers after all groups have acknowledged them, if there is space.
     public var retained: Int64 = 1_000
 
     public init() {}

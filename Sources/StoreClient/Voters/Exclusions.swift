@@ -41,6 +41,6 @@ package struct Exclusions: Sendable {
         return demotion.member != HexID(member.id)
     }
 
-    /// Whether the leader is to take this member's seat away.
+    /// Whether the leader is to remove this member from the voters.
     package func isRetired(_ member: HexID) -> Bool { retired.values.contains { $0.member == member } }
 }

@@ -42,7 +42,7 @@ public enum RepairReason: String, Sendable, Codable, CaseIterable {
     case vacancy
 }
 
-/// The change of one seat among the voters, as the store records it.
+/// The change of one voter's place, as the store records it.
 package struct Repair: Hashable, Sendable, Codable {
     package enum Outcome: String, Sendable, Codable, CaseIterable {
         case replaced, added, removed

@@ -17,7 +17,7 @@ public struct VoterStatus: Hashable, Sendable, Codable {
         /// Nobody has set a number, the store survives no failure, and there are proxies that could vote.
         case fewerThanThree = "fewer-than-three"
         case moreThanWanted = "more-than-wanted"
-        /// A demoted machine was added again by hand. If it loses its seat, self-repair will not choose it.
+        /// A demoted machine was added again by hand. If it stops being a voter, self-repair will not choose it.
         case demotedVoter = "demoted-voter"
     }
 

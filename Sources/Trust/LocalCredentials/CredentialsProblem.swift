@@ -9,7 +9,7 @@ package enum CredentialsProblem: Error, Hashable, Sendable {
     case writableByOthers(path: String)
     case damaged(path: String)
 
-    /// Whether gulpd can end it without anybody's help.
+    /// Whether gulpd can fix the problem without a person's help.
     var isTransient: Bool {
         switch self {
         case .notWritten, .damaged: true

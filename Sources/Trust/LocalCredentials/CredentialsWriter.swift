@@ -101,7 +101,7 @@ package actor CredentialsWriter {
         }
         let key = try PrivateKey()
         let certificate = try trust.issue(to: program, key: key.publicKey, hosts: hosts, at: now).certificate
-        // The program must be able to read the file from the moment in which it has its name.
+        // Set the permissions on a draft, so that the program can read the file as soon as it has its final name.
         let draft = path + ".next"
         try AtomicFile.replace(draft, with: Array((certificate.pem + key.pem).utf8), isDurable: true)
         if let reader, !LocalUser.allow(reader, toRead: draft) {
@@ -151,7 +151,7 @@ package actor CredentialsWriter {
     private static func prepare(_ directory: CredentialsDirectory) throws {
         let path = directory.path
         guard mkdir(path, 0o755) == 0 || errno == EEXIST else { throw Failure("create", path) }
-        // A link could lead root's writes anywhere.
+        // Do not follow a symbolic link, which could redirect root's writes anywhere.
         let folder = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
         guard folder >= 0 else { throw Failure("open the directory", path) }
         defer { close(folder) }

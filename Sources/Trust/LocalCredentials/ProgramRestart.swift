@@ -13,7 +13,8 @@ package enum ProgramRestart {
             if let descriptor = CInt(name), descriptor > 2 { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
         }
         StandardLog.flush()
-        // The threads of Swift's tasks block signals, and the program ignores these two in favour of its handlers.
+        // Reset the signals, because `execv` keeps their state: the threads of Swift's tasks block signals, and the program
+        // ignores SIGTERM and SIGINT in favour of its handlers.
         var none = sigset_t()
         sigemptyset(&none)
         for number in [SIGTERM, SIGINT] { signal(number, SIG_DFL) }

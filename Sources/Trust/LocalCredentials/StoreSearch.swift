@@ -68,7 +68,7 @@ package struct StoreSearch: Sendable {
         else { return choice }
         choice.stage = cluster.stage
         choice.machineName = cluster.machine.name
-        // A certificate would lend its rights to a user whose login has failed.
+        // With a login, show no certificate: a user whose login has failed would get the certificate's rights.
         if !hasLogin {
             if let problem = problem(with: directory, cluster) {
                 // Until the ports are closed, a plain caller gets in as before.
@@ -107,7 +107,7 @@ package struct StoreSearch: Sendable {
         let own = cluster.endpoints.compactMap { try? EtcdEndpoint($0) }
         let members = cluster.members.compactMap { try? EtcdEndpoint($0) }.filter { $0.socketPath == nil }
         guard let named else {
-            // A worker's proxy carries no person's calls.
+            // A worker's proxy does not pass on calls with a person's login, so these go to the members.
             let usesMembers = cluster.machine.role == .worker && hasLogin && !members.isEmpty
             return (usesMembers ? members : Array(own.prefix(1))).map(Self.secured)
         }

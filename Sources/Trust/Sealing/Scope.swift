@@ -5,7 +5,7 @@ import EtcdClient
 package struct Scope: Hashable, Sendable, Codable {
     /// The raw values are part of the derivation, so they never change.
     package enum Kind: String, Sendable, Codable, CaseIterable {
-        /// A node's assignments, preflights and reports, and a door's certificates.
+        /// A node's assignments, preflights and reports, and an ingress node's certificates.
         case node
         /// An assembly's specification, revisions, files, state, former secrets, CAMP origin, deployments and settings.
         case assembly
@@ -80,7 +80,8 @@ package struct Scope: Hashable, Sendable, Codable {
         }
     }
 
-    /// States, like events and requests, quote commands and the last lines of logs.
+    /// The names of an assembly's records that are sealed. `state` is among them because it quotes commands and the last
+    /// lines of logs.
     private static let sealedRecords: Set<Substring> = [
         "spec", "revisions", "sources", "former-secrets", "camp", "state", "drill", "previews",
     ]

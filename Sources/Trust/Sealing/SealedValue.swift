@@ -41,7 +41,8 @@ package struct SealedValue: Sendable {
         key.open(Array(body), context: Array(header) + name)
     }
 
-    /// A full store still accepts the report of a stopped instance, and finds this field by reading the value.
+    /// Returns the plain label that marks the report of a stopped instance, or an empty text. A full store still accepts
+    /// such a report, and must recognise it without opening the value.
     private static func label(of plain: [UInt8], named name: [UInt8]) -> String {
         struct Report: Decodable { let state: String }
         guard name.starts(with: "/megam/reports/".utf8),

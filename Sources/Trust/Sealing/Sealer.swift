@@ -176,7 +176,8 @@ extension Sealer: ValueSealer {
             do { response = try await send(sealed.nested(ifStateHas: rule.stateRevision)) } catch let error as EtcdError
                 where error.reason == .permissionDenied && !error.mayHaveBeenExecuted
             {
-                // The compare may be all that was denied. Without it, only a fresh answer says how to write.
+                // The user may only lack the right to compare the state's key. Without that compare, the rule for sealing
+                // must be fetched afresh.
                 comparesState = false
                 known = isFresh ? rule : nil
                 continue

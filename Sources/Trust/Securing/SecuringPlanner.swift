@@ -149,7 +149,7 @@ package struct SecuringPlanner: Sendable {
         {
             return .wait(.turn(last))
         }
-        // A restart must never take a second member away.
+        // Restart a machine only while all other members are well, so that two are never down at once.
         if let blocker = blockerOfMembers(survey, apartFrom: order.turn?.machine == turn.machine ? turn.machine : nil) {
             return .wait(blocker)
         }

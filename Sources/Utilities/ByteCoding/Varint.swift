@@ -19,7 +19,7 @@ public enum Varint {
         write(UInt8(truncatingIfNeeded: rest))
     }
 
-    /// Writes `value` at `offset` and moves the offset behind it. The caller has made room.
+    /// Writes `value` at `offset` and moves the offset behind it. The caller has made space.
     @inlinable @inline(__always)
     public static func write(_ value: UInt64, to memory: UnsafeMutableRawPointer, at offset: inout Int) {
         encode(value) { byte in

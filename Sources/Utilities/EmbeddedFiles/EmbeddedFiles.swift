@@ -1,4 +1,4 @@
-// The web page, the manual and the shipped catalogue, as the gateway carries them.
+// The web UI, the manual and the shipped catalogue, as the gateway carries them.
 //
 // In each build, the plugin `EmbedFiles` generates the lists `EmbeddedFile.page`, `manual` and `catalogue`.
 // cluster/build/embed_files.py chooses their files. Add no other code here: each edit of the manual compiles this module.

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// # Shares: a bounded pool that no holder can use up
+/// # FairShares: a bounded pool that no holder can use up
 ///
 /// A holder gets another slot only while it has fewer than are free. So one holder gets half of the pool, and the next
 /// one half of the rest. docs/contributing/decisions/isolation.md gives the reasons.

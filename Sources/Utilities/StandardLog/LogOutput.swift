@@ -9,8 +9,8 @@ import Waiting
 /// Where log lines go: a queue, and a thread that writes it to a file descriptor.
 ///
 /// Logging never blocks and never fails. A reader that is slow holds up the thread alone. Lines for which the queue has
-/// no room, and lines that cannot be written (the disk is full, the terminal or the reader is gone), are lost and
-/// counted; the log says how many as soon as there is room again.
+/// no space, and lines that cannot be written (the disk is full, the terminal or the reader is gone), are lost and
+/// counted; the log says how many as soon as there is space again.
 final class LogOutput: Sendable {
     static let standardError: LogOutput = {
         let output = LogOutput(descriptor: STDERR_FILENO)
@@ -22,7 +22,7 @@ final class LogOutput: Sendable {
     private struct State {
         var lines: [[UInt8]] = []
         var bytes = 0
-        /// Lines for which there was no room since `lines` was taken last.
+        /// Lines for which there was no space since `lines` was taken last.
         var refused = 0
         var flushes: [MonotonicSemaphore] = []
         var isClosed = false
@@ -60,7 +60,7 @@ final class LogOutput: Sendable {
     func write(_ line: [UInt8]) {
         let isIdle = state.withLock { state in
             let isIdle = state.lines.isEmpty && state.refused == 0
-            // A line of any length has room by itself.
+            // A single line always fits, whatever its length.
             if state.bytes == 0 || state.bytes + line.count <= mostBytes {
                 state.lines.append(line)
                 state.bytes += line.count
@@ -115,7 +115,7 @@ private struct LineWriter {
     /// Lines that were lost and that the log does not tell of yet.
     private(set) var lost = 0
     private var reason = ""
-    /// A line was begun that has no end: there was room for a part of it.
+    /// A line was begun that has no end: there was space for a part of it.
     private var isCut = false
 
     init(descriptor: Int32) { self.descriptor = descriptor }

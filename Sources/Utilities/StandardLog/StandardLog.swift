@@ -6,7 +6,7 @@ import Synchronization
 /// etcd's log can read it. ``LogSettings`` chooses another format and other outputs.
 ///
 /// Logging never fails a program and never holds it up: lines that cannot be written are lost and counted, and the log says
-/// how many when there is room again.
+/// how many when there is space again.
 public enum StandardLog {
     private static let current = Mutex((format: LogSettings.Format.json, outputs: [LogOutput.standardError]))
 

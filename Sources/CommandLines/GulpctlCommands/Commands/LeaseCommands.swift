@@ -75,7 +75,7 @@ enum LeaseCommands {
             }
             return invocation.console.write(try format.bytes(response))
         }
-        // The library's keeper tells of no renewals, which are what is printed here.
+        // `LeaseKeeper` does not report its renewals, and this command must print each of them.
         var end = ContinuousClock.now + firstRenewalTime
         while true {
             let sentAt = ContinuousClock.now

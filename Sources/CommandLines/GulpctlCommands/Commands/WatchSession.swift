@@ -76,8 +76,8 @@ actor WatchSession {
         for printer in printers { try await printer.print(WatchNotice(closedBecause: reason)) }
     }
 
-    /// A server that has lost its leader ends its watches, so that their owners know; other trouble with
-    /// a server or the way to it may be over on the next stream.
+    /// A server that has lost its leader ends its watches, so that their owners know. Other trouble with a server or the
+    /// network path to it may be over on the next stream.
     private static func isWorthAnotherStream(_ error: RPCError) -> Bool {
         (error.code == .unavailable || error.code == .internal) && error.reason != .noLeader
     }

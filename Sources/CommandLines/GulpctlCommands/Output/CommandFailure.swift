@@ -45,7 +45,7 @@ struct ChildFailure: Error, Equatable {
     var status: Int32
 }
 
-/// A command line that cannot be read; shown with the way to the help.
+/// A command line that cannot be read. It is shown with a pointer to the help.
 struct UsageFailure: Error {
     var text: String
     /// The command that prints the help meant.

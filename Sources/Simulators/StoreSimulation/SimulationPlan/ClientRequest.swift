@@ -64,7 +64,7 @@ extension ClientRequest {
     /// The most operations in a transaction: etcd's `--max-txn-ops`, which is 128 there.
     package static let maximumOperations = 16
 
-    /// The error with which `Server` would refuse the request before passing it on.
+    /// The error with which `EtcdServer` would refuse the request before passing it on.
     package var refusal: StoreError? {
         switch self {
         case .write(let command): command.validate(maxTxnOps: Self.maximumOperations)

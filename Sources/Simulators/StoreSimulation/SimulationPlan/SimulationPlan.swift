@@ -1,5 +1,5 @@
 /// Draws a simulated run from a seed: its settings (``Swarm``), its faults (``FaultSchedule``) and its clients' requests
-/// (``Workload``). ``Census`` counts which of them really happened. `Simulation` carries the run out.
+/// (``Workload``). ``Census`` counts which of them really happened. ``SimulatedCluster`` carries the run out.
 
 @_exported import Replica
 

@@ -77,7 +77,7 @@ final class ReleaseCheck {
 
     private func judgeSuccess(of release: Release, _ deployment: Deployment) {
         let assembly = deployment.assembly
-        // A launch has no trial, so it cannot know of a later crash.
+        // A launch has no probation, so it cannot know of a later crash.
         guard release.flaw == .sound || (release.flaw == .crashesLate && deployment.revision == 1) else {
             return world.fail(.truthful, "the deployment of \(assembly) (\(release)) has succeeded")
         }

@@ -5,7 +5,7 @@ import LocalNode
 @testable import Agent
 @testable import StoreSimulation
 
-/// A door whose link to the store is the real one, and whose HAProxy takes a moment to load new routes.
+/// An ingress node whose link to the store is the real one, and whose HAProxy takes a moment to load new routes.
 struct ScriptedIngress: AgentService {
     let context: NodeContext
     let machine: Machine
@@ -23,7 +23,7 @@ struct ScriptedIngress: AgentService {
         }
     }
 
-    /// Tests the ways from this door to an assembly's servers.
+    /// Tests the network paths from this ingress node to an assembly's servers.
     func check(_ query: NodeCheck.Query) -> NodeCheck {
         var check = NodeCheck(at: .now)
         let world = machine.world

@@ -76,7 +76,7 @@ final class ScriptedServices: NodeServices, SimulatedServer, SingleThreaded, @un
     }
 }
 
-/// Scripted runs call nothing, so their copies need no walls.
+/// Scripted runs call nothing, so their copies need no network isolation.
 private struct ScriptedIsolation: AgentService, CopyIsolating {
     func check(_ component: ComponentSpecification) {}
 }

@@ -8,7 +8,7 @@ import SwiftProtobuf
 @testable import StoreSimulation
 
 /// Serves the part of etcd's API that the platform calls, for one member from its start to its crash. It stands in for the
-/// module `Server`, which needs threads, and reads and writes the messages with that module's own code.
+/// module `EtcdServer`, which needs threads, and reads and writes the messages with that module's own code.
 final class MemberFront: SimulatedServer {
     private static let requestTimeout = Microseconds.seconds(7)
     /// A member ends the calls that require a leader after this long without one.

@@ -113,7 +113,7 @@ final class Connection: CallCarrier, SingleThreaded, @unchecked Sendable {
         abandon(stream, RPCError(.cancelled, "context canceled", origin: .client))
     }
 
-    /// Messages here take no room in a window.
+    /// Messages here take no space in a window.
     func openWindow(of stream: RPCClientStream, bytes: Int) {}
 
     private func call(of stream: RPCClientStream) -> ServerCall? { calls.first { $0.stream === stream } }

@@ -13,7 +13,7 @@ final class Machine: SingleThreaded, @unchecked Sendable {
     /// The programs that a fault can keep down.
     enum Program: CaseIterable { case member, agent, engine }
 
-    /// Three voters, of which two have an engine and two a door, and two workers.
+    /// Three voters and two workers. Two of the voters have an engine, and two are ingress nodes.
     static let names = ["n1", "n2", "n3", "n4", "n5"]
     static let voters = Array(names.prefix(3))
     static let engineHosts = Array(names.prefix(2))

@@ -27,7 +27,7 @@ struct HeldMessages {
     var isEmpty: Bool { streams.isEmpty }
     var isFull: Bool { heldBytes > Self.mostBytes }
 
-    /// Holds a refused message. Returns false if there is no room, or no leader to catch up with.
+    /// Holds a refused message. Returns false if there is no space, or no leader to catch up with.
     mutating func hold(_ event: RPCEvent, of call: RPCCall) -> Bool {
         guard !isFull, calls.leadership.leader != .none, call.isOpen else { return false }
         heldBytes += event.heldBytes

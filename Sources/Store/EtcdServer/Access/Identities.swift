@@ -10,7 +10,7 @@ final class Identities {
     /// A verified identity.
     final class Holder {
         let identity: Identity
-        /// Its caller while it is not revoked.
+        /// The caller that this identity acts as, unless it is revoked.
         fileprivate let caller: Caller
         fileprivate var isRevoked = false
         /// The ``Identities/epoch`` at which `isRevoked` was found.

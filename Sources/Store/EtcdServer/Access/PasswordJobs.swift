@@ -17,7 +17,7 @@ final class PasswordJobs {
     /// Runs `work` on a hashing thread, and then `finish` on the call's loop, unless the job is cancelled before.
     /// - Parameters:
     ///   - source: jobs of different sources take turns.
-    ///   - finish: gets nil if the queue had no room.
+    ///   - finish: gets nil if the queue had no space.
     func start<Outcome: Sendable>(
         for call: RPCCall, from source: String, work: @escaping @Sendable () -> Outcome,
         finish: @escaping (Outcome?) -> Void

@@ -4,7 +4,7 @@ import Storage
 
 /// The backups of one member in a folder, which may hold any other files.
 struct BackupFolder {
-    /// The room that a backup leaves on the member's own disk, because a full disk stops the member.
+    /// The space that a backup leaves on the member's own disk, because a full disk stops the member.
     private static let reservedBytes = 256 << 20
 
     let path: String

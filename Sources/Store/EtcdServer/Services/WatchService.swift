@@ -334,7 +334,7 @@ final class WatchService: APIService {
     private func endOfFragment(_ events: ArraySlice<[UInt8]>) -> Int {
         var left = calls.member.configuration.maxReceiveBytes
         for (index, event) in zip(events.indices, events) {
-            // Count the field's tag and length too, and leave room for the header.
+            // Count the field's tag and length too, and leave space for the header.
             left -= event.count + 8
             if left < 64, index > events.startIndex { return index }
         }

@@ -48,7 +48,7 @@ struct MovePlanner {
         let refusing = answers.filter { !$0.value.acceptsMove }.keys.sorted()
         guard refusing.isEmpty else { return .wait(for: refusing) }
         let silent = otherVoters.filter { answers[$0] == nil }
-        // With a voter out of sight, this process and the original could each be part of a majority.
+        // If a voter has not answered, this process and the original could each be part of a majority.
         if silent.isEmpty, !otherVoters.isEmpty, !hasAskedToBeDialled, confirmed == nil || isNeededByOthers {
             return .askToBeDialled
         }

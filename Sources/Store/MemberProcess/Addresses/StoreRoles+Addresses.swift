@@ -24,7 +24,7 @@ extension StoreRoles {
             // A host name in a client URL may lead to a member whose peer URL has an address that it has left.
             var urls = others.flatMap { Self.urls($0.peerURLs, onHostsOf: $0.clientURLs) }
             urls += joinPeerURLs + Self.urls(advertisedPeerURLs, onHostsOf: joinPeerURLs)
-            // The service may take seconds to fail, and the other ways must not wait for that.
+            // The discovery service may take seconds to fail, so the URLs that are known already are suggested first.
             survey.suggestedURLs = Array(Set(urls + survey.suggestedURLs.prefix(64)))
             urls += await observation(atEndpoints: joinClientURLs)?.members.flatMap(\.peerURLs) ?? []
             urls +=

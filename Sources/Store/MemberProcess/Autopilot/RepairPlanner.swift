@@ -108,7 +108,7 @@ struct RepairPlanner {
         let isSurplus = wantedVoters.map { voters.count > $0 } == true
         if !isSurplus { repair.successor = bestSuccessor(for: repair) }
         if repair.successor != nil { return repair }
-        // A dead voter keeps its seat until there is a successor, because it may return. A retired one never does.
+        // A dead voter stays a voter until there is a successor, because it may return. A retired one never does.
         guard isSurplus || reason == .retired, hasQuorum(without: voter) else { return nil }
         repair.voters -= 1
         repair.shrinks = true

@@ -14,7 +14,7 @@ package enum AuthoritySearch: Sendable {
 }
 
 extension Rendezvous {
-    /// Registers this machine if a seat is free, and waits up to half a minute for a change if founders are missing.
+    /// Registers this machine if a voter's place is free, and waits up to half a minute for a change if founders are missing.
     /// - Parameter known: the founders that the last look has reported. Others are reported at once.
     func seekAuthority(asFounderWith keyID: String, secret: SecretKey, size: Int, known: [String]?) async throws
         -> AuthoritySearch

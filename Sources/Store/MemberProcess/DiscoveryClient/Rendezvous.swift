@@ -141,7 +141,7 @@ struct Rendezvous {
 
     /// Returns the service's words if it refuses.
     private func register(_ own: Registration, size: Int) async throws -> String? {
-        // A member that cannot start must not take a seat. Its agent may be listening already.
+        // A member that cannot start must not take a voter's place. Its agent may be listening already.
         var alone = configuration.founding(try InitialCluster([own.member]), token: registry.token)
         alone.agent = nil
         try alone.checkFounding()

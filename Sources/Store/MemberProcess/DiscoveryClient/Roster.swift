@@ -13,7 +13,7 @@ struct Roster: Equatable {
         case standBy
     }
 
-    /// How many found the cluster.
+    /// The number of founders that the cluster needs.
     let seats: Int
     /// In the order of their registration; at most `seats`.
     private(set) var founders: [Registration] = []
@@ -34,7 +34,8 @@ struct Roster: Equatable {
                 if isComplete { continue }
                 throw .badService("the registration \(quoted(entry.id)) is \(quoted(entry.value)), not ID and NAME=URL")
             }
-            // Two of one name may register at the same moment. The second gets no seat, so the token stays usable.
+            // Two machines of one name may register at the same moment. The second gets no voter's place, so the token stays
+            // usable.
             if isComplete || founders.contains(where: registration.collides) {
                 others.append(registration)
             } else {
@@ -67,7 +68,7 @@ struct Roster: Equatable {
 
     func step(for own: Registration, token: String) throws(DiscoveryError) -> Step {
         let isSeated = founders.contains { $0.member == own.member }
-        // A registration that was deleted after the founding frees no seat.
+        // A registration that was deleted after the founding frees no voter's place.
         if !announced.isEmpty, !(isComplete && founders.contains(own)) { return .standBy }
         if isComplete, !isSeated { return .standBy }
         for founder in founders
@@ -86,7 +87,7 @@ struct Roster: Equatable {
                 + "or delete the registration \(rival.id) if that member is gone")
     }
 
-    /// Whether a founder without data may take its seat. If it has run before, it has forgotten its votes and must not.
+    /// Whether a founder without data may become a voter. If it has run before, it has forgotten its votes and must not.
     /// - Parameter report: the answer of a running member, if there was any.
     func isSlotUnused(of own: Registration, report: ClusterReport?) throws(DiscoveryError) -> Bool {
         if let known = report?.members.first(where: { $0.id.hexText == own.id }) { return !known.hasStarted }

@@ -1,7 +1,7 @@
 import Certificates
 import MemberIdentity
 
-/// The founders of a secure cluster, and the decisions that follow. A registration without a valid proof takes no seat.
+/// The founders of a secure cluster, and the decisions that follow. A registration without a valid proof does not count.
 ///
 /// A service can still show each machine another order. So only the first founder goes by this list; the others learn
 /// theirs from it over TLS (docs/contributing/decisions/secure-clusters.md).
@@ -43,12 +43,13 @@ struct SecureRoster: Equatable {
 
     func step(for own: Founder) throws(DiscoveryError) -> Step {
         if isAnnounced { return .askForAdmission }
-        // A restart with another --max-voters keeps the seat.
+        // A founder that restarts with another --max-voters keeps its place.
         if let seat = founders.firstIndex(where: { $0.member == own.member && $0.keyID == own.keyID }) {
             return !isComplete ? .wait : seat == 0 ? .makeAuthority : .askForAdmission
         }
         guard let rival = founders.first(where: own.collides) else { return isComplete ? .askForAdmission : .register }
-        // Nobody else can stand in for the first founder, so asking it would mean asking this machine itself.
+        // A machine that collides with the first founder cannot ask for admission: only that founder admits others, so the
+        // machine would be asking itself.
         guard !isComplete || rival == founders.first else { return .askForAdmission }
         let urls = rival.member.peerURLs.map(\.text).joined(separator: ",")
         throw DiscoveryError(

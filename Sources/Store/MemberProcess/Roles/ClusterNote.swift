@@ -29,7 +29,8 @@ struct ClusterNote: Equatable, Codable, Sendable {
     /// The member that this proxy was, while it is not known to have been dismissed. A machine that a person has
     /// removed must not offer to vote again.
     var formerMember: HexID?
-    /// The value of `--join` when this cluster last answered. Another value is a person's word to go where it leads.
+    /// The value of `--join` when this cluster last answered. A different value means that the operator wants the machine to
+    /// follow the new address.
     var join: String?
 
     var knownCluster: KnownCluster {

@@ -38,7 +38,7 @@ final class OwnClients: Sendable {
         do {
             return try await body(client)
         } catch let error as EtcdError where error.isRefusalOfAccess {
-            // In a secure cluster the keeper of the certificate says what is wrong.
+            // In a secure cluster ``CredentialsController`` logs what is wrong.
             if !dialsOnlyTLS, loggedReasons.withLock({ $0.count < 32 && $0.insert(error.message).inserted }) {
                 logger.warning(
                     "the store does not let this gulpd in",

@@ -8,7 +8,7 @@ extension StoreRoles {
         let duties = Task { await performDuties(of: member) }
         let watchdog = Task { await ServiceNotice.feedWatchdog(while: member.isResponsive) }
         let addresses = Task { await followAddresses(as: member) }
-        // It does not wait for the member to be ready, which may need a new certificate first.
+        // This task does not wait for the member to be ready, because the member may need a new certificate first.
         let keeper = Task { await keepTrust(beside: member) }
         let end = await member.whenEnded()
         duties.cancel()
@@ -63,7 +63,7 @@ extension StoreRoles {
         var saved = try? directory.loadNote()
         await keepDoing("write cluster.json", every: .seconds(1)) {
             let note = note(of: member)
-            // A member that has always been alone has nobody to remember.
+            // A member that has always been alone has no other endpoints to save.
             guard note != saved, saved != nil || !note.endpoints.isEmpty else { return }
             try directory.save(note)
             saved = note

@@ -159,7 +159,7 @@ final class CredentialsController: Sendable {
             metadata: ["until": "\(trust.membership.certificate.validity.upperBound.ISO8601Format())"])
     }
 
-    /// Logs a failure once. A cluster that is starting or has no quorum is not news while the certificate is fresh.
+    /// Logs a failure once. A cluster that is starting or has no quorum is not reported while the certificate is fresh.
     private func report(_ error: any Error) {
         let refusal = error as? TrustRefusal
         let isOrdinary = refusal?.isTransient ?? (error is EtcdError || error is AuthorityCalls.NoAnswer)

@@ -83,7 +83,7 @@ struct MachineAdmission {
         }
     }
 
-    /// Refuses a machine that could not start, before it takes a seat or a name.
+    /// Refuses a machine that could not start, before it takes a voter's place or a name.
     private func check(_ url: JoinURL) throws {
         try checkName()
         if case .founders(let size) = url.anchor, let token = SecureToken.find(in: url.description),
@@ -202,7 +202,7 @@ struct MachineAdmission {
         }
         logger.info("this machine is admitted", metadata: ["role": "\(trust.machine.role)"])
         let offset = ClockOffset(own: Date(), cluster: time)
-        // The keeper reports smaller offsets, but it may never start with this one.
+        // ``CredentialsController`` reports smaller offsets, but with one this large it may never start.
         if offset.verdict == .tooFarOff { offset.log(to: logger) }
         return trust
     }

@@ -7,7 +7,8 @@ extension ApplyMachine {
         store.alarms.contains(.quarantine(of: id.rawValue)) && members.contains { $0.id != id && !$0.isLearner }
     }
 
-    /// The quarantines that stop nobody any more, which the leader clears.
+    /// The quarantine alarms of members that have been removed, and this member's own if it is not quarantined. The leader
+    /// clears them.
     var spentQuarantines: [Alarm] {
         store.alarms.filter { alarm in
             guard alarm.isQuarantine else { return false }

@@ -445,7 +445,7 @@ final class ApplyDriver: TurnWorker {
             defer { status.alarms = alarms }
             return status.alarms != alarms
         }
-        // A client makes room just before it clears an alarm. Those changes must not raise the alarm again.
+        // A client makes space just before it clears an alarm. Those changes must not raise the alarm again.
         if changesAlarms {
             measuredRevision = revision
             measureSize()

@@ -19,7 +19,7 @@ final class PeerRoster: Sendable {
 
     init(transport: PeerTransport) { self.transport = transport }
 
-    /// Follows the applied list. A reported address is forgotten when the list has news of that member.
+    /// Follows the applied member list. A reported address is forgotten when that member's peer URLs change in the list.
     func update(_ members: [MemberAttributes], removed: [MemberID]) {
         transport.refuseRemoved(removed)
         state.withLock { state in

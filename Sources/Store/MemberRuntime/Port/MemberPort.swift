@@ -1,7 +1,7 @@
 import Prometheus
 import Replica
 
-/// The API's way into a member. Any event loop may call it; answers come back through a ``LoopOutlet``.
+/// The API's interface to a member. Any event loop may call it; answers come back through a ``LoopOutlet``.
 package final class MemberPort: Sendable {
     package let clusterID: UInt64
     package let memberID: MemberID
@@ -121,6 +121,6 @@ extension MemberConfiguration {
     /// A request that has not been answered by then never will be: etcd's five seconds for the disk and
     /// two elections.
     package var requestTimeoutMilliseconds: Int { 5_000 + 2 * electionTimeoutMilliseconds }
-    /// The longest message taken from a client: as in etcd, the request's limit and room for what is around it.
+    /// The longest message taken from a client: as in etcd, the request's limit and space for what is around it.
     package var maxReceiveBytes: Int { maxRequestBytes + 512 << 10 }
 }

@@ -1,14 +1,14 @@
 import Replica
 import Storage
 
-/// The keys of the platform, which agents and engines keep under `/megam/`. They write without anybody asking, so the
-/// store looks after their room.
+/// The keys of the platform, which agents and engines keep under `/megam/`. These programs write without a user's request,
+/// so the store manages the space that their keys take.
 package enum Platform {
     static let prefix = Array("/megam/".utf8)
     fileprivate static let reports = Array("/megam/reports/".utf8)
     fileprivate static let kept = Array("/megam/kept/".utf8)
     fileprivate static let applications = Array("/app/".utf8)
-    /// Gateways record logins and the audit here, without which nobody could make room.
+    /// Gateways record logins and the audit here. Without these writes nobody could log in to free space.
     fileprivate static let accountChanges = Array("/camp/accounts/changes/".utf8)
     /// A report's field, and its value for a stopped instance.
     fileprivate static let stateField = Array("state".utf8)
@@ -47,7 +47,7 @@ extension PutCommand {
     package var reserve: SpaceQuota.Reserve {
         guard hasPrefix(Platform.prefix) else { return hasPrefix(Platform.accountChanges) ? .whole : .nothing }
         if hasPrefix(Platform.reports) || hasPrefix(Platform.kept) { return .half }
-        // A new launch must wait until somebody has made room.
+        // A new launch must wait until somebody has made space.
         let parts = key.split(separator: UInt8(ascii: "/"))
         let isLaunch =
             parts.count == 4 && parts[1].elementsEqual("assemblies".utf8) && parts[3].elementsEqual("spec".utf8)

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// The room that is left under the quota. The apply stage measures it, and the event loops ask before each write.
+/// The space that is left under the quota. The apply stage measures it, and the event loops ask before each write.
 package final class SpaceQuota: Sendable {
     /// The platform may pass the quota by an eighth, so that assemblies can be stopped and destroyed in a full store.
     /// Agents' reports never cease, so they get only half of that reserve and cannot use it up.
@@ -9,7 +9,7 @@ package final class SpaceQuota: Sendable {
     /// The most bytes the state may take; nil for no limit.
     package let limit: Int64?
     private let room: Atomic<Int64>
-    /// The room at the last measurement.
+    /// The space at the last measurement.
     private let measured: Atomic<Int64>
 
     init(limit: Int64?) {
@@ -24,7 +24,7 @@ package final class SpaceQuota: Sendable {
         room.store(limit - used, ordering: .relaxed)
     }
 
-    /// Reserves room for a write if there is enough. It must be reserved, because the size is measured only now and then.
+    /// Reserves space for a write if there is enough. It must be reserved, because the size is measured only now and then.
     package func admits(bytes: Int, using reserve: Reserve) -> Bool {
         guard let limit else { return true }
         let extra: Int64 =
@@ -38,7 +38,7 @@ package final class SpaceQuota: Sendable {
         return true
     }
 
-    /// Gives back the room of a write that stored nothing. The room never exceeds the last measurement, which may have
+    /// Gives back the space of a write that stored nothing. The space never exceeds the last measurement, which may have
     /// given it back already.
     package func giveBack(bytes: Int) {
         guard limit != nil else { return }

@@ -18,7 +18,7 @@ struct CatchUpPlan {
 
     private enum Delivery { case due, underWay, delivered }
 
-    /// A transfer without progress ends after this long, because it holds room on the disk. It outlasts a reboot.
+    /// A transfer without progress ends after this long, because it holds space on the disk. It outlasts a reboot.
     static let patience = Duration.seconds(300)
     static let probeInterval = Duration.seconds(1)
     /// The most appends that may wait for their acknowledgement.

@@ -35,7 +35,7 @@ package struct StateSender {
         }
     }
 
-    /// The way to the consensus stage, from any thread.
+    /// Calls into the consensus stage, from any thread.
     package struct Consensus: Sendable {
         let askStatus: @Sendable (@escaping @Sendable (RaftStatus) -> Void) -> Void
         let reportEnd: @Sendable (MemberID) -> Void

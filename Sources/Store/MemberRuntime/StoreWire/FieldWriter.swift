@@ -29,7 +29,7 @@ extension ByteBuffer {
     }
 }
 
-/// Writes fields into memory that has room for them.
+/// Writes fields into memory that has space for them.
 struct FieldWriter {
     /// The size of the largest varint with its tag.
     static let largestVarintField = 11
@@ -74,7 +74,7 @@ struct FieldWriter {
         append(field << 3 | type)
     }
 
-    /// The caller has seen that there is room.
+    /// The caller has seen that there is space.
     @inline(__always)
     private mutating func append(_ byte: UInt8) {
         room[count] = byte

@@ -17,7 +17,7 @@ private struct TransactionDecoder {
     /// The longest list. It is checked while decoding: two bytes can be an operation, which takes fifty times that memory.
     let limit: Int
     var hasEmptyOperation = false
-    /// A branch begins with room for this many, because most have no more.
+    /// A branch begins with space for this many, because most have no more.
     private static let usualOperations = 2
 
     mutating func transaction(_ reader: inout ProtoReader, depth: Int) throws(GRPCStatus) -> TransactionCommand {

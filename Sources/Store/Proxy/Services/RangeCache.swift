@@ -2,7 +2,7 @@ import NIOCore
 
 /// Answers to range requests, within a limit of bytes. The cache does not know whether they are still true.
 ///
-/// It has two generations. When the young one fills half of the room, the old one is dropped, except for the entries
+/// It has two generations. When the young one fills half of the space, the old one is dropped, except for the entries
 /// that were stored again meanwhile.
 struct RangeCache {
     struct Entry {

@@ -30,7 +30,7 @@ struct WatchNotice {
 
     /// Writes the next message, and removes its events. A fragment holds at least one event.
     mutating func writeNext(into buffer: inout ByteBuffer, fragmentBytes: Int) {
-        // Leave room for the header, and for each event's tag and length.
+        // Leave space for the header, and for each event's tag and length.
         var room = allowsFragments ? fragmentBytes - 64 : .max
         let fitting = events.prefix { event in
             room -= event.bytes.readableBytes + 8

@@ -47,7 +47,7 @@ final class MemberMonitor: MetricsSource {
     private var untried: [EtcdEndpoint] = []
     private var probed: Set<EtcdEndpoint> = []
     private var nextProbe: Scheduled<Void>?
-    /// Whether `nextProbe` is the first of a search, and waits only to spread the herd.
+    /// Whether `nextProbe` is the first of a search, and waits only so that the proxies do not all reconnect at once.
     private var isHoldingBack = false
     private var hurriedAt = NIODeadline.distantPast
     private var lastLost: EtcdEndpoint?
@@ -304,7 +304,7 @@ final class MemberMonitor: MetricsSource {
         }
     }
 
-    /// Tries the next endpoint at once, unless this proxy is in a herd and has just cost a voter a handshake.
+    /// Tries the next endpoint at once, unless many proxies are reconnecting and this one has just cost a voter a handshake.
     private func goOn(after finding: MemberProbe.Finding) {
         if herd.spread > .zero, finding.hasReachedEndpoint { return }
         if !isHoldingBack, !untried.isEmpty { probeNext() }

@@ -6,7 +6,7 @@ import NIOCore
 /// tries the next voter too, and the voters never catch up. So every wait of a proxy grows with the fleet, and the whole
 /// fleet asks a voter for no more handshakes than it can compute. In a small cluster every delay here is zero.
 struct ReconnectPacing {
-    /// A herd that is served within the head start of one probe does no harm.
+    /// If all proxies can reconnect within the head start of one probe, they need not be spread out.
     private static let narrowestSpread = TimeAmount.milliseconds(250)
     private static let largestCrowd: Int64 = 1_000_000
     private static let longestLeaseSeconds: Int64 = 3_600
@@ -33,7 +33,7 @@ struct ReconnectPacing {
 
     private var timeForAll: TimeAmount { timePerClient * crowd }
 
-    /// A lease has two thirds left when its renewal fails, which is room for three tries.
+    /// A lease has two thirds left when its renewal fails, which is space for three tries.
     private var widestSpread: TimeAmount { .milliseconds(shortestLease * 200) }
 
     /// Records what the answer to a renewal has shown. The crowd falls slowly here, because a member that has just

@@ -79,7 +79,7 @@ final class Upstream {
             if let namespace, !call.hasMembersKeys {
                 call.request = try namespace.request(call.request, to: call.method.rpc.path)
             }
-            // Renewals have room of their own, so that a flood of writes does not cost anybody a lease.
+            // Renewals have their own capacity, so that a flood of writes does not cost anybody a lease.
             let limit = Self.maxHeldBytes + (call.isRenewal ? Self.maxHeldBytes / 4 : 0)
             guard heldBytes + call.weight <= limit else { throw .tooManyRequests }
         } catch {
@@ -135,7 +135,8 @@ final class Upstream {
 
     private func send(_ call: UpstreamCall) {
         guard let link = monitor.link else {
-            // The spread leaves a node's own lease enough time, and hurried renewals would bring the herd early.
+            // The delay before reconnecting leaves a node's own lease enough time. If its renewals cut the delay short, all
+            // proxies would reconnect at once.
             if !(call.isRenewal && call.metadata.isInBackground) { monitor.hurry() }
             return
         }

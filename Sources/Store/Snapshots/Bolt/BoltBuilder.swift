@@ -9,7 +9,7 @@ package struct BoltBuilder {
 
     private static let pageBytes = 4096
     private static let freeListPage: UInt64 = 2
-    /// So many of etcd's revision keys fit one page, with room to spare.
+    /// So many of etcd's revision keys fit one page, with space to spare.
     private static let childrenPerBranch = 100
 
     private var output: [UInt8] = []

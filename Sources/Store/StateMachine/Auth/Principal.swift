@@ -8,7 +8,7 @@ public final class Principal: Hashable, Sendable {
         case engine, gateway, analytics
         case worker
         case componentOnWorker
-        /// Its machine needs no record, because a founder has none at first.
+        /// A component on a voter. Its machine needs no record, because a founder has none at first.
         case componentOnVoter
         /// A user of the tables.
         case person

@@ -243,7 +243,7 @@ extension TransactionCommand {
     private static func branch(from reader: inout ByteReader, depth: Int) throws(CodecError) -> [Operation] {
         let count = try reader.requireElementCount()
         var branch: [Operation] = []
-        // The count is untrusted, so only the room of an ordinary branch is reserved.
+        // The count is untrusted, so only the space of an ordinary branch is reserved.
         if count > 0 { branch.reserveCapacity(min(count, 128)) }
         for _ in 0..<count { branch.append(try Operation(from: &reader, depth: depth)) }
         return branch

@@ -6,7 +6,7 @@ public struct HistoryPart: Sendable, Equatable {
     /// An empty part.
     public init() {}
 
-    /// An empty part with room for the records of `other`.
+    /// An empty part with space for the records of `other`.
     public init(sizedLike other: HistoryPart) {
         summaries.reserveCapacity(other.summaries.count)
         keys.reserveCapacity(other.keys.count)

@@ -254,7 +254,7 @@ final class IndexNode: @unchecked Sendable {
         return (separator, right)
     }
 
-    /// The same elements in as much room as they need.
+    /// Returns a copy of the array without spare capacity.
     private static func trimmed<Element>(_ elements: ContiguousArray<Element>) -> ContiguousArray<Element> {
         ContiguousArray(unsafeUninitializedCapacity: elements.count) { buffer, count in
             count = buffer.initialize(fromContentsOf: elements)

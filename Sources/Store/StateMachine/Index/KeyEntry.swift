@@ -1,6 +1,6 @@
 /// A key's entry in the index: its newest revision, and the older ones. 40 bytes, of which there are as many as keys.
 struct KeyEntry: Sendable {
-    /// The newest record, while the cache has room for it.
+    /// The newest record, while the cache has space for it.
     var record: [UInt8]?
     var older: OlderRevisions?
     // Revisions and versions have 48 bits, which last for ninety years of 100,000 changes a second. The spare bits of

@@ -84,7 +84,7 @@ struct KeyIndex: Sendable {
         return effect
     }
 
-    /// Marks a live key deleted; answers what it was before this transaction. The key must be live.
+    /// Marks a key as deleted, and returns its state before this transaction. The key must be live.
     mutating func delete(_ key: [UInt8], at revision: Revision) -> Effect {
         var effect = Effect()
         var freed = 0

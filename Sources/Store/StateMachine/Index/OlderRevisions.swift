@@ -26,7 +26,7 @@ struct OlderRevisions: @unchecked Sendable {
     private struct Head {
         var filled: ContiguousArray<Chunk> = []
         var count: UInt32
-        /// How many of `count` lie here, and how many there is room for.
+        /// The number of the `count` revisions that this buffer holds, and the buffer's capacity.
         var open: UInt16
         let room: UInt16
     }
@@ -47,7 +47,7 @@ struct OlderRevisions: @unchecked Sendable {
 
     var count: Int { Int(storage.header.count) }
 
-    /// Makes this the only owner of its storage, with room for so many.
+    /// Makes this the only owner of its storage, with space for so many.
     private mutating func own(room: Int) {
         if room <= Int(storage.header.room), isKnownUniquelyReferenced(&storage) { return }
         let head = storage.header

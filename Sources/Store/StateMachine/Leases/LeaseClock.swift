@@ -7,7 +7,7 @@ struct LeaseClock: Sendable {
         var expiry: Int64
         /// When it is due to be reported or to be looked at again.
         var reportAt: Int64
-        /// Its place in the queue, so that renewing it need not touch the queue.
+        /// The time under which the lease is queued, so that a renewal need not touch the queue.
         var queuedAt: Int64?
         var checkpointAt: Int64?
         /// Proposed and not applied yet. (A refused proposal is never subtracted, so renewals then write more than they
@@ -22,7 +22,7 @@ struct LeaseClock: Sendable {
     private(set) var waiting: [Int64]
     private var queue = DueQueue()
     private var checkpointQueue = DueQueue()
-    /// In which nobody could renew.
+    /// The total time, in nanoseconds, in which no client could renew. It does not count against any lease.
     private var lost: Int64 = 0
     /// From when on those that wait run.
     private let start: Int64

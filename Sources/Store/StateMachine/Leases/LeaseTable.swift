@@ -15,7 +15,7 @@ public struct LeaseTable: Sendable {
         let id: Int64
         /// Seconds.
         let ttl: Int64
-        /// Its place among all that were granted since this member started.
+        /// The lease's sequence number among all that were granted since this member started.
         let number: Int
         /// From the last checkpoint, 0 for none.
         var remainingTTL: Int64

@@ -154,7 +154,7 @@ struct RangeRead: Sendable {
 
     /// Records on their way out, in order. Records that are not in the cache are fetched together.
     private struct Outgoing {
-        /// Bounds what is in memory at once.
+        /// Limits the number of records in memory at once.
         private static let capacity = 256
 
         let keysOnly: Bool
@@ -164,7 +164,7 @@ struct RangeRead: Sendable {
 
         init(keysOnly: Bool) { self.keysOnly = keysOnly }
 
-        /// Takes one more; those before it leave if there is no room.
+        /// Adds a record. If the buffer is full, the earlier records are emitted first.
         mutating func append(
             _ candidate: Candidate, _ source: RecordSource, _ emit: ([UInt8]) throws -> Void
         ) throws {

@@ -48,7 +48,7 @@ struct EventGathering: Sendable {
     /// By watch: its last parcel, or -1.
     private var open: [Int] = []
 
-    /// Makes room for watches numbered below `count`.
+    /// Makes space for watches numbered below `count`.
     mutating func reserve(watches count: Int) {
         while open.count < count { open.append(-1) }
     }
@@ -67,7 +67,7 @@ struct EventGathering: Sendable {
         count += 1
     }
 
-    /// Answers what was gathered, in the order in which it began, and begins again.
+    /// Returns the gathered parcels, oldest first, and empties the buffer.
     mutating func removeParcels() -> [Parcel] {
         for parcel in parcels { open[parcel.watch] = -1 }
         bytes = 0

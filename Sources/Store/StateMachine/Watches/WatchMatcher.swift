@@ -192,7 +192,7 @@ struct IntervalTree: Sendable {
         return index
     }
 
-    /// One tree of two whose keys do not interleave.
+    /// Merges two trees whose keys do not interleave, and returns the new root.
     private mutating func join(_ left: Int, _ right: Int) -> Int {
         if left < 0 { return right }
         if right < 0 { return left }

@@ -8,7 +8,7 @@
 /// ```
 ///
 /// A time without a zone is in UTC, like every time that the platform prints. A text that could mean two times is
-/// refused: `03/04/2026`, or a zone such as `IST`. So is a date that no calendar has. The module reads no clock.
+/// refused: `03/04/2026`, or a zone such as `IST`. So is a date that no calendar has. It reads no clock.
 public enum TimeText {
     /// Describes the forms for a help text.
     public static let forms =
