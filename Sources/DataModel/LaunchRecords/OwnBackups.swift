@@ -1,4 +1,4 @@
-/// The outputs by which an instance tells the cluster what no check can see. docs/reference/self-reports.md describes them.
+/// The outputs by which an instance tells the cluster what no check can see. docs/reference/volumes.md describes them.
 package enum SelfReport {
     package static let restorableSince = "MEGAM_RESTORABLE_SINCE"
     package static let restorableUntil = "MEGAM_RESTORABLE_UNTIL"

@@ -93,7 +93,7 @@ extension Inventory {
             )
         }
         if component.archive != nil {
-            throw OperationError(.refused, "\(component.name) has no archive; see docs/reference/archives.md")
+            throw OperationError(.refused, "\(component.name) has no archive; see docs/reference/volumes.md")
         }
         throw OperationError(.refused, "\(component.name) has no `backup`; add it to the file, and run megam deploy")
     }

@@ -2,7 +2,7 @@ import AgentClient
 import LaunchModel
 import Scheduler
 
-/// Restores a component from its own archive. docs/reference/archives.md says what it must do for that.
+/// Restores a component from its own archive. docs/reference/volumes.md says what it must do for that.
 extension LaunchStore {
     /// Ends all instances of a component, and starts them on new volumes that hold only the order to restore.
     ///
@@ -54,7 +54,7 @@ extension LaunchStore {
             if let undoing {
                 notes = undoing.notes(about: title)
             } else if serving != nil, returnsTo == nil {
-                notes.append("if the restore fails, it stays down; see docs/reference/archives.md")
+                notes.append("if the restore fails, it stays down; see docs/reference/volumes.md")
             }
             if assembly.isStopped { notes.append("\(name) is stopped; this is done at megam start \(name)") }
             return Moving(

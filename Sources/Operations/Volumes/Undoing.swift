@@ -17,7 +17,7 @@ extension LaunchStore {
             throw OperationError(
                 .refused,
                 "\(component.name) cannot take its former volumes back; restore it to the time before the restore, and "
-                    + "see docs/reference/archives.md")
+                    + "see docs/reference/volumes.md")
         }
         let members: [InstanceID] = assembly.steered.instancesRestored(with: instance, component)
         let volumes = members.flatMap { assembly.steered.component($0.component)?.volumeIDs(of: $0) ?? [] }

@@ -119,7 +119,7 @@ struct RestorePlan {
         for component in able {
             let first = InstanceID(assembly: original.name, component: component.name, index: 0)
             if !component.hasArchive {
-                gaps.append("\(original.name).\(component.name) has no archive; see docs/reference/archives.md")
+                gaps.append("\(original.name).\(component.name) has no archive; see docs/reference/volumes.md")
             } else if let moment = reported[first]?.until {
                 moments.append(moment)
             } else {

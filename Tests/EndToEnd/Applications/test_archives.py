@@ -1,4 +1,4 @@
-"""A component that backs itself up is restored as a whole: docs/reference/archives.md."""
+"""A component that backs itself up is restored as a whole: docs/reference/volumes.md."""
 
 import subprocess
 import time

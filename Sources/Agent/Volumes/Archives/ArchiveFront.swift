@@ -15,7 +15,7 @@ import Waiting
 /// ```
 ///
 /// The access key is the run's own key, and the port speaks TLS, so no signature is checked. Only the voter has the bucket's
-/// keys, and only it decides what a run may reach. docs/reference/archives.md has the contract.
+/// keys, and only it decides what a run may reach. docs/reference/volumes.md has the contract.
 final class ArchiveFront: Sendable {
     /// The name of the one bucket that a component sees.
     static let bucket = "archive"

@@ -1,4 +1,4 @@
-/// Says that a component makes its own backups, and restores itself from them. docs/reference/archives.md has the contract.
+/// Says that a component makes its own backups, and restores itself from them. docs/reference/volumes.md has the contract.
 public struct ArchiveRule: Record {
     /// The kinds of places for an archive.
     public enum Place: String, Codable, Sendable, CaseIterable {

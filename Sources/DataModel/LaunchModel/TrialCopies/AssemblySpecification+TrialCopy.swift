@@ -9,7 +9,7 @@ public enum ArchiveUse: Hashable, Sendable {
 }
 
 extension AssemblySpecification {
-    /// Returns the specification that a trial runs in place of this one. docs/reference/trials.md lists the differences.
+    /// Returns the specification that a trial runs in place of this one. docs/reference/volumes.md lists the differences.
     ///
     /// Equal components give equal copies, so an update of the copy replaces the runs that production's would.
     public func trialCopy(in id: TrialID, archive: ArchiveUse) -> AssemblySpecification {

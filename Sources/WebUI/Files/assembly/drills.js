@@ -113,7 +113,7 @@ function drawDrills(assembly, { items, status }) {
       kept.map(copy => aside("Its copy is kept: ", link(assemblyLink(copy), copy)))),
     aside(settings?.drill?.isEnabled === false && "Regular drills are off. ",
       settings?.rehearses ? "Each deployment is rehearsed on a copy first." : "Deployments are rehearsed only if you ask."),
-    row(help("drills", "", "About drills"), mayChange(assembly) && [
+    row(help("database", "drill-a-backup", "About drills"), mayChange(assembly) && [
       open ? button("Cancel the drill", () => cancel(open), slim) : button("Drill now…", () => askDrill(assembly), slim),
       button("Set drills and rehearsals…", () => askSettings(assembly), slim),
     ]));

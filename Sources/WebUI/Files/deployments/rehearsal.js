@@ -36,7 +36,7 @@ export function rehearsalBoxes(draft, current, changed) {
   const isOn = isRehearsed(draft, current);
   return h("div", { key: "rehearsal" },
     h("div.row", {}, box("Rehearse first", "rehearse", isOn), isOn && box("Keep the copy if it fails", "keep", draft.keep === "yes")),
-    aside("A copy with the newest backup is updated before production. ", help("drills", "", "About rehearsals")));
+    aside("A copy with the newest backup is updated before production. ", help("database", "rehearse-a-release", "About rehearsals")));
 }
 
 /** @param {string} earlier @param {string} [verdict] */

@@ -1,6 +1,6 @@
 """A trial copy founds itself from the original's archive, and keeps only the data of the clients that it is made for.
 
-docs/reference/archives.md has the contract.
+docs/reference/volumes.md has the contract.
 """
 
 import os
