@@ -1,22 +1,29 @@
-"""The tutorial and the page on the store print what they show, and the manual lists every command."""
+"""The tutorial and the page on the store print what they show, and the references agree with the code."""
 
-import json
+import difflib
 import os
 import re
-import subprocess
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any
 
 import pytest
+from cause_reference import causes
 from doors import site_with_doors
-from harness import ROOT, Cluster, Processes, Server, clean_environment
+from harness import ROOT, Cluster, Processes, Server, free_ports
+from identity import is_root
 from launch_harness import Programs
+from platform_harness import Client, Gateway, program
+from references import SERVICES, commands, flags, output, routes
 from transcript import check_page
 
 pytestmark = pytest.mark.gulpd_only("the manual describes gulp")
 
 DOCS = ROOT / "docs"
+GENERATED = "The rest of this page is [generated from the code](../contributing/developing.md#change-the-manual)."
+REWRITES = bool(os.environ.get("GULP_REWRITE_DOCS"))
+REWRITE_COMMAND = "GULP_REWRITE_DOCS=1 make test ONLY=test_manual_commands.py::test_the_references_are_current"
+# Root's other tests run as an ordinary user, who cannot write root's pages.
+rewrites_as_root = pytest.mark.needs_root if REWRITES and is_root() else lambda test: test
 # Patterns and their replacements, applied in this order to the page's output and to the real one.
 VARYING = [
     (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
@@ -69,29 +76,39 @@ def test_the_page_on_the_store_prints_what_it_shows(make_cluster: Callable[..., 
     check_page(DOCS / "store/store.md", processes.directory, environment)
 
 
-def output(*argv: str) -> str:
-    return subprocess.check_output(argv, text=True, timeout=30, env=clean_environment())
-
-
-def leaves(command: dict[str, Any]) -> list[str]:
-    """Returns the full names of the commands below one, given swift-argument-parser's description of it."""
-    below = [each for each in command.get("subcommands", []) if each["commandName"] != "help"]
-    return [name for each in below for name in leaves(each)] or [" ".join([*command["superCommands"][1:], command["commandName"]])]
-
-
-def unlisted(commands: list[str], text: str) -> list[str]:
+def unlisted(names: list[str], text: str) -> list[str]:
     """Returns the commands that the first column of no table names."""
     cells = " ".join(re.findall(r"^\| ([^|]*)", text, re.MULTILINE))
-    return [command for command in commands if not re.search(rf"`{command}(`| [^a-z])", cells)]
-
-
-def test_every_command_of_megam_is_listed(programs: Programs) -> None:
-    commands = leaves(json.loads(output(programs.megam, "--experimental-dump-help"))["command"])
-    assert {"launch", "nodes retire"} <= set(commands)
-    assert unlisted([*commands, "nodes explode"], (DOCS / "reference/commands.md").read_text().partition("\n## ")[0]) == ["nodes explode"]
+    return [command for command in names if not re.search(rf"`{command}(`| [^a-z])", cells)]
 
 
 def test_every_command_of_gulpctl_is_listed(gulpctl: str) -> None:
-    commands = re.findall(r"^  ([a-z][a-z -]*?)   ", output(gulpctl, "--help"), re.MULTILINE)
-    assert {"get", "member add"} <= set(commands)
-    assert unlisted([*commands, "member"], (DOCS / "store/store.md").read_text().partition("\n## Commands")[2]) == ["member"]
+    names = re.findall(r"^  ([a-z][a-z -]*?)   ", output(gulpctl, "--help"), re.MULTILINE)
+    assert {"get", "member add"} <= set(names)
+    assert unlisted([*names, "member"], (DOCS / "store/store.md").read_text().partition("\n## Commands")[2]) == ["member"]
+
+
+@pytest.mark.basic
+@rewrites_as_root
+def test_the_references_are_current(programs: Programs, processes: Processes) -> None:
+    # The gateway describes its routes without a store.
+    gateway = Gateway(processes, f"127.0.0.1:{free_ports(1)[0]}", str(processes.directory / "gateway.db")).start()
+    with Client(gateway.url) as client:
+        openapi = client.ok("GET", "/v2/openapi.json")
+    megam, folder = Path(programs.megam), DOCS / "reference"
+    generated = {
+        "api.md": ("## All routes", routes(openapi)),
+        "causes.md": ("## All kinds", causes()),
+        "commands.md": ("## All commands", commands(megam, (folder / "commands.md").read_text())),
+        "flags.md": ("## All flags", flags(Path(programs.gulpd), megam, {name: program(name) for name in SERVICES})),
+    }
+    differences: list[str] = []
+    for name, (heading, sections) in generated.items():
+        shown = (folder / name).read_text()
+        by_hand = shown[: shown.index(f"\n{heading}\n")]
+        current = by_hand + "\n" + "\n\n".join([heading, GENERATED, *sections]) + "\n"
+        if REWRITES:
+            (folder / name).write_text(current)
+        else:
+            differences += difflib.unified_diff(shown.splitlines(), current.splitlines(), name, "the code", n=0, lineterm="")
+    assert not differences, "\n".join([*differences, f"The manual differs from the code. Run: {REWRITE_COMMAND}"])
