@@ -27,7 +27,8 @@ struct HostServices: NodeServices {
         let process = try ProcessRuntime(context.data, context.configuration, logger: context.logger)
         isolation = Isolation(context)
         let walled = IsolatedEngine(context, filter: isolation?.filter)
-        runtimes = Runtimes(process: process, others: try ServiceList.runtimes(context, process: process, walled: walled))
+        runtimes = Runtimes(
+            process: process, others: try ServiceList.runtimes(context, process: process, walled: walled))
         collection = LogCollection(context)
         let commands = InstanceCommands(context, isolation: isolation)
         volumes = NodeVolumes(context, runtimes: runtimes, commands: commands, isolation: isolation, emit: emit)

@@ -5,7 +5,8 @@ import LocalNode
 /// Lists the runtimes and services that an agent is made of.
 enum ServiceList {
     /// Returns the runtimes beside the one for processes.
-    static func runtimes(_ context: NodeContext, process: ProcessRuntime, walled: IsolatedEngine?) throws -> [any Runtime]
+    static func runtimes(_ context: NodeContext, process: ProcessRuntime, walled: IsolatedEngine?) throws
+        -> [any Runtime]
     {
         try ContainerRuntime(context, process: process, walled: walled).map { [$0] } ?? []
     }

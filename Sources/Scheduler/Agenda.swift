@@ -7,7 +7,7 @@ struct Agenda: Sendable {
     /// A lower bound of the times in `alarms`.
     private var firstAlarm: Int64?
     /// The assemblies with an instance that found no node.
-    private var cramped: Set<String> = []
+    private var waitingForCapacity: Set<String> = []
     /// The assemblies that may be waiting for any node.
     private var restless: Set<String> = []
     /// The nodes that each assembly's keys name, and the other way round.
@@ -38,7 +38,7 @@ struct Agenda: Sendable {
     mutating func wait(_ name: String, until moment: Int64?, forRoom: Bool) {
         alarms[name] = moment
         if let moment { firstAlarm = min(firstAlarm ?? moment, moment) }
-        if forRoom { cramped.insert(name) } else { cramped.remove(name) }
+        if forRoom { waitingForCapacity.insert(name) } else { waitingForCapacity.remove(name) }
     }
 
     /// Records which nodes concern an assembly: those that it names, and all others too unless it is at rest.
@@ -60,15 +60,15 @@ struct Agenda: Sendable {
 
     /// Schedules a look at the assemblies that wait for capacity. The more there are, the rarer the looks.
     mutating func checkRoom(at moment: Int64) {
-        guard !cramped.isEmpty else { return }
-        roomCheckAt = min(roomCheckAt ?? .max, max(moment, lastRoomCheck + 2 * Int64(cramped.count - 1)))
+        guard !waitingForCapacity.isEmpty else { return }
+        roomCheckAt = min(roomCheckAt ?? .max, max(moment, lastRoomCheck + 2 * Int64(waitingForCapacity.count - 1)))
     }
 
     /// Queues the assemblies whose time has come.
     mutating func advance(to now: Int64) {
         if let moment = roomCheckAt, moment <= now {
             (roomCheckAt, lastRoomCheck) = (nil, now)
-            for name in cramped.sorted() { add(name) }
+            for name in waitingForCapacity.sorted() { add(name) }
         }
         guard let moment = firstAlarm, moment <= now else { return }
         for (name, _) in alarms.filter({ $0.value <= now }).inOrder {

@@ -120,7 +120,7 @@ extension Signed<Admission> {
             isSigned(by: signer), admission.certificate.isSigned(by: signer),
             admission.certificate.publicKey == request.claim?.key, anchors != nil || secret != nil,
             secret.map(isProved) ?? true,
-            anchors.map({ Succession.heirs(of: $0, by: admission.successions).contains(signer.id) }) ?? true
+            anchors.map({ Succession.successors(of: $0, by: admission.successions).contains(signer.id) }) ?? true
         else { throw TrustRefusal.wrongCluster }
         return admission
     }

@@ -98,7 +98,7 @@ package struct Succession: Hashable, Sendable, Codable {
     }
 
     /// Returns the given fingerprints, and those of the authorities that follow from them. The oldest succession is first.
-    static func heirs(of anchors: Set<String>, by successions: [Succession]) -> Set<String> {
+    static func successors(of anchors: Set<String>, by successions: [Succession]) -> Set<String> {
         successions.reduce(into: anchors) { known, step in
             guard known.contains(step.from.id), step.from.accepts(Array(step.signature), of: step.to.der, for: purpose)
             else { return }

@@ -18,7 +18,7 @@ package struct RevocationProof: Hashable, Sendable, Codable {
 
     /// Whether one of these authorities, or a successor of theirs, has revoked this key.
     package func revokes(_ key: PublicKey, for trusted: [Certificate]) -> Bool {
-        Succession.heirs(of: Set(trusted.map(\.publicKey.id)), by: successions).contains(signer.id)
+        Succession.successors(of: Set(trusted.map(\.publicKey.id)), by: successions).contains(signer.id)
             && signer.accepts(Array(signature), of: key.der, for: Self.purpose)
     }
 }

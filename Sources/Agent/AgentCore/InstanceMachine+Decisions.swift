@@ -82,7 +82,7 @@ extension InstanceMachine {
             if let due = notes.endDueAt, due <= now.boot, record?.state == .running {
                 record?.enter(.starting, now, reason: "has ended; the container engine has not said how yet")
             }
-            confirmTrial(now)
+            confirmProbation(now)
             return rebind(run.key, now)
         case .stopping:
             updateRecord(now)

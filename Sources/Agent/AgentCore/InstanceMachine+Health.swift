@@ -57,7 +57,7 @@ extension InstanceMachine {
     }
 
     /// Confirms to the engine that the run is still healthy at the end of its probation.
-    mutating func confirmTrial(_ now: Now) {
+    mutating func confirmProbation(_ now: Now) {
         let due = notes.confirmAt.take() ?? now.boot + Self.confirmationDelay
         guard state.upSince != nil, notes.endDueAt == nil, let record, record.state == .running,
             record.assignment?.notes?.stableSince == record.since, record.stableSince != record.since

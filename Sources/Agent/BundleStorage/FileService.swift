@@ -36,7 +36,8 @@ final class FileService: RPCLoopService {
             let isOffer = method == .keep && call.clientIdentity?.holder?.machine?.role == .worker
             let answer = call.eventLoop.makeFutureWithTask { [context, storage, fetcher] () -> [UInt8] in
                 if isOffer {
-                    return try await Self.answer(offer: Array(buffer: bytes), context, storage, fetcher).serializedBytes()
+                    return try await Self.answer(offer: Array(buffer: bytes), context, storage, fetcher)
+                        .serializedBytes()
                 }
                 return try await Self.answer(method, Array(buffer: bytes), storage, fetcher).serializedBytes()
             }

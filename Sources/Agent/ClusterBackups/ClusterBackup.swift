@@ -98,7 +98,9 @@ struct ClusterBackup: Sendable {
         let (data, storage) = ("\(stage)/data", "files/\(cluster)")
         try await blocking { [stage] in
             try removeIfPresent(stage)
-            for folder in [stage, data, "\(data)/files", "\(data)/\(storage)"] { try makeDirectory(folder, mode: 0o700) }
+            for folder in [stage, data, "\(data)/files", "\(data)/\(storage)"] {
+                try makeDirectory(folder, mode: 0o700)
+            }
         }
         try await client.saveSnapshot(as: "\(data)/store.db")
         let keys = try await client.ask(ExportKeysCall())

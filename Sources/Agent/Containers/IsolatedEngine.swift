@@ -58,7 +58,9 @@ package struct IsolatedEngine: Sendable {
     }
 
     /// Does the same with the result of ``confirmFilter(for:)``, for a caller that has it already.
-    package func use<Value>(as caller: IsolatedCaller?, runsSteps: Bool, _ body: (ContainerEngine) async throws -> Value)
+    package func use<Value>(
+        as caller: IsolatedCaller?, runsSteps: Bool, _ body: (ContainerEngine) async throws -> Value
+    )
         async throws -> Value
     {
         let podman = try await findPodman()

@@ -94,7 +94,7 @@ struct ChildStart {
         environment[RunSpecification.marker] = specification.runID
         let directory = specification.workingDirectory ?? "/"
         let enclosure = passableEnclosure
-        let cgroup = try specification.controlGroup?.openPublicAddress() ?? -1
+        let cgroup = try specification.controlGroup?.openForJoining() ?? -1
         defer { if cgroup >= 0 { close(cgroup) } }
         let pid = withCStrings([specification.command] + specification.arguments) { arguments in
             withCStrings(environment.map { "\($0)=\($1)" }) { variables in

@@ -64,7 +64,7 @@ public struct ControlGroup: Hashable, Sendable {
     }
 
     /// Opens the file by which a child joins the group. The caller closes it.
-    func openPublicAddress() throws(StartFailure) -> CInt {
+    func openForJoining() throws(StartFailure) -> CInt {
         let file = open("\(path)/cgroup.procs", O_WRONLY | O_CLOEXEC)
         guard file >= 0 else { throw failure(errno) }
         return file

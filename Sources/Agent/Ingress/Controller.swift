@@ -67,7 +67,8 @@ struct Controller {
         heldPorts = Set(layout.tcpPorts)
         heldSixPorts = Set(layout.sixPorts ?? [])
         // The node counts as serving until its first check shows otherwise, so that the engine waits for it.
-        status = IngressStatus(revision: 0, isServing: true, httpPort: settings.http.port, httpsPort: settings.https.port)
+        status = IngressStatus(
+            revision: 0, isServing: true, httpPort: settings.http.port, httpsPort: settings.https.port)
     }
 
     /// Does what is due, and returns the ingress node's status.
@@ -186,7 +187,8 @@ struct Controller {
         let processes = try await proxy.start()
         noteFresh(processes.worker)
         status.isServing = true
-        context.logger.info("the ingress node serves", metadata: ["http": "\(settings.http)", "https": "\(settings.https)"])
+        context.logger.info(
+            "the ingress node serves", metadata: ["http": "\(settings.http)", "https": "\(settings.https)"])
         return processes
     }
 
@@ -284,7 +286,8 @@ struct Controller {
             among: wishes.tcpPorts.subtracting(heldPorts).filter(settings.allows(tcpPort:)))
         let takenSix = try await takenSixPorts(among: wishes.sixPorts(settings).subtracting(heldSixPorts))
         if !takenSix.isSubset(of: exchange(&findings.takenSixPorts, with: takenSix)) {
-            context.logger.warning("the ingress node cannot listen on IPv6", metadata: ["ports": "\(takenSix.sorted())"])
+            context.logger.warning(
+                "the ingress node cannot listen on IPv6", metadata: ["ports": "\(takenSix.sorted())"])
         }
         let (names, isDue) = (wishes.nodeNames, followed.until <= .now)
         findings.addresses = findings.addresses.filter { names.contains($0.key) }

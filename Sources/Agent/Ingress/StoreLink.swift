@@ -62,7 +62,8 @@ final class StoreLink: Sendable {
         } failure: { error in
             guard (error as? EtcdError)?.loginReason == .permissionDenied, !hasComplained else { return }
             hasComplained = true
-            context.logger.error("this node may not read the routes; an ingress node needs a join URL with the label door=true")
+            context.logger.error(
+                "this node may not read the routes; an ingress node needs a join URL with the label door=true")
         }
     }
 

@@ -104,7 +104,8 @@ package final class NodeContext: Sendable {
     package var doorPorts: [Int]? {
         let ingress = configuration.door
         let isShared = ingress.http.map { ["0.0.0.0", "::", configuration.advertiseHost].contains($0.host) } ?? true
-        return configuration.isDoor && isShared ? [ingress.http?.port ?? 80, ingress.https?.port ?? 443] + routePorts : nil
+        return configuration.isDoor && isShared
+            ? [ingress.http?.port ?? 80, ingress.https?.port ?? 443] + routePorts : nil
     }
 
     /// The traffic that this ingress node passes to each run. Only `IngressNode` sets it.

@@ -35,7 +35,8 @@ struct NetworkKnowledge {
     /// Gives a new run its ports, except those of another organisation's run.
     ///
     /// - Parameter open: the instances that have a run.
-    mutating func admit(_ run: LocalInstance, as instance: InstanceID, beside open: Set<InstanceID>) throws(AgentError) {
+    mutating func admit(_ run: LocalInstance, as instance: InstanceID, beside open: Set<InstanceID>) throws(AgentError)
+    {
         var new = run
         for (other, resident) in residents where other != instance {
             let shared = resident.ports.intersection(new.ports)

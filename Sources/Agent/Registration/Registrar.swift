@@ -301,7 +301,8 @@ struct Registrar: Sendable {
         var preflights: [InstanceID: KeyValue?] = [:]
         for kv in stored {
             switch content(of: kv) {
-            case .assignment(let instance): wishes[instance] = DesiredInstance(kv, of: instance, in: registration.keeper)
+            case .assignment(let instance):
+                wishes[instance] = DesiredInstance(kv, of: instance, in: registration.keeper)
             case .deletion(let subject): deletions[subject] = kv.modRevision
             case .preflight(let instance): preflights[instance] = kv
             case .other: break

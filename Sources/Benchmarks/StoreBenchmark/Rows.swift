@@ -337,7 +337,8 @@ extension Stage {
             isShort: true
         ) { bench, cluster in try cluster.measureNodeLeases(bench.load(), besideModestClients: false) },
         single(
-            row("kube-shared", "Kubernetes: those swaps beside three modest clients"), keys: GreedyClient.keys, isShort: true
+            row("kube-shared", "Kubernetes: those swaps beside three modest clients"), keys: GreedyClient.keys,
+            isShort: true
         ) { bench, cluster in try cluster.measureNodeLeases(bench.load(), besideModestClients: true) },
     ]
 

@@ -136,7 +136,8 @@ extension ChangedPool {
                     + "\(staying.count - pool.maximum); a machine with a volume or with backups stays")
         }
         if pool.template.labels[NodeRecord.doorLabel] == "true", pool.template.isPublic != true {
-            warnings.append("the cloud's firewall opens no port on these ingress nodes; --public replaces them by public ones")
+            warnings.append(
+                "the cloud's firewall opens no port on these ingress nodes; --public replaces them by public ones")
         }
         if let warning = inventory.engineWarning { warnings.append(warning) }
     }

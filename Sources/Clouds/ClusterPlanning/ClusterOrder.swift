@@ -100,7 +100,9 @@ package struct ClusterOrder: Record {
         if !(1...86_400).contains(patienceSeconds) { return ("joinSeconds", "give from a second to a day") }
         if let diskBytes, !(8 << 30...64 << 40).contains(diskBytes) { return ("diskBytes", "give from 8GiB to 64TiB") }
         if let domain, let complaint = DomainSettings.complaint(aboutDomain: domain) { return ("domain", complaint) }
-        if domain != nil, doors == false { return ("domain", "only ingress nodes serve it; leave it out, or keep the ingress nodes") }
+        if domain != nil, doors == false {
+            return ("domain", "only ingress nodes serve it; leave it out, or keep the ingress nodes")
+        }
         if let fix = Self.complaint(aboutReleaseKey: releaseKey, allowsUntrusted: allowUntrusted == true) {
             return ("releaseKey", fix)
         }

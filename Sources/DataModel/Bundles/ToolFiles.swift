@@ -14,7 +14,8 @@ extension PackedBundle {
     /// Suggests lines for an ignore file if the bundle holds clutter, or one of these paths.
     package func advice(onLeavingOut unwanted: Set<String>, by ignoreFile: String) -> String? {
         let paths: [BundlePath] = (try? readIndex().entries.map(\.path)) ?? parts.flatMap { Array($0.draft.items.keys) }
-        let names = Set(paths.compactMap { unwanted.contains($0.description) ? $0.description : ToolFiles.name(in: $0) })
+        let names = Set(
+            paths.compactMap { unwanted.contains($0.description) ? $0.description : ToolFiles.name(in: $0) })
         guard !names.isEmpty else { return nil }
         return
             "the folder holds \(names.sorted().prefix(10).joined(separator: ", ")), which would be sent to the nodes "

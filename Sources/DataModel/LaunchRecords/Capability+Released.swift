@@ -56,6 +56,12 @@ extension Capability {
     public static let git = Capability(name: "git", program: .agent)
 
     static let ofRelease05: [Capability] = [
-        trials, healthHeaders, preflights, pins, pinsInEngine, permissions, organisations, ownMachines, pools, publicDoors, scriptInputs, scriptInputsInEngine, playbooks, workflows, workflowsInEngine, routes, routeRules, routeRulesInEngine, schedulesInEngine, schedules, names, namesInEngine, builds, walledBuilds, buildKit, buildKitInEngine, buildsInEngine, backups, backupsInEngine, limitsInEngine, registries, registriesInEngine, composeFields, composeFieldsInEngine, hooksAndPorts, hooksAndPortsInEngine, networkModes, networkModesInEngine, offsite, upkeep, releaseKeys, incidents, primaries, primariesInEngine, archives, archivesInEngine, forwards, deployments, buildControl, trialCopiesInEngine, trialCopies, gitInEngine, git,
+        trials, healthHeaders, preflights, pins, pinsInEngine, permissions, organisations, ownMachines, pools,
+        publicDoors, scriptInputs, scriptInputsInEngine, playbooks, workflows, workflowsInEngine, routes, routeRules,
+        routeRulesInEngine, schedulesInEngine, schedules, names, namesInEngine, builds, walledBuilds, buildKit,
+        buildKitInEngine, buildsInEngine, backups, backupsInEngine, limitsInEngine, registries, registriesInEngine,
+        composeFields, composeFieldsInEngine, hooksAndPorts, hooksAndPortsInEngine, networkModes, networkModesInEngine,
+        offsite, upkeep, releaseKeys, incidents, primaries, primariesInEngine, archives, archivesInEngine, forwards,
+        deployments, buildControl, trialCopiesInEngine, trialCopies, gitInEngine, git,
     ]
 }

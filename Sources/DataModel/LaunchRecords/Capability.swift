@@ -38,7 +38,10 @@ public struct Capability: Hashable, Sendable {
 
     /// The agent adds `doors` and `trialWalls` if it has them, and removes those that its machine lacks.
     private static let all: [Capability] =
-        [confirmsTrials, loginScopes, fetchesFirst, undoing, undoingInEngine, scopedSettings, listedFolders, servesNames, limits, probes] + ofRelease05
+        [
+            confirmsTrials, loginScopes, fetchesFirst, undoing, undoingInEngine, scopedSettings, listedFolders,
+            servesNames, limits, probes,
+        ] + ofRelease05
 
     /// The names that a program of this release lists.
     public static func names(of program: Program) -> [String] { all.filter { $0.program == program }.map(\.name) }

@@ -48,7 +48,9 @@ struct MaintenanceController {
             {
                 facts.nodes[assigned.node]?.isOccupied = true
             }
-            for node in Set(assignedInstances.map(\.node)) where runs { facts.nodes[node]?.assemblies[name] = generation }
+            for node in Set(assignedInstances.map(\.node)) where runs {
+                facts.nodes[node]?.assemblies[name] = generation
+            }
         }
     }
 

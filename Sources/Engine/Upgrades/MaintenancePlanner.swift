@@ -69,7 +69,9 @@ struct MaintenancePlanner {
         return choose(next, facts) == nil ? nil : next
     }
 
-    private static func choose(_ rollout: RollingMaintenance, _ facts: Facts) -> (node: String, job: MaintenanceOrder.Job)? {
+    private static func choose(_ rollout: RollingMaintenance, _ facts: Facts) -> (
+        node: String, job: MaintenanceOrder.Job
+    )? {
         // A worker comes first, because a failure there costs the store nothing.
         func rank(_ name: String) -> (Int, String) {
             (name == facts.leader ? 2 : facts.voters.contains(name) ? 1 : 0, name)
@@ -108,14 +110,16 @@ struct MaintenancePlanner {
         }
         let own = facts.nodes[node] ?? Node()
         let drains = job == .reboot && facts.nodes.values.count { $0.isUp && !$0.isDrained } > (own.isDrained ? 0 : 1)
-        var step = RollingMaintenance.Step(node: node, job: job, phase: drains ? .draining : .working, awaited: own.assemblies)
+        var step = RollingMaintenance.Step(
+            node: node, job: job, phase: drains ? .draining : .working, awaited: own.assemblies)
         step.hasDrained = drains && !own.isDrained
         rollout.step = step
         rollout.orders += 1
     }
 
     private mutating func follow(
-        _ step: RollingMaintenance.Step, of rollout: inout RollingMaintenance, _ facts: Facts, waited: Duration, at now: Duration
+        _ step: RollingMaintenance.Step, of rollout: inout RollingMaintenance, _ facts: Facts, waited: Duration,
+        at now: Duration
     ) {
         // The node was retired meanwhile, so another one must prepare.
         guard let node = facts.nodes[step.node] else {

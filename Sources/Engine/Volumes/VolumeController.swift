@@ -50,8 +50,9 @@ enum VolumeWork: Hashable {
         return due + waiting.filter { !copying.contains($0.key) }.map { .move($0.value) }
     }
 
-    private static func originals(of assembly: AssemblyView, _ assignedInstances: [AssignedInstance], drained: Set<String>) -> [VolumeWork]
-    {
+    private static func originals(
+        of assembly: AssemblyView, _ assignedInstances: [AssignedInstance], drained: Set<String>
+    ) -> [VolumeWork] {
         var due: [VolumeWork] = []
         for (id, places) in assembly.volumes {
             let users = assignedInstances.filter { $0.component.volumeIDs(of: $0.instance).contains(id) }

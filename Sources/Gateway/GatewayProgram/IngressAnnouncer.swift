@@ -62,7 +62,8 @@ final class IngressAnnouncer: Sendable {
                 reason = "\(error)"
             }
             if exchange(&reported, with: reason) != reason {
-                logger.warning("waiting to announce the gateway to the ingress nodes", metadata: ["reason": "\(reason)"])
+                logger.warning(
+                    "waiting to announce the gateway to the ingress nodes", metadata: ["reason": "\(reason)"])
             }
             return nil
         }

@@ -88,7 +88,8 @@ struct Settings: Sendable {
         }
         let listen = server.listen
         guard IPNetwork.isAddress(listen.host), !["0.0.0.0", "::"].contains(listen.host), listen.port > 0 else {
-            throw ValidationError("with --behind-doors, --listen is the IP:PORT that the ingress nodes dial; or leave it out")
+            throw ValidationError(
+                "with --behind-doors, --listen is the IP:PORT that the ingress nodes dial; or leave it out")
         }
     }
 

@@ -65,7 +65,8 @@ package struct LossForecaster: Sendable {
     }
 
     private func addFates(
-        of assignedInstances: [AssignedInstance], _ end: LossSimulation.Aftermath?, _ standstill: Cause?, to forecast: inout LossForecast
+        of assignedInstances: [AssignedInstance], _ end: LossSimulation.Aftermath?, _ standstill: Cause?,
+        to forecast: inout LossForecast
     ) {
         for assigned in assignedInstances {
             let (instance, name) = (assigned.instance, assigned.instance.assembly)
@@ -108,7 +109,9 @@ package struct LossForecaster: Sendable {
         }
     }
 
-    private func addRoutes(of assignedInstances: [AssignedInstance], _ end: LossSimulation.Aftermath?, to forecast: inout LossForecast) {
+    private func addRoutes(
+        of assignedInstances: [AssignedInstance], _ end: LossSimulation.Aftermath?, to forecast: inout LossForecast
+    ) {
         let lost = Set(forecast.nodes)
         if let entrance = around.hosts.entrance, !entrance.isLasting {
             let own = Set(forecast.nodes.compactMap { around.clouds.machines[$0]?.publicAddress })

@@ -115,7 +115,8 @@ extension Incident.Finding {
         case .doorFailed: "the ingress node on \(subject) has failed"
         case .diskFilling: "the disk of \(subject) is \(cause.kind == .diskFilling ? "filling" : "full")"
         case .networkBroken: "the private network is broken"
-        case .wayBroken: organisation == nil ? "a network path on \(subject) is broken" : "\(subject) refuses its visitors"
+        case .wayBroken:
+            organisation == nil ? "a network path on \(subject) is broken" : "\(subject) refuses its visitors"
         case .storeNearQuota: "the store is near its quota"
         case .noSpareVoter: "the store has no spare voter"
         case .memberSick: "the store's member \(subject) is sick"

@@ -238,7 +238,8 @@ extension Examination {
         for assigned in launch.holdings {
             let component = assigned.component
             guard let backup = component.backup, let volume = component.backedUpVolumes(of: assigned.instance).first,
-                let status = launch.view.volumes[component.volumeID(volume.name, of: assigned.instance)]?[assigned.node]?
+                let status = launch.view.volumes[component.volumeID(volume.name, of: assigned.instance)]?[
+                    assigned.node]?
                     .value?.backups, status.repository == backup.to
             else { continue }
             if status.attemptedAt != nil, !status.isRunning { proven.insert(assigned.instance) }
@@ -265,7 +266,8 @@ extension Examination {
                 }
                 add(subject, launch.finding(.backupFailed, cause), patience, assembly: launch.name)
             } else if let due = missedTime(of: backup, status) {
-                let finding = launch.finding(.backupOverdue, Cause.backupOverdue(instance: assigned.instance, time: due))
+                let finding = launch.finding(
+                    .backupOverdue, Cause.backupOverdue(instance: assigned.instance, time: due))
                 add(subject, finding, !isAlive(assigned.node) ? .endless : .slow, assembly: launch.name)
             }
         }

@@ -1,8 +1,8 @@
+import FairShares
 import HostPort
 internal import HummingbirdCore
 import Logging
 internal import NIOCore
-import FairShares
 import REST
 import TLS
 

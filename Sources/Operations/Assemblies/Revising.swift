@@ -62,7 +62,8 @@ extension LaunchStore {
     }
 
     func writeRevision(
-        of name: String, cause: RevisionNote.Cause, isPreview: Bool = false, with attachedWrites: AttachedWritesSource? = nil,
+        of name: String, cause: RevisionNote.Cause, isPreview: Bool = false,
+        with attachedWrites: AttachedWritesSource? = nil,
         _ makeDraft: (Assembly) async throws -> RevisionDraft
     ) async throws -> Revised {
         if !isPreview { try OperationError.refuseCopy(name) }
@@ -120,7 +121,9 @@ extension LaunchStore {
             return result
         }
         let claiming = unchanged.and(checked.claim.compares).then(checked.claim.operations)
-        guard let written = try await submit(checked, newFile: newFile, if: claiming, with: attachedWrites) else { return nil }
+        guard let written = try await submit(checked, newFile: newFile, if: claiming, with: attachedWrites) else {
+            return nil
+        }
         result.request = written.request
         result.revision += 1
         result.restores = draft.restores
@@ -134,7 +137,8 @@ extension LaunchStore {
     }
 
     private func submit(
-        _ checked: CheckedRevision, newFile: [UInt8]?, if unchanged: Transaction, with attachedWrites: AttachedWritesSource?
+        _ checked: CheckedRevision, newFile: [UInt8]?, if unchanged: Transaction,
+        with attachedWrites: AttachedWritesSource?
     )
         async throws -> (request: TrackedRequest, warnings: [String])?
     {
@@ -168,7 +172,8 @@ extension LaunchStore {
         let pruning = newFile == nil ? [] : try await sourcesToPrune(of: assembly)
         do {
             return try await submit(
-                request, with: unchanged.then(values.map { .put($0, $1) } + pruning), source: newFile, rider: attachedWrites)
+                request, with: unchanged.then(values.map { .put($0, $1) } + pruning), source: newFile,
+                rider: attachedWrites)
         } catch let error as OperationError where error.kind == .tooLarge {
             let bytes = values.reduce(0) { $0 + $1.1.count }
             throw OperationError(.tooLarge, "\(name) is not changed: \(Self.sizeComplaint(bytes: bytes))")

@@ -130,9 +130,11 @@ extension LaunchStore {
     /// Commits a revision together with its file. A file that does not fit follows in a transaction of its own.
     ///
     /// - Returns: nil if a comparison failed, so that nothing was written.
-    func submit(_ request: Request, with change: Transaction, source: [UInt8]?, rider: AttachedWritesSource?) async throws -> (
-        request: TrackedRequest, warnings: [String]
-    )? {
+    func submit(_ request: Request, with change: Transaction, source: [UInt8]?, rider: AttachedWritesSource?)
+        async throws -> (
+            request: TrackedRequest, warnings: [String]
+        )?
+    {
         let (name, number) = (request.subject, request.revision ?? 1)
         if let source, source.count <= RevisionSource.maximumBytes {
             do {

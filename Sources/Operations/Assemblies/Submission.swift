@@ -32,7 +32,8 @@ extension LaunchStore {
     ///
     /// - Parameter change: a transaction without an `else`.
     /// - Returns: nil if a comparison failed, so that nothing was written.
-    func submit(_ request: Request, with change: Transaction, rider: AttachedWritesSource? = nil) async throws -> TrackedRequest?
+    func submit(_ request: Request, with change: Transaction, rider: AttachedWritesSource? = nil) async throws
+        -> TrackedRequest?
     {
         let id = String(UInt64.random(in: (1 << 60)...UInt64.max), radix: 16)
         let key = Keys.request(id)

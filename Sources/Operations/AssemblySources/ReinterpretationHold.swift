@@ -85,7 +85,8 @@ extension LoadedAssembly {
         let mounts: [String] = present.specification.changesOfMounts(from: specification).map(\.description)
         guard skipsList else {
             if mounts.isEmpty { return nil }
-            return "${PWD} stays a path of the node, because your folder would \(ReinterpretationHold.text(of: mounts)); "
+            return
+                "${PWD} stays a path of the node, because your folder would \(ReinterpretationHold.text(of: mounts)); "
                 + "agree by a path from the file's folder in its place, such as ./data, or write the node's path to stay"
         }
         var changes: [String] = present.specification.changesOfVolumesAndPorts(from: specification)

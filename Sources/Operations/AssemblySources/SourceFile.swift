@@ -186,7 +186,9 @@ public struct SourceFile: Sendable {
         let files = componentFiles()
         // Each attempt reads the whole file, and their number grows with the square of the missing inputs.
         let trials = isUpload ? (1 << 20) / max(1_024, bytes.count) : .max
-        let (outcome, blamed) = PlaceholderInputs.search(for: result.inputs.filter(\.missing).map(\.name), trials: trials) {
+        let (outcome, blamed) = PlaceholderInputs.search(
+            for: result.inputs.filter(\.missing).map(\.name), trials: trials
+        ) {
             standIns in
             PlaceholderInputs.Outcome { () throws(AssemblyFileError) in
                 try AssemblyFile.read(

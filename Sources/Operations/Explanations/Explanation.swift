@@ -65,7 +65,8 @@ extension LaunchStore {
         let dryRun = inventory.dryRun
         let forecast = MachineForecast(dryRun.view, inventory.cloud, at: .now)
         let diagnosis = Diagnosis(
-            assembly, inventory, dryRun, forecast, remoteNode: inventory.firstRemoteNode, ways: dryRun.view.pathFaults())
+            assembly, inventory, dryRun, forecast, remoteNode: inventory.firstRemoteNode, ways: dryRun.view.pathFaults()
+        )
         let closed = await withTaskGroup(of: Explanation.Finding?.self) { group in
             for port in diagnosis.ports.prefix(256) {
                 group.addTask { await probe(port.host, port.number).map(port.finding) }

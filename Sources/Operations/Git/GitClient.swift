@@ -35,7 +35,9 @@ package struct GitClient: Sendable {
     /// - Throws: only errors of the store, and `CancellationError`.
     package func look(at url: GitURL, for choice: GitChoice, login: GitLogin?) async throws -> GitObservation {
         let call = GitCall(.look(url: url.description, choice: choice), for: organisation, login: login)
-        do { return try await ask(call).sighting ?? GitObservation(fault: Self.emptyAnswer) } catch let fault as GitFault {
+        do { return try await ask(call).sighting ?? GitObservation(fault: Self.emptyAnswer) } catch let fault
+            as GitFault
+        {
             return GitObservation(fault: fault)
         }
     }

@@ -55,7 +55,8 @@ extension Inventory {
         if hasCloudAddress, let publicAddress = hosts.entrance, let first = checkedIngressNodes.first?.value {
             let ports = [first.httpsPort, first.httpPort] + (publicAddress.openPorts ?? [])
             return publicAddress.addresses.map {
-                ClusterCheck.IngressNode(node: publicAddress.holder, address: $0, ports: ports, httpsPort: first.httpsPort)
+                ClusterCheck.IngressNode(
+                    node: publicAddress.holder, address: $0, ports: ports, httpsPort: first.httpsPort)
             }
         }
         return checkedIngressNodes.flatMap { door -> [ClusterCheck.IngressNode] in

@@ -83,7 +83,8 @@ extension VisitorCheck {
         let ofInstances = faults.filter { [.port, .route, .name].contains($0.hop) }
         // A closed port does not count here, because it is only inferred from the firewall's rules. A tunnel may serve the
         // visitors, and none may have come yet.
-        let isShutOut = Set(ofIngress.filter { $0.hop == .door }.map(\.tester)).isSuperset(of: inventory.liveIngressNodes)
+        let isShutOut = Set(ofIngress.filter { $0.hop == .door }.map(\.tester)).isSuperset(
+            of: inventory.liveIngressNodes)
         func findings(_ faults: [PathFault]) -> [Explanation.Finding] {
             faults.prefix(Self.mostFindings).map { Explanation.Finding(.notReachable, $0.cause) }
         }
@@ -98,11 +99,15 @@ extension VisitorCheck {
     }
 
     /// Notes the ingress nodes at which the visitors' own path was not observed. An `unknown` of another hop is ordinary.
-    mutating func noteGaps(in answers: [String: NodeAnswer], of ingressNodes: [String], for routes: [RouteSpecification]) {
+    mutating func noteGaps(
+        in answers: [String: NodeAnswer], of ingressNodes: [String], for routes: [RouteSpecification]
+    ) {
         guard !routes.isEmpty else { return }
         if ingressNodes.isEmpty { lacksDoor = true }
         // An ingress node that cannot probe is not asked.
-        if ingressNodes.allSatisfy({ answers[$0] == nil }) { partlyTested = Array(ingressNodes.prefix(Self.mostFindings)) }
+        if ingressNodes.allSatisfy({ answers[$0] == nil }) {
+            partlyTested = Array(ingressNodes.prefix(Self.mostFindings))
+        }
         var answered = 0
         for ingress in ingressNodes {
             guard let check = answers[ingress]?.check else { continue }

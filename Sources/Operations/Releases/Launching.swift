@@ -44,7 +44,8 @@ extension LaunchStore {
             warnings: warnings + backupNotes)
     }
 
-    func commitLaunch(_ built: BuiltRelease, _ checked: CheckedLaunch, with attachedWrites: AttachedWritesSource?) async throws
+    func commitLaunch(_ built: BuiltRelease, _ checked: CheckedLaunch, with attachedWrites: AttachedWritesSource?)
+        async throws
         -> Launched
     {
         let (release, organisation) = (built.checked.release, built.checked.organisation)

@@ -139,7 +139,9 @@ extension LaunchStore {
     }
 
     /// Pins the other images, and writes the revision with its request.
-    package func commit(_ built: BuiltRelease, with attachedWrites: AttachedWritesSource? = nil) async throws -> CommitOutcome {
+    package func commit(_ built: BuiltRelease, with attachedWrites: AttachedWritesSource? = nil) async throws
+        -> CommitOutcome
+    {
         switch built.checked.ground {
         case .launch(let launch): .launched(try await commitLaunch(built, launch, with: attachedWrites))
         case .update(let revision): try await commitUpdate(built, checkedAs: revision, with: attachedWrites)

@@ -14,7 +14,9 @@ extension LaunchStore {
         return nil
     }
 
-    func commitUpdate(_ built: BuiltRelease, checkedAs first: CheckedRevision?, with attachedWrites: AttachedWritesSource?) async throws
+    func commitUpdate(
+        _ built: BuiltRelease, checkedAs first: CheckedRevision?, with attachedWrites: AttachedWritesSource?
+    ) async throws
         -> CommitOutcome
     {
         let release = built.checked.release
@@ -44,7 +46,9 @@ extension LaunchStore {
     /// Writes the specification of a ``HeldRevision`` as it is. Nothing is built or looked up, because a tag may have moved.
     ///
     /// - Parameter basis: the revision from which it was rehearsed. The call is refused if that is not the current one.
-    package func commit(rehearsed release: ReleaseCandidate, after basis: Int, with attachedWrites: AttachedWritesSource?) async throws
+    package func commit(
+        rehearsed release: ReleaseCandidate, after basis: Int, with attachedWrites: AttachedWritesSource?
+    ) async throws
         -> Revised
     {
         try await writeRevision(of: release.specification.name, cause: .update, with: attachedWrites) { assembly in

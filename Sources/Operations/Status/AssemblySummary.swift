@@ -95,7 +95,9 @@ extension LaunchStore {
                 ingressNodes = try await self.inventory(Inventory.ingressRanges)
             }
             let histories = try await self.inventory(revisionsFor: assemblies)
-            rows += assemblies.map { AssemblySummary($0, census, doors: ingressNodes, live: histories.liveRelease(of: $0)) }
+            rows += assemblies.map {
+                AssemblySummary($0, census, doors: ingressNodes, live: histories.liveRelease(of: $0))
+            }
         }
         return rows
     }

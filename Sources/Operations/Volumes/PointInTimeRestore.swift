@@ -69,7 +69,7 @@ extension Assembly {
     /// replaced data in use.
     func refuseReplaying(_ instance: InstanceID, _ dryRun: DryRun) throws(OperationError) {
         guard let order = wanted?.moves?["\(instance)"],
-            dryRun.view.assemblies[name]?.owesReplay(order, of: instance, in: specification) == true
+            dryRun.view.assemblies[name]?.awaitsPointInTimeRestore(order, of: instance, in: specification) == true
         else { return }
         throw OperationError(
             .refused,

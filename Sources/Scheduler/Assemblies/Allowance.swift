@@ -72,7 +72,9 @@ struct Allowance {
     }
 
     /// Returns why an instance may not have a run of `component`, alone or beside one of its present runs.
-    func refusal(of instance: InstanceID, running component: ComponentSpecification, beside old: AssignedInstance? = nil)
+    func refusal(
+        of instance: InstanceID, running component: ComponentSpecification, beside old: AssignedInstance? = nil
+    )
         -> Cause?
     {
         guard isLimited else { return nil }

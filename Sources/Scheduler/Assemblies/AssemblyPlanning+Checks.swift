@@ -21,7 +21,9 @@ extension AssemblyPlanning {
     /// Tells the agents whose image's check may be meant for another component. An agent sees only its own component.
     mutating func passOnDoubtedChecks() {
         let doubted = goal.specification.componentsWithBorrowedChecks
-        func wanted(for assigned: AssignedInstance) -> Bool? { doubted.contains(assigned.instance.component) ? true : nil }
+        func wanted(for assigned: AssignedInstance) -> Bool? {
+            doubted.contains(assigned.instance.component) ? true : nil
+        }
         // A component that the revision has dropped keeps its mark until it has stopped.
         let outdated = roster.holdings.values.joined().filter {
             $0.assignment.doubtsImageCheck != wanted(for: $0) && goal.components[$0.instance.component] != nil

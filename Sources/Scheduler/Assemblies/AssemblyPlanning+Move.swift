@@ -122,7 +122,9 @@ extension AssemblyPlanning {
         }
     }
 
-    private func tie(of old: AssignedInstance, _ component: ComponentSpecification, against departure: Departure) -> Cause? {
+    private func tie(of old: AssignedInstance, _ component: ComponentSpecification, against departure: Departure)
+        -> Cause?
+    {
         if let pin = pin(of: old, component), departure.order?.withoutData != true,
             pin == old.node || pin != departure.order?.node ?? pin
         {

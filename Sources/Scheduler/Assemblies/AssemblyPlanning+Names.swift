@@ -103,7 +103,8 @@ extension AssemblyPlanning {
         guard let host = nodes.address(assigned.node) else { return nil }
         let isOnBridge = assigned.component.container?.network == .bridge
         var target = NameRecord.Target(
-            instance: assigned.instance, node: assigned.node, host: host, ports: nil, isOnBridge: isOnBridge ? true : nil)
+            instance: assigned.instance, node: assigned.node, host: host, ports: nil,
+            isOnBridge: isOnBridge ? true : nil)
         // A component on the node's network that declares no port may listen on any.
         guard isOnBridge || assigned.component.ports != nil else { return target }
         let reported = assigned.latest?.ports ?? [:]

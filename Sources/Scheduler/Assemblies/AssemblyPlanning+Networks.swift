@@ -52,7 +52,8 @@ extension AssemblyPlanning {
 
     /// Returns the component that must leave a node before this assignment can.
     func networkPartner(keeping assigned: AssignedInstance) -> ComponentSpecification? {
-        guard networkNode(of: assigned.instance) == assigned.node, let group = networkGroups[assigned.instance.component]
+        guard networkNode(of: assigned.instance) == assigned.node,
+            let group = networkGroups[assigned.instance.component]
         else { return nil }
         let isOwner = group[0].name == assigned.instance.component
         return isOwner ? group.dropFirst().first(where: \.hasVolumes) : group[0]

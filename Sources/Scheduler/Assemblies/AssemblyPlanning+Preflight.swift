@@ -35,7 +35,9 @@ extension AssemblyPlanning {
         return !goal.isOnProbation(old) || (state == .running && !old.awaitsOldRun)
     }
 
-    private mutating func preflight(_ old: AssignedInstance, _ component: ComponentSpecification, on node: String, _ turn: Turn)
+    private mutating func preflight(
+        _ old: AssignedInstance, _ component: ComponentSpecification, on node: String, _ turn: Turn
+    )
         -> Verdict
     {
         let instance = old.instance

@@ -134,7 +134,9 @@ extension AssemblyPlanning {
 
 extension Roster {
     /// Returns the assignments of a component, in no order.
-    func runs(of component: String) -> [AssignedInstance] { holdings.filter { $0.key.component == component }.flatMap(\.value) }
+    func runs(of component: String) -> [AssignedInstance] {
+        holdings.filter { $0.key.component == component }.flatMap(\.value)
+    }
 
     func primary(of component: String) -> AssignedInstance? { runs(of: component).primary }
 }

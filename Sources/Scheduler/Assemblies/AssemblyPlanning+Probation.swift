@@ -23,9 +23,9 @@ extension AssemblyPlanning {
     }
 
     /// Returns how long a run must still prove itself in all, counted from when it became healthy; nil if it need not.
-    func trialMilliseconds(of assigned: AssignedInstance) -> Int64? {
+    func probationMilliseconds(of assigned: AssignedInstance) -> Int64? {
         guard goal.triesNewRuns, assigned.isServing, let report = assigned.runReport,
-            !hasPassedTrial(assigned, report), decidesUpdate(assigned)
+            !hasPassedProbation(assigned, report), decidesUpdate(assigned)
         else { return nil }
         let usual = goal.rule(for: assigned.component).stableForMilliseconds ?? configuration.stableFor
         // A run that has crashed may stay up only by luck, so each crash lengthens its probation by the usual time.
@@ -34,17 +34,17 @@ extension AssemblyPlanning {
     }
 
     /// A report may be out of date, as while the store has no majority, so the agent has the last word.
-    private func hasPassedTrial(_ assigned: AssignedInstance, _ report: Report) -> Bool {
+    private func hasPassedProbation(_ assigned: AssignedInstance, _ report: Report) -> Bool {
         assigned.notes.stableSince == report.since
             && (report.isStable == true || nodes.records[assigned.node]?.value?.has(.confirmsTrials) != true)
     }
 
     /// Whether a healthy run has yet to stay so for `stable-for`.
-    func isUnproven(_ assigned: AssignedInstance) -> Bool { trialMilliseconds(of: assigned) != nil }
+    func isUnproven(_ assigned: AssignedInstance) -> Bool { probationMilliseconds(of: assigned) != nil }
 
     /// Times the probation of an instance's newest run. Its end is noted for the agent, and for the next leader.
-    mutating func timeTrial(of instance: InstanceID) {
-        guard let assigned = roster[instance].last, let required = trialMilliseconds(of: assigned),
+    mutating func timeProbation(of instance: InstanceID) {
+        guard let assigned = roster[instance].last, let required = probationMilliseconds(of: assigned),
             let since = assigned.runReport?.since,
             draft.clocks.hasHeld(.healthy(instance, token: assigned.token, since: since), for: required)
         else { return }
@@ -52,7 +52,7 @@ extension AssemblyPlanning {
     }
 
     /// Lets the update go on beside some healthy runs on probation, once enough others have passed.
-    func allowExtraTrials(among instances: [InstanceID], _ turn: inout Turn) {
+    func allowExtraProbations(among instances: [InstanceID], _ turn: inout Turn) {
         let newest = instances.compactMap { roster[$0].last }
         let passed = newest.count {
             $0.notes.stableSince != nil && $0.isServing && decidesUpdate($0) && !isUnproven($0)
@@ -98,7 +98,7 @@ extension AssemblyPlanning {
 
     /// Says what a run without a fault has yet to do.
     func pendingWork(of assigned: AssignedInstance) -> Cause {
-        guard let required = trialMilliseconds(of: assigned) else {
+        guard let required = probationMilliseconds(of: assigned) else {
             return assigned.unfinishedJob ?? Cause.starting(of: assigned)
         }
         return Cause.onTrial(of: assigned, milliseconds: required)

@@ -87,7 +87,8 @@ extension AssemblyPlanning {
 
     /// Gives an instance a run on another node: beside the old one if that is allowed, and otherwise after its end.
     mutating func relocate(
-        _ old: AssignedInstance, to node: String, as component: ComponentSpecification, _ turn: inout Turn, isUpdate: Bool,
+        _ old: AssignedInstance, to node: String, as component: ComponentSpecification, _ turn: inout Turn,
+        isUpdate: Bool,
         because reason: Cause
     ) {
         if let lack = lackOfSecondRun(beside: old, component, turn) {

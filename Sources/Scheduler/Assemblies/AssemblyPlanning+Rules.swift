@@ -41,7 +41,9 @@ extension AssemblyPlanning {
     }
 
     /// Returns why an instance must wait rather than stop first, if only the quota keeps two runs from overlapping.
-    mutating func lackOfSecondRun(beside old: AssignedInstance, _ component: ComponentSpecification, _ turn: Turn) -> Cause? {
+    mutating func lackOfSecondRun(beside old: AssignedInstance, _ component: ComponentSpecification, _ turn: Turn)
+        -> Cause?
+    {
         guard turn.rule.maxUnavailable == 0 || turn.hasExtraOverlap,
             reasonAgainstOverlap(old, component)?.kind == .noQuotaForSecondRun
         else { return nil }

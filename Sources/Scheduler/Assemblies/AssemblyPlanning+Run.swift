@@ -74,7 +74,9 @@ extension AssemblyPlanning {
     func isUpdated(_ instance: InstanceID) -> Bool {
         let held = roster[instance]
         if held.isEmpty { return goal.isExtra(instance) && progress.refusals[instance] != nil }
-        return held.allSatisfy { !goal.isOutdated($0) && (!goal.isOnProbation($0) || ($0.isSatisfied && !isUnproven($0))) }
+        return held.allSatisfy {
+            !goal.isOutdated($0) && (!goal.isOnProbation($0) || ($0.isSatisfied && !isUnproven($0)))
+        }
     }
 
     /// Passes on a new generation, a person's wish to run a job again, and a policy's order to restart.
@@ -140,7 +142,7 @@ extension AssemblyPlanning {
         turn.awaited = turn.missing ?? needed.first { !progress.updated.contains($0) }
         if heir == nil { awaitNetworkOwner(of: instances, &turn) }
         for instance in instances {
-            timeTrial(of: instance)
+            timeProbation(of: instance)
             let held = roster[instance]
             for assigned in held where assigned.wasWithdrawn {
                 turn.busy.insert(instance)
@@ -155,7 +157,7 @@ extension AssemblyPlanning {
             turn.busy.insert(instance)
             if held.last.map({ isStuck($0, turn) }) ?? true { turn.stuck.insert(instance) }
         }
-        if goal.triesNewRuns { allowExtraTrials(among: instances, &turn) }
+        if goal.triesNewRuns { allowExtraProbations(among: instances, &turn) }
         return turn
     }
 
@@ -184,8 +186,10 @@ extension AssemblyPlanning {
         }
         let late =
             assigned.isJob
-            ? Cause.jobNotDoneInTime(of: assigned, milliseconds: limit, detail: detail, because: assigned.jobPresumption)
-            : Cause.notHealthyInTime(of: assigned, milliseconds: limit, detail: detail, because: assigned.jobPresumption)
+            ? Cause.jobNotDoneInTime(
+                of: assigned, milliseconds: limit, detail: detail, because: assigned.jobPresumption)
+            : Cause.notHealthyInTime(
+                of: assigned, milliseconds: limit, detail: detail, because: assigned.jobPresumption)
         let cause = hasFailed ? assigned.fault ?? late : late
         progress.overdue.insert(assigned.instance)
         if roster[assigned.instance].count > 1 { progress.blockers[assigned.instance] = cause }
@@ -217,8 +221,8 @@ extension AssemblyPlanning {
     /// Starts an instance whose prerequisites run. It is not stopped when they fail later, because it may work without
     /// them.
     private mutating func start(_ instance: InstanceID, _ turn: Turn) {
-        for assigned in roster[instance] where !assigned.assignment.run && !assigned.isExcused && !goal.isOutdated(assigned)
-        {
+        for assigned in roster[instance]
+        where !assigned.assignment.run && !assigned.isExcused && !goal.isOutdated(assigned) {
             if awaitsReplay(assigned) { continue }
             if let other = goal.isOnProbation(assigned) ? turn.awaited : turn.missing {
                 if !assigned.isCompleted {

@@ -99,7 +99,9 @@ extension AssemblyPlanning {
         book.end(.running, as: result, report)
     }
 
-    private mutating func startRun(of instance: InstanceID, _ job: ComponentSpecification, _ book: inout ScheduleTracker) {
+    private mutating func startRun(
+        of instance: InstanceID, _ job: ComponentSpecification, _ book: inout ScheduleTracker
+    ) {
         guard let due = book.run(.waiting)?.due else { return }
         if job.schedule?.overlap == .replace { endRun(of: instance, as: .stopped, &book) }
         guard roster.isUnassigned(instance), formerRun(of: instance, job) == nil else {

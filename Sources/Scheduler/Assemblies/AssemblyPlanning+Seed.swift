@@ -19,7 +19,9 @@ extension AssemblyPlanning {
     }
 
     /// Whether an assignment must give way to a restore from its component's archive.
-    func awaitsReplay(_ assigned: AssignedInstance) -> Bool { goal.wanted.moveOrder(for: assigned)?.seed?.replay != nil }
+    func awaitsReplay(_ assigned: AssignedInstance) -> Bool {
+        goal.wanted.moveOrder(for: assigned)?.seed?.replay != nil
+    }
 
     /// Returns why a restore from an archive cannot begin yet. While any former run lives, it may acknowledge a write that
     /// the restore would miss.
@@ -68,7 +70,9 @@ extension AssemblyView {
 
     /// Whether an instance still has the run or the data that a point-in-time restore replaces. That order outlasts its
     /// request, or the instance would run the replaced data beside the restored one.
-    package func owesReplay(_ order: MoveOrder, of instance: InstanceID, in specification: AssemblySpecification)
+    package func awaitsPointInTimeRestore(
+        _ order: MoveOrder, of instance: InstanceID, in specification: AssemblySpecification
+    )
         -> Bool
     {
         guard order.seed?.replay != nil, let since = order.groupSince,

@@ -112,7 +112,9 @@ extension AssemblyPlanning {
             return nodes.heldByBrake.contains(node) && held.allSatisfy({ $0.token != 0 })
                 ? .braked : .pending(Cause.onLostNode(instance: instance, node: node))
         }
-        guard let report = assigned.report, !awaitsRetry(assigned) else { return .pending(Cause.notStarted(of: assigned)) }
+        guard let report = assigned.report, !awaitsRetry(assigned) else {
+            return .pending(Cause.notStarted(of: assigned))
+        }
         if let fault = assigned.fault { return .stuck(fault, node: assigned.node) }
         switch report.state {
         case .waiting:

@@ -86,7 +86,9 @@ extension AssemblyPlanning {
     }
 
     /// Returns why the instance's own node cannot take the new version.
-    private mutating func obstacleInPlace(_ old: AssignedInstance, _ component: ComponentSpecification) -> Placement.Refusal? {
+    private mutating func obstacleInPlace(_ old: AssignedInstance, _ component: ComponentSpecification) -> Placement
+        .Refusal?
+    {
         var trial = placement
         if !old.isCompleted { trial.release(old.claim) }
         // A completed job has given its place up, so it must meet the policies anew and avoids a drained node.

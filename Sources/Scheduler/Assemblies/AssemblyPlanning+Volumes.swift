@@ -98,7 +98,8 @@ extension AssemblyPlanning {
     }
 
     /// Returns an instance that must leave a volume before `component` may start. An unwanted one is ended for that.
-    mutating func user(inTheWayOf assigned: AssignedInstance, running component: ComponentSpecification) -> InstanceID? {
+    mutating func user(inTheWayOf assigned: AssignedInstance, running component: ComponentSpecification) -> InstanceID?
+    {
         // Only a shared volume changes hands, or one that a rollback takes back.
         guard component.hasVolumes, component.sharesVolumes || goal.isUpdating else { return nil }
         let own = Set(component.volumeIDs(of: assigned.instance))

@@ -102,7 +102,8 @@ extension AssemblyView {
     /// The backups that its components report, by their first instances.
     package var ownBackups: [InstanceID: OwnBackups] {
         OwnBackups.among(
-            assignments.keys.flatMap(holdings).compactMap { assigned in assigned.latest.map { (assigned.instance, $0) } })
+            assignments.keys.flatMap(holdings).compactMap { assigned in assigned.latest.map { (assigned.instance, $0) }
+            })
     }
 
     /// Returns what a person can do about an instance that waits for a lost node, beside the steps of its cause.

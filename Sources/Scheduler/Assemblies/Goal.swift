@@ -26,7 +26,7 @@ struct Goal {
         let askedGroups = Set(asked.compactMap { wanted.moves?[$0]?.groupSince })
         wanted.moves = wanted.moves?.filter { instance, order in
             !order.withoutData || asked.contains(instance) || order.groupSince.map(askedGroups.contains) == true
-                || InstanceID(instance).map { view.owesReplay(order, of: $0, in: stored) } == true
+                || InstanceID(instance).map { view.awaitsPointInTimeRestore(order, of: $0, in: stored) } == true
         }
         self.wanted = wanted
         launch = view.specification?.createRevision ?? 0
@@ -65,7 +65,9 @@ struct Goal {
     }
 
     /// Whether the run came with the update that is under way.
-    func isOnProbation(_ assigned: AssignedInstance) -> Bool { isUpdating && assigned.notes.introduced ?? 1 > settled ?? 0 }
+    func isOnProbation(_ assigned: AssignedInstance) -> Bool {
+        isUpdating && assigned.notes.introduced ?? 1 > settled ?? 0
+    }
 
     /// Returns the rule for replacing a component.
     func rule(for component: ComponentSpecification) -> UpdateRule {

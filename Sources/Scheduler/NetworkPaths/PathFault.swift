@@ -38,7 +38,8 @@ package struct PathFault: Hashable, Sendable {
         return switch hop {
         case .route, .port, .name: path.instance?.assembly == name
         case .door: !routes.isEmpty
-        case .entrance: routes.contains { NetworkPath.Scheme($0).rawValue == path.name && ($0.tcp == nil || $0.tcp == path.port) }
+        case .entrance:
+            routes.contains { NetworkPath.Scheme($0).rawValue == path.name && ($0.tcp == nil || $0.tcp == path.port) }
         case .resolver, .engine: hasContainer(on: tester)
         case .overlay: hasContainer(on: tester) && hasContainer(on: peer)
         case .tunnel, .agent, .store, .other: false

@@ -45,7 +45,8 @@ extension RequestJudge {
         let unfilled = sharers.sorted().flatMap(view.holdings).first {
             $0.assignment.run && $0.assignment.seed != nil && $0.latest?.startedAt == nil && !$0.hasEnded
         }
-        return unfilled.map { assigned in assigned.fault.map { .blocked($0) } ?? .working(Cause.starting(of: assigned)) }
+        return unfilled.map { assigned in assigned.fault.map { .blocked($0) } ?? .working(Cause.starting(of: assigned))
+        }
     }
 
     /// After a return, the writes that it has acknowledged on the new data would leave the data in use.

@@ -1,5 +1,5 @@
-internal import COpenSSL
 import Authentication
+internal import COpenSSL
 import WebSignatures
 
 /// The parsers of tokens. Strangers choose a whole token; only the key's holder chooses a JWT's header and claims.

@@ -64,7 +64,9 @@ package struct Layout: Record {
     package init() {}
 
     /// Returns the layout that serves the desired state, and the causes of all that it leaves out.
-    package func following(_ wishes: DesiredIngress, _ findings: Findings, _ settings: IngressSettings) -> (Layout, [Cause]) {
+    package func following(_ wishes: DesiredIngress, _ findings: Findings, _ settings: IngressSettings) -> (
+        Layout, [Cause]
+    ) {
         var next = Layout()
         var problems: [Cause] = []
         next.addCertificates(wishes, findings, keeping: certificates, &problems)

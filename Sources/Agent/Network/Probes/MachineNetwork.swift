@@ -110,7 +110,10 @@ struct MachineNetwork: Sendable {
             (.route, ofRuns.first),
             (.tunnel, isTunnelled ? self.obstacle(toTunnelWith: peer) : nil),
             (.overlay, self.obstacle(toOverlayFrom: peer)),
-            (.agent, observation.agentPort == 0 ? nil : obstacle(toCallAt: observation.agentPort, of: nil, by: .direct)),
+            (
+                .agent,
+                observation.agentPort == 0 ? nil : obstacle(toCallAt: observation.agentPort, of: nil, by: .direct)
+            ),
         ]
         return found.compactMap { hop, obstacle in obstacle.map { (hop: hop, obstacle: $0) } }
     }

@@ -100,7 +100,9 @@ package final class NetworkProbes: AgentService {
         var check = NodeCheck(at: .now)
         var isBehind = false
         if let revision = query.routesRevision, context.configuration.isDoor {
-            _ = try? await poll(every: .milliseconds(20), atMost: Self.ingressTimeout) { survey.ingressRevision >= revision }
+            _ = try? await poll(every: .milliseconds(20), atMost: Self.ingressTimeout) {
+                survey.ingressRevision >= revision
+            }
             isBehind = survey.ingressRevision < revision
         }
         async let container = query.assembly == nil ? examination.testContainer() : nil

@@ -96,7 +96,8 @@ struct NodeObservation: Sendable {
             let addsSix = door.layout.sixPorts?.contains(place.port) == true
             let hosts: [String] = place.host == "::" || addsSix ? ["0.0.0.0", "::"] : [place.host]
             return Probe(
-                way: NetworkPath(.entrance, name: scheme.rawValue, port: place.port), method: .filter(listeningAt: hosts))
+                way: NetworkPath(.entrance, name: scheme.rawValue, port: place.port),
+                method: .filter(listeningAt: hosts))
         }
         return [request] + entrances
     }
@@ -128,7 +129,8 @@ struct NodeObservation: Sendable {
         return runs.compactMap { run in
             guard run.origin != nil, let port = run.ports.keys.min() else { return nil }
             let call = Probe.Call(kind: .forwardedHandshake, target: HostAndPort(host: "\(address)", port: port))
-            return Probe(way: NetworkPath(.port, instance: run.instance, token: run.token, port: port), method: .calls([call]))
+            return Probe(
+                way: NetworkPath(.port, instance: run.instance, token: run.token, port: port), method: .calls([call]))
         }
     }
 
@@ -237,7 +239,8 @@ struct NodeObservation: Sendable {
         }
         let problem = tunnel.tunnelProblem ?? tunnel.filterProblem
         guard withSummary, silent.isEmpty || problem != nil else { return silent }
-        return [Probe(way: NetworkPath(.tunnel), method: .known(problem == nil ? nil : .other, detail: problem))] + silent
+        return [Probe(way: NetworkPath(.tunnel), method: .known(problem == nil ? nil : .other, detail: problem))]
+            + silent
     }
 
     /// Only the assemblies whose names lead to all ports need the overlay.

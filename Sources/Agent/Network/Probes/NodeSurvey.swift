@@ -74,7 +74,8 @@ final class NodeSurvey: Sendable {
             observation.neighbours = await neighbours(of: node, isDoubted: doubtingRing, renews: renewingRing)
         }
         if !node.isOnLoopback || !observation.names.members.isEmpty {
-            observation.runs = (try? await DispatchQueue.global().result { self.describe(live.filter(\.isReady)) }) ?? []
+            observation.runs =
+                (try? await DispatchQueue.global().result { self.describe(live.filter(\.isReady)) }) ?? []
         }
         if observation.address != nil, observation.runs.contains(where: { $0.origin != nil }) {
             observation.reservesPorts = (try? await within(Self.patience) { try await self.isRootsPodman() }) == true
@@ -136,7 +137,8 @@ final class NodeSurvey: Sendable {
     // MARK: Neighbours
 
     /// The last ones stay while the store does not answer.
-    private func neighbours(of node: NameRules.Node, isDoubted: Bool, renews: Bool) async -> [NodeObservation.Neighbour] {
+    private func neighbours(of node: NameRules.Node, isDoubted: Bool, renews: Bool) async -> [NodeObservation.Neighbour]
+    {
         let (known, readAt) = ring.withLock { $0 }
         let interval = isDoubted || known.count < Self.neighbourCount ? Self.shortRingInterval : Self.ringInterval
         if !renews, let readAt, .now - readAt < interval { return known }

@@ -119,7 +119,8 @@ final class PathProber: Sendable {
     private func inspect(_ observation: NodeObservation) async -> MachineNetwork? {
         guard let firewall, let ruleset = try? await firewall.ruleset() else { return nil }
         return try? await DispatchQueue.global().result {
-            var network = MachineNetwork(ruleset: ruleset, own: observation.address, isTunnelled: observation.tunnel != nil)
+            var network = MachineNetwork(
+                ruleset: ruleset, own: observation.address, isTunnelled: observation.tunnel != nil)
             network.forwards = (try? readSmallFile("/proc/sys/net/ipv4/ip_forward"))?.first != UInt8(ascii: "0")
             Self.addInterfaces(to: &network)
             network.sixGates = KernelTables.publicSixGates(in: (try? readSmallFile("/proc/self/net/if_inet6")) ?? [])
@@ -135,7 +136,9 @@ final class PathProber: Sendable {
     }
 
     /// Judges an ingress port. Connections from outside are better evidence than the firewall's rules.
-    private func judge(_ path: NetworkPath, listeningAt hosts: [String], in network: MachineNetwork?, of observation: NodeObservation) async
+    private func judge(
+        _ path: NetworkPath, listeningAt hosts: [String], in network: MachineNetwork?, of observation: NodeObservation
+    ) async
         -> PathResult
     {
         guard let firewall, let network, let port = path.port else { return PathResult(path, .unknown) }
@@ -180,7 +183,9 @@ final class PathProber: Sendable {
     }
 
     private func hasLocalTunnel(in observation: NodeObservation, on network: MachineNetwork) async -> Bool {
-        if LocalTunnel.isAmong(proxies: observation.door?.layout.proxyRanges ?? [], own: network.ownAddresses) { return true }
+        if LocalTunnel.isAmong(proxies: observation.door?.layout.proxyRanges ?? [], own: network.ownAddresses) {
+            return true
+        }
         return (try? await DispatchQueue.global().result { LocalTunnel.isRunning() }) == true
     }
 

@@ -62,7 +62,8 @@ package final class TrialIsolation: AgentService {
     private static func notePath(_ context: NodeContext) -> String { "\(context.data.path)/trials" }
 
     /// Returns nil unless gulpd is root in a secure cluster, has containers, and may change the network.
-    package init?(_ context: NodeContext, isolation: Isolation?, volumes: NodeVolumes, beside parts: [any AgentService]) {
+    package init?(_ context: NodeContext, isolation: Isolation?, volumes: NodeVolumes, beside parts: [any AgentService])
+    {
         guard let isolation, geteuid() == 0, context.configuration.containerEngine != nil, PacketFilter.isUsable else {
             return nil
         }
@@ -102,7 +103,9 @@ package final class TrialIsolation: AgentService {
     // MARK: Runs
 
     /// Throws if the instance is a copy's, and this node cannot isolate it.
-    package static func check(_ instance: InstanceID, _ component: ComponentSpecification, among parts: [any AgentService])
+    package static func check(
+        _ instance: InstanceID, _ component: ComponentSpecification, among parts: [any AgentService]
+    )
         throws(AgentError)
     {
         guard instance.trial != nil else { return }
@@ -124,7 +127,8 @@ package final class TrialIsolation: AgentService {
     /// Throws if the instance is a copy's, and its isolation rules are not in the kernel. A reboot removes them.
     static func requireIsolation(around instance: InstanceID, _ context: NodeContext) throws(AgentError) {
         guard instance.trial != nil, !context.tables.has(stem: notePath(context)) else { return }
-        throw AgentError("the rules that isolate \(instance) are not in the node's packet filter; see gulpd's log there")
+        throw AgentError(
+            "the rules that isolate \(instance) are not in the node's packet filter; see gulpd's log there")
     }
 
     /// Isolates a copy's run, and closes any other run's ports and address to the copies.
@@ -194,7 +198,9 @@ package final class TrialIsolation: AgentService {
         let instance = run.key.instance
         guard instance.trial != nil else { return }
         let known: String? = walled.withLock { $0.all[instance]?.macAddress }
-        guard let known, known == run.macAddress else { throw AgentError("the rules that isolate \(instance) are gone") }
+        guard let known, known == run.macAddress else {
+            throw AgentError("the rules that isolate \(instance) are gone")
+        }
     }
 
     // MARK: Upkeep

@@ -82,7 +82,9 @@ package struct FirewallGroup: Sendable {
             return ["only routes-from reaches the page and lets megam in; name your own addresses in allow-from"]
         }
         guard settings["security-groups"] != nil, settings["allow-from"] != nil else { return [] }
-        return ["allow-from limits only the page behind the ingress nodes; your security-groups must limit SSH and all else"]
+        return [
+            "allow-from limits only the page behind the ingress nodes; your security-groups must limit SSH and all else"
+        ]
     }
 
     private static func ranges(_ name: String, in settings: DriverSettings) throws(CloudError) -> [String] {

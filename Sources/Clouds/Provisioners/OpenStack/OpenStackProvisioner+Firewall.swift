@@ -36,7 +36,9 @@ extension OpenStackProvisioner {
         }
         guard let ports = request.doorPorts else { return ids }
         let ingressNodes = FirewallGroup.doors(of: owner, ports: ports, from: ingressRanges)
-        let id = try await knownGroups.value(for: ingressNodes.name) { try await provideGroup(named: ingressNodes.name) }
+        let id = try await knownGroups.value(for: ingressNodes.name) {
+            try await provideGroup(named: ingressNodes.name)
+        }
         do { try await add(ingressNodes.rules, to: id) } catch {
             await knownGroups.forget()
             throw error.beforeAnyServer

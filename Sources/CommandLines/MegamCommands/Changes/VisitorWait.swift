@@ -22,7 +22,9 @@ extension Session {
                 if blocker != nil, error.isNotFound, await isDestroyed(name) {
                     throw CommandFailure(.failed, "\(name) was destroyed meanwhile")
                 }
-                if blocker == nil, !error.isNotFound { warn(["the network paths to \(name) were not tested: \(error)"]) }
+                if blocker == nil, !error.isNotFound {
+                    warn(["the network paths to \(name) were not tested: \(error)"])
+                }
                 return blocker == nil
             }
             if let first = check.broken.first {

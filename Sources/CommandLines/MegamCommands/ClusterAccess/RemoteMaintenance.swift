@@ -36,7 +36,9 @@ private struct RemoteMaintenance: MaintenanceAccess {
     func reboot(_ order: RebootOrder) async throws -> MaintenanceStatus {
         try await gateway.send(.post, ["reboot"], body: order)
     }
-    func cancelRollout() async throws -> MaintenanceStatus { try await gateway.send(.delete, ["rollout"], mayRepeat: true) }
+    func cancelRollout() async throws -> MaintenanceStatus {
+        try await gateway.send(.delete, ["rollout"], mayRepeat: true)
+    }
     func offsite() async throws -> OffsiteReport { try await gateway.get(["offsite"]) }
     func setOffsite(_ order: OffsiteOrder) async throws -> OffsiteReport {
         try await gateway.send(.put, ["offsite"], body: order)

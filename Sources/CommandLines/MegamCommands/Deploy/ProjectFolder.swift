@@ -69,7 +69,8 @@ extension Session {
         do { return try await cluster.show(name) } catch let error where error.isNotFound {
             guard let open = try? await cluster.deployments(of: name, organisation: nil).last(where: { !$0.hasEnded })
             else { throw error }
-            throw CommandFailure(.failed, "\(name) is not launched yet; \(open.title) is under way, and \(open.pathsOn)")
+            throw CommandFailure(
+                .failed, "\(name) is not launched yet; \(open.title) is under way, and \(open.pathsOn)")
         }
     }
 

@@ -62,7 +62,9 @@ extension CheckupRules {
         let working = ways.count { $0.state == .ok }
         if working > 0 {
             findings.append(
-                Finding(.ok, .way, "\(node.name) has tested \(Words.count(working, "working network path"))", node: node.name))
+                Finding(
+                    .ok, .way, "\(node.name) has tested \(Words.count(working, "working network path"))",
+                    node: node.name))
         }
         let unknown = ways.filter { $0.state == .unknown }
         for result in unknown {
@@ -121,7 +123,8 @@ extension CheckupRules {
             return Finding(
                 .warning, .firewall,
                 "the cluster's firewall in the cloud does not open \(subject) on \(name) to the internet",
-                fix: "if visitors need it, give the component a route, which opens its port at the ingress nodes", node: name)
+                fix: "if visitors need it, give the component a route, which opens its port at the ingress nodes",
+                node: name)
         }
         let belongsToIngress = port.instance == nil && place.address == nil
         let isNamedByPath = node.ways.contains {
@@ -139,7 +142,8 @@ extension CheckupRules {
         let (result, text): (Checkup.Result, String) =
             switch port.verdict.state {
             case .open: (.ok, "\(start) admits \(subject)")
-            case .closed: (belongsToIngress ? .failed : .warning, "\(start) closes \(subject) to the outside by \(rule)")
+            case .closed:
+                (belongsToIngress ? .failed : .warning, "\(start) closes \(subject) to the outside by \(rule)")
             case .limited:
                 (.warning, "\(start) admits only some addresses to \(subject), and stops the rest by \(rule)")
             case .unknown where port.verdict.rule != nil: (.unknown, "\(start) may close \(subject) by \(rule)")

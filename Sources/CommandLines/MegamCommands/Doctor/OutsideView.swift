@@ -52,7 +52,8 @@ extension OutsideView {
                 Self.mayCall(ip, isLocal: isLocal)
             else { continue }
             for port in ingress.ports where (1...65_535).contains(port) {
-                let observation = WebPortObservation(server: ingress.node ?? "", address: ingress.address, port: port, answer: .silent)
+                let observation = WebPortObservation(
+                    server: ingress.node ?? "", address: ingress.address, port: port, answer: .silent)
                 calls.append((observation, ip))
                 if ingress.servesHTTPS(at: port) { httpsCalls.append((observation, ip)) }
             }
@@ -96,12 +97,14 @@ extension OutsideView {
         }
     }
 
-    private static func shakeHands(for hosts: [String], with ingressNodes: [(sighting: WebPortObservation, ip: String)]) async
+    private static func shakeHands(for hosts: [String], with ingressNodes: [(sighting: WebPortObservation, ip: String)])
+        async
         -> [Handshake]
     {
         guard !hosts.isEmpty, !ingressNodes.isEmpty, let client = try? TLSClient() else { return [] }
         // Connections are limited, so try every host at one ingress node before the next ingress node.
-        let pairs = ingressNodes.lazy.flatMap { ingress in hosts.lazy.map { (door: ingress, host: $0) } }.prefix(mostConnections)
+        let pairs = ingressNodes.lazy.flatMap { ingress in hosts.lazy.map { (door: ingress, host: $0) } }.prefix(
+            mostConnections)
         var made: [Handshake] = []
         // An ingress node limits the connections of one caller.
         await withTaskGroup(of: Handshake.self) { group in

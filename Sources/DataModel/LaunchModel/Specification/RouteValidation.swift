@@ -85,7 +85,9 @@ extension ComponentSpecification {
                 return "there is no port \"\(route.port?.shortened ?? "")\"; "
                     + "the ports are \(ports.map(\.name).joined(separator: ", "))"
             }
-            if port.isUDP == true { return "the port \(port.name) is UDP, and an ingress node carries only TCP; name another" }
+            if port.isUDP == true {
+                return "the port \(port.name) is UDP, and an ingress node carries only TCP; name another"
+            }
             if let tcp = route.tcp, tcp == port.number {
                 return "an ingress node and an instance on its node cannot both listen at \(tcp); "
                     + "write `\(port.name): auto` in `ports`, or choose another `tcp`"

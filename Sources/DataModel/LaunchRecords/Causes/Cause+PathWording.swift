@@ -12,7 +12,8 @@ extension Cause {
         case .entrance: "visitors do not reach the ingress node on \(tester)\(atPort)"
         case .door: "HAProxy on \(tester) does not serve\(atPort)"
         case .port: "port \(port ?? 0) of \(tester) does not lead to \(instance?.description ?? "its container")"
-        case .route: "the ingress node on \(tester) does not reach \(instance?.description ?? "an instance")\(onPeer)\(atPort)"
+        case .route:
+            "the ingress node on \(tester) does not reach \(instance?.description ?? "an instance")\(onPeer)\(atPort)"
         case .name:
             "\(instance?.description ?? "a container") on \(tester) does not reach \(component ?? "another one")"
                 + "\(onPeer)\(atPort)"

@@ -340,8 +340,10 @@ extension Cause {
         case .givenUp: "given up after \(number) attempts\(because)"
 
         // Ingress nodes
-        case .waitsForDoors: "\(subject) runs on until the ingress node on \(list) has dropped it, for at most \(duration)"
-        case .doorsPassedOver: "\(subject) ends although the ingress node on \(list) has not dropped it within \(duration)"
+        case .waitsForDoors:
+            "\(subject) runs on until the ingress node on \(list) has dropped it, for at most \(duration)"
+        case .doorsPassedOver:
+            "\(subject) ends although the ingress node on \(list) has not dropped it within \(duration)"
         case .routePasswordRepaired:
             "release 0.4 gave \(list) a password that anybody could compute; \(newRevision) now has the generated one, so check for visits by strangers"
         case .noDoor: "no ingress node is up to serve its routes; give a node the label door=true (gulp-join --door)"

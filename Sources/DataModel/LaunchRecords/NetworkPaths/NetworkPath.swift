@@ -93,7 +93,8 @@ package struct PathResult: Record {
     package var detail: String?
 
     package init(
-        _ path: NetworkPath, _ state: State, failure: Failure? = nil, obstacle: PathObstacle? = nil, detail: String? = nil
+        _ path: NetworkPath, _ state: State, failure: Failure? = nil, obstacle: PathObstacle? = nil,
+        detail: String? = nil
     ) {
         self.way = path
         self.state = state

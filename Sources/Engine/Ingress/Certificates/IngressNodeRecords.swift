@@ -55,7 +55,9 @@ struct IngressNodeRecords {
                 if key == Keys.doorChallenge(node) || key.hasPrefix(Keys.doorCertificates(node)) { found[key] = [] }
             }
         }
-        for range in ingressNodes.flatMap({ [KeyRange.key(Keys.doorChallenge($0)), .prefix(Keys.doorCertificates($0))] }) {
+        for range in ingressNodes.flatMap({
+            [KeyRange.key(Keys.doorChallenge($0)), .prefix(Keys.doorCertificates($0))]
+        }) {
             for try await page in client.pages(of: range, size: 200) {
                 for kv in page.kvs { found[kv.keyText] = kv.value }
             }

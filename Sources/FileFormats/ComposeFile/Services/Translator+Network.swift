@@ -52,7 +52,9 @@ extension Translator {
                     publish(mapping, from: item)
                 } else if hasRoutes {
                     warn(
-                        item, "gets a free port at the node's address in place of loopback, so that the ingress nodes reach it")
+                        item,
+                        "gets a free port at the node's address in place of loopback, so that the ingress nodes reach it"
+                    )
                     mapping.published = nil
                     publish(mapping, from: item)
                 } else {

@@ -29,7 +29,8 @@ extension Launches {
         let places = viewed.snapshot.places(of: viewed.assembly.name)
         let ingressNodes = viewed.assembly.specification.routes.isEmpty ? [:] : viewed.snapshot.inventory.ingressAgents
         let recording = await Recording(
-            asking: places.liveAgents.merging(ingressNodes) { own, _ in own }, doors: Set(ingressNodes.keys), as: client,
+            asking: places.liveAgents.merging(ingressNodes) { own, _ in own }, doors: Set(ingressNodes.keys),
+            as: client,
             subjects: subjects, metrics: metrics, lastMilliseconds: span)
         return viewed.snapshot.inventory.checked(recording).keeping { _, sample in sample.token > viewed.assembly.launch
         }

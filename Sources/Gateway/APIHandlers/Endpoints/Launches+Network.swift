@@ -5,7 +5,10 @@ import REST
 extension Launches {
     var networkRoutes: [Route] {
         [
-            .json(.get, "/v2/network", "Shows the private network, network isolation, and the connections that it blocks.", access: .admin) {
+            .json(
+                .get, "/v2/network",
+                "Shows the private network, network isolation, and the connections that it blocks.", access: .admin
+            ) {
                 call in
                 try await explaining { try await self.store(as: call.caller).network() }
             },

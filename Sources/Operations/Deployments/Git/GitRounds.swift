@@ -184,7 +184,8 @@ package struct GitRounds {
     }
 
     /// Gives a commit its deployment, which may be an earlier one or have failed already. Returns nil if it has one now.
-    private mutating func deploy(_ commit: GitCommit, pull: Int?, _ plan: inout GitPlanner) async throws -> GitDeploymentFailure?
+    private mutating func deploy(_ commit: GitCommit, pull: Int?, _ plan: inout GitPlanner) async throws
+        -> GitDeploymentFailure?
     {
         let ofPreviews: String? = pull == nil ? nil : plan.facts.settings?.rules.file
         var known = commit
@@ -225,7 +226,9 @@ package struct GitRounds {
     }
 
     /// Turns a fault that keeps coming back into a failure of the commit.
-    private mutating func counting(_ deploymentFailure: GitDeploymentFailure, of commit: GitCommit, pull: Int?) -> GitDeploymentFailure {
+    private mutating func counting(_ deploymentFailure: GitDeploymentFailure, of commit: GitCommit, pull: Int?)
+        -> GitDeploymentFailure
+    {
         guard case .fault(let fault) = deploymentFailure, fault.kind != .busy else { return deploymentFailure }
         var count = 1
         if let last = failedFetches[pull ?? 0], last.commit == commit.id { count += last.count }

@@ -57,7 +57,8 @@ final class OutageCheck {
 
     /// Planned work has half an hour before it opens an incident, and no fault of a scenario lasts so long.
     private var isNodeInMaintenance: Bool {
-        guard let rollout: RollingMaintenance = records.value(Keys.rollout), rollout.state == .running, let step = rollout.step
+        guard let rollout: RollingMaintenance = records.value(Keys.rollout), rollout.state == .running,
+            let step = rollout.step
         else { return false }
         return !records.has(Keys.alive(step.node))
     }

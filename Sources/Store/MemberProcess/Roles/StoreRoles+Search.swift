@@ -78,7 +78,8 @@ extension StoreRoles {
         try await waitForCluster(until: { !$0.voterEndpoints.isEmpty }, look)
     }
 
-    func waitForCluster(until isUsable: (ObservedCluster) -> Bool, _ look: () async throws -> ObservedCluster?) async throws
+    func waitForCluster(until isUsable: (ObservedCluster) -> Bool, _ look: () async throws -> ObservedCluster?)
+        async throws
         -> ObservedCluster
     {
         var warnAt: ContinuousClock.Instant? = .now + Self.patienceWithSilence
@@ -100,7 +101,8 @@ extension StoreRoles {
     /// Asks the addresses of `--join`, as peers and then as servers of clients.
     @Sendable func observeByJoin() async throws -> ObservedCluster? {
         // A join URL names client ports.
-        if case .members? = configuration.discovery.joinURL?.base, let found = await observation(atEndpoints: joinClientURLs)
+        if case .members? = configuration.discovery.joinURL?.base,
+            let found = await observation(atEndpoints: joinClientURLs)
         {
             return found
         }
@@ -156,7 +158,8 @@ extension StoreRoles {
     func observation(_ cluster: HexID?, endpoints: [String]) async -> ObservedCluster? {
         let listed = configuration.initialCluster.members.filter { $0.name != configuration.name }.flatMap(\.peerURLs)
         let ways: [() async throws -> ObservedCluster?] = [
-            { await observation(atEndpoints: endpoints) }, { try await observation(at: PeerAddress.usable(listed.map(\.text))) },
+            { await observation(atEndpoints: endpoints) },
+            { try await observation(at: PeerAddress.usable(listed.map(\.text))) },
             observeByJoin, observeByDiscovery,
         ]
         for look in ways {

@@ -65,7 +65,8 @@ extension StoreRoles {
         }
         while true {
             let found = try await waitForCluster(
-                until: { !$0.voterEndpoints.isEmpty || hasVoterSlot(in: $0) }, { await observation(nil, endpoints: []) })
+                until: { !$0.voterEndpoints.isEmpty || hasVoterSlot(in: $0) }, { await observation(nil, endpoints: []) }
+            )
             guard hasVoterSlot(in: found) else { return try becomeProxy(of: found) }
             do { return .member(try await startMember(try asFounder(of: found))) } catch MemberError.clusterUnreachable
             {

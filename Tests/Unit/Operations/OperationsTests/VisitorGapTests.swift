@@ -5,7 +5,8 @@ import Testing
 
 @Suite struct VisitorGapTests {
     private let limited = PathResult(
-        NetworkPath(.entrance, name: "https", port: 443), .unknown, obstacle: .rule("policy drop", in: "ip filter INPUT"))
+        NetworkPath(.entrance, name: "https", port: 443), .unknown,
+        obstacle: .rule("policy drop", in: "ip filter INPUT"))
 
     private func answer(_ ways: [PathResult], omitted: Int = 0) -> NodeAnswer {
         var check = NodeCheck(at: .now)

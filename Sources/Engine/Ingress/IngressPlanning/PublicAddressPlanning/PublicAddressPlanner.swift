@@ -47,7 +47,9 @@ package struct PublicAddressPlanner: Sendable {
     package init() {}
 
     /// Returns the calls to begin now. Each must be answered by ``hear(_:to:at:)``.
-    package mutating func calls(for situation: PublicIngressNodes, stored: PublicAddress?, at now: Duration) -> [PublicAddressCall] {
+    package mutating func calls(for situation: PublicIngressNodes, stored: PublicAddress?, at now: Duration)
+        -> [PublicAddressCall]
+    {
         var calls: [PublicAddressCall] = []
         if let cloud = situation.address?.cloud, situation.clouds[cloud] != nil,
             let action = addressAction(among: situation.doors.filter { $0.machine.cloud == cloud }, at: now)
@@ -70,7 +72,9 @@ package struct PublicAddressPlanner: Sendable {
         return calls
     }
 
-    private mutating func addressAction(among ingressNodes: [PublicIngressNodes.IngressNode], at now: Duration) -> PublicAddressCall.Action? {
+    private mutating func addressAction(among ingressNodes: [PublicIngressNodes.IngressNode], at now: Duration)
+        -> PublicAddressCall.Action?
+    {
         guard addressCalls.mayBegin(at: now) else { return nil }
         guard let address, now < addressCalls.reviewAt else { return .findAddress }
         let holder = ingressNodes.first { $0.machine.id != nil && $0.machine.id == address.machineID }
@@ -81,7 +85,9 @@ package struct PublicAddressPlanner: Sendable {
             return nil
         }
         // The holder gets ACME's challenges and the creator's SSH, so it must not be a worker.
-        let serving = ingressNodes.filter { $0.hasRoutes && $0.machine.template.mayVote && $0.machine.state != .deleting }
+        let serving = ingressNodes.filter {
+            $0.hasRoutes && $0.machine.template.mayVote && $0.machine.state != .deleting
+        }
         let staying = serving.filter(\.isStaying)
         let candidates = (staying.isEmpty && holder?.isServing != true ? serving : staying).compactMap(\.machine.id)
         guard !candidates.isEmpty else { return nil }
@@ -133,9 +139,11 @@ package struct PublicAddressPlanner: Sendable {
         }
         // Without the cloud's record, keep the stored one. Otherwise the web UI would lose the limit of `allow-from`.
         guard let cloud = situation.clouds[cloudName] else { return stored }
-        var entrance = PublicAddress(addresses: advertised.compactMap { $0.publicAddress ?? $0.address }, isLasting: false)
+        var entrance = PublicAddress(
+            addresses: advertised.compactMap { $0.publicAddress ?? $0.address }, isLasting: false)
         if let own = situation.address {
-            entrance = PublicAddress(addresses: address.map { [$0.ip] } ?? stored?.addresses ?? [own.ip], isLasting: true)
+            entrance = PublicAddress(
+                addresses: address.map { [$0.ip] } ?? stored?.addresses ?? [own.ip], isLasting: true)
             let holder = address?.machineID.flatMap { id in situation.doors.first { $0.machine.id == id } }
             entrance.holder = address == nil ? stored?.holder : holder?.machine.name
         }

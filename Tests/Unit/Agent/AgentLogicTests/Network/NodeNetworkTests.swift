@@ -30,7 +30,9 @@ private func node(_ address: String, key: String?) -> NetworkState.Node {
 
     @Test func tagsStayAsTheyAreInRunningContainers() {
         #expect(IsolationTag(organisation: "default").rawValue == 33368)
-        #expect(MACPrefix(of: MACPrefix(IsolationTag(rawValue: 0x1234)).randomAddress())?.description == "0a:12:34:00:00:00")
+        #expect(
+            MACPrefix(of: MACPrefix(IsolationTag(rawValue: 0x1234)).randomAddress())?.description == "0a:12:34:00:00:00"
+        )
         #expect(MACPrefix.metadata.description == "06:67:6d:00:00:00" && MACPrefix.metadata.tag == nil)
     }
 
@@ -71,7 +73,8 @@ private func node(_ address: String, key: String?) -> NetworkState.Node {
         let port = NetworkPort(61_000, isUDP: true)
         let taker = LocalInstance(tag: IsolationTag(rawValue: 8), user: 2, published: [port])
         var known = NetworkKnowledge()
-        try known.admit(LocalInstance(tag: IsolationTag(rawValue: 7), user: 1, unpublished: [port]), as: theirs, beside: [])
+        try known.admit(
+            LocalInstance(tag: IsolationTag(rawValue: 7), user: 1, unpublished: [port]), as: theirs, beside: [])
         try known.admit(taker, as: ours, beside: [theirs])
         #expect(known.residents.mapValues(\.ports) == [theirs: [port], ours: []])
         known.state.settings.walls = .on

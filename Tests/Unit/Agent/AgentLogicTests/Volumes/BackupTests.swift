@@ -150,5 +150,7 @@ private func nightly(isStopped: Bool = false) throws -> BackupAgenda {
         _ = try storage.answer(call, [1])
     }
     #expect(
-        try FileManager.default.contentsOfDirectory(atPath: "\(storage.root)/a.db.0/keys").sorted() == [keys[1], keys[2]])
+        try FileManager.default.contentsOfDirectory(atPath: "\(storage.root)/a.db.0/keys").sorted() == [
+            keys[1], keys[2],
+        ])
 }

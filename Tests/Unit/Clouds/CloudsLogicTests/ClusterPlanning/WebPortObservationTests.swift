@@ -24,7 +24,8 @@ import Testing
         let answer = ["port 80 haproxy", "port 443 haproxy", "filter ufw"].map { "\(ServerFacts.mark) \($0)\n" }
             .joined()
         let facts = ServerFacts(of: "s1", answer: answer, asked: 0...0)
-        let warnings = WebPortObservation.warnings(about: [80, 443].map { sighting(.silent, port: $0).explained(by: facts) })
+        let warnings = WebPortObservation.warnings(
+            about: [80, 443].map { sighting(.silent, port: $0).explained(by: facts) })
         #expect(warnings.count == 1 && warnings.joined().contains("ufw allow 80,443/tcp"))
         #expect(WebPortObservation.warnings(about: [sighting(.accepted)]).isEmpty)
     }

@@ -90,7 +90,8 @@ import Trust
 
             var ingress = machine("p-3")
             ingress.template.labels[NodeRecord.doorLabel] = "true"
-            let script = try await CloudConfig.read(boot.userData(for: ingress, joinSeconds: 60, by: client).text).script
+            let script = try await CloudConfig.read(boot.userData(for: ingress, joinSeconds: 60, by: client).text)
+                .script
             #expect(script.contains("door=true") && !config.script.contains("door=true"))
         }
     }

@@ -32,7 +32,8 @@ private struct EntranceWorld {
             at: Timestamp(milliseconds: 0))
         machine.id = name
         machine.publicAddress = "ip-of-\(name)"
-        return PublicIngressNodes.IngressNode(machine, status: IngressStatus(revision: 1, isServing: true, httpPort: 80, httpsPort: 443))
+        return PublicIngressNodes.IngressNode(
+            machine, status: IngressStatus(revision: 1, isServing: true, httpPort: 80, httpsPort: 443))
     }
 
     /// The calls of the former leader still reach the cloud.

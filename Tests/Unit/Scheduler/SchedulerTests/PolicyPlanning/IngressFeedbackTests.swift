@@ -19,10 +19,13 @@ import Testing
         var controller = PolicyController(try AssemblyFile.read(Array(text.utf8), file: "f"))
         var (windows, situation) = (Windows(), Situation(steering: Steering(launch: 1)))
         windows.doors = doors
-        let (instances, interests) = (controller.specification.instances, ["a.web": try #require(controller.interests["web"])])
+        let (instances, interests) = (
+            controller.specification.instances, ["a.web": try #require(controller.interests["web"])]
+        )
         for instance in instances {
             let assignment = Assignment(
-                instance: instance, launch: 1, generation: 1, run: true, component: controller.specification.components[0])
+                instance: instance, launch: 1, generation: 1, run: true,
+                component: controller.specification.components[0])
             situation.instances[instance] = .init(node: "n1", token: 1, assignment: assignment, report: nil)
         }
         for second: Int64 in 1...60 {

@@ -58,7 +58,8 @@ import Transport
         }
         let metrics = Metrics()
         let delegate = PeerDelegate(
-            pipeline: pipeline, calm: LowLoadDetector(), stateDirectory: storage.states, clusterID: ClusterID(1), members: [],
+            pipeline: pipeline, calm: LowLoadDetector(), stateDirectory: storage.states, clusterID: ClusterID(1),
+            members: [],
             roundTrips: Metrics().roundTrips, logger: logger)
         let transport = PeerTransport(
             identity: PeerTransport.Identity(clusterID: 1, memberID: id), group: MultiThreadedEventLoopGroup.singleton,

@@ -26,7 +26,8 @@ import Transport
             dataDirectory: directory, newIdentity: MemberIdentity(clusterID: 1, memberID: id))
         let pipeline = Pipeline()
         let delegate = PeerDelegate(
-            pipeline: pipeline, calm: LowLoadDetector(), stateDirectory: storage.states, clusterID: ClusterID(1), members: [],
+            pipeline: pipeline, calm: LowLoadDetector(), stateDirectory: storage.states, clusterID: ClusterID(1),
+            members: [],
             roundTrips: Metrics().roundTrips, logger: Logger.silent)
         let transport = PeerTransport(
             identity: PeerTransport.Identity(clusterID: 1, memberID: id), group: MultiThreadedEventLoopGroup.singleton,

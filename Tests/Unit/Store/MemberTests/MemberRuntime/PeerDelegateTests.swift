@@ -20,7 +20,8 @@ import Testing
             dataDirectory: directory, newIdentity: MemberIdentity(clusterID: 1, memberID: MemberID(1)))
         let pipeline = Pipeline()
         let delegate = PeerDelegate(
-            pipeline: pipeline, calm: LowLoadDetector(), stateDirectory: storage.states, clusterID: ClusterID(1), members: [],
+            pipeline: pipeline, calm: LowLoadDetector(), stateDirectory: storage.states, clusterID: ClusterID(1),
+            members: [],
             roundTrips: Metrics().roundTrips, logger: Logger.silent)
         let backlog = Backlog(limit: 1) {}
         delegate.received(messages, from: MemberID(2), load: backlog.carry(10))

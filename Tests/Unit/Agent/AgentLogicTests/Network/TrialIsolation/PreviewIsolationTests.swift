@@ -130,7 +130,9 @@ import Testing
         let order = makeOrder()
         try PreviewBuildIsolation.checkPermission(of: order, hasUserNamespace: true)
         var refusal = ""
-        do { try PreviewBuildIsolation.checkPermission(of: order, hasUserNamespace: false) } catch { refusal = "\(error)" }
+        do { try PreviewBuildIsolation.checkPermission(of: order, hasUserNamespace: false) } catch {
+            refusal = "\(error)"
+        }
         #expect(refusal.hasSuffix("megam organisations grant acme preview-builds"))
         var permitted = order
         permitted.mayLackUserNamespace = true
