@@ -167,7 +167,7 @@ make_megam() {
     install -D -m 644 $source/megam/apt.conf "$work/megam/etc/apt/apt.conf.d/80megam"
     mkdir -p "$work/megam/var/lib/megam/packages"
     documents megam docs/{start,guides}/*.md docs/operate/{backups,booting,incidents}.md \
-        docs/reference/{assemblies,commands,components,containers,files,glossary,messaging,policies,routes,updates}.md \
+        docs/reference/{assemblies,commands,components,containers,files,flags,glossary,messaging,policies,routes,updates}.md \
         docs/standards/tosca.md cluster/samples/hello.yaml
     pack megam
 }
@@ -178,7 +178,7 @@ make_gateway() {
     unit megam-gateway megam-gateway.service
     # The URL of a PostgreSQL may hold a password.
     defaults megam-gateway megam-gateway 600
-    documents megam-gateway docs/operate/{accounts,operating,recovery,sign-on}.md docs/reference/gateway.md docs/standards/camp.md
+    documents megam-gateway docs/operate/{accounts,operating,recovery,sign-on}.md docs/reference/{api,gateway}.md docs/standards/camp.md
     pack megam-gateway service
 }
 

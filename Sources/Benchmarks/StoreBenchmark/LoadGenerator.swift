@@ -15,7 +15,7 @@ struct Load {
     /// Requests under way at once, on each connection, in a closed loop: the next one is made when one is answered.
     var perConnection = 16
     /// Requests a second that come whatever becomes of those before (an open loop); nil for a closed one. Latency counts from when a
-    /// request was to be made, not from when there was space for it.
+    /// request was to be made, not from when it could be sent.
     var rate: Double?
     var warmUp = 1.0
     var seconds = 5.0

@@ -214,7 +214,7 @@ def test_allow_from_guards_the_page_and_no_route(front: Front) -> None:
 def test_no_route_has_a_host_of_the_page_and_one_without_a_host_gets_a_name(front: Front) -> None:
     site, name = front.site, front.site.name("shop")
     for route in (IP, f"{PAGE}/app"):
-        assert "an address of the cluster's page" in front.change("launch", "shop", [route], expect=None).err
+        assert "an address of the cluster's web UI" in front.change("launch", "shop", [route], expect=None).err
         assert [each["kind"] for each in front.change("plan", "shop", [route], "--json", expect=None).json["refusals"]] == ["host-of-page"]
     routes = ["auto", "megam.other.test"]
     assert f"address   https://{name}.corp.test:{front.door.https}\n" in front.change("launch", "shop", routes, "--wait").out

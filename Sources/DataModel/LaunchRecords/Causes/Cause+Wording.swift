@@ -278,7 +278,7 @@ extension Cause {
         case .oldAgent: "\(have) an older gulpd"
         case .isolatesNoCopies:
             "cannot isolate a trial copy, for which gulpd needs a secure cluster, root, nftables and root's container engine"
-        case .enforcesNoLimits: "cannot enforce the limits of a process, for which gulpd 0.3 needs root and cgroup v2"
+        case .enforcesNoLimits: "cannot enforce the limits of a process, for which gulpd needs root and cgroup v2"
         case .servesNoNames: "cannot give it names, for which gulpd needs root and nftables"
         case .noContainerEngine: "\(have) no container engine"
         case .wrongArchitecture: "cannot run an image that was built for \(detail ?? "another CPU")"
@@ -358,7 +358,7 @@ extension Cause {
         case .entranceFailed: "the cloud has refused to move the cluster's address or to change its firewall"
 
         // Host names and their certificates
-        case .hostOfPage: "\(named) is an address of the cluster's page, so no route can have it"
+        case .hostOfPage: "\(named) is an address of the cluster's web UI, so no route can have it"
         case .hostPointsElsewhere: "in DNS, \(named) points to an address other than the cluster's (\(list))"
         case .hostPointsNowhere: "\(named) is not in DNS; it should point to \(list)"
         case .hostTaken: "the host name \(named) belongs to another organisation"

@@ -33,7 +33,7 @@ struct ReconnectPacing {
 
     private var timeForAll: TimeAmount { timePerClient * crowd }
 
-    /// A lease has two thirds left when its renewal fails, which is space for three tries.
+    /// A lease has two thirds left when its renewal fails, which is time for three tries.
     private var widestSpread: TimeAmount { .milliseconds(shortestLease * 200) }
 
     /// Records what the answer to a renewal has shown. The crowd falls slowly here, because a member that has just
