@@ -134,8 +134,8 @@ def test_the_core_reaches_no_library_that_does_io(modules: Targets) -> None:
 def test_a_library_with_one_importer_has_a_reason(modules: Targets) -> None:
     """Programs do not count: a test cannot import one, so its work is in libraries."""
     libraries = {name: module for name, module in modules.items() if module["type"] == "regular"}
-    imported = {name: imports(module) for name, module in modules.items()}
-    importers = {name: [other for other in modules if name in imported[other]] for name in libraries}
+    imported = {name: imports(module) for name, module in modules.items() if name != "simulate-platform"}
+    importers = {name: [other for other in imported if name in imported[other]] for name in libraries}
     programs = {name for name, module in modules.items() if module["type"] == "executable"} | PROGRAMS_IN_GULPD
     alone = {name for name, found in importers.items() if len(found) == 1 and found[0] not in programs}
     assert {name for name in alone if swift_files(modules[name])} == set(ALONE), "fold it into its importer"

@@ -1,6 +1,6 @@
 import StoreSimulation
 
-/// What a step of a scenario does: a person's command, or a fault.
+/// The action of a scenario's step: a person's command, or a fault.
 enum Verb: String, CaseIterable {
     case deploy, scale, restart, stop, destroy, restore, move, drain, reboot, upgrade, secure, drill, rehearse, pool,
         watch
