@@ -51,7 +51,7 @@ struct Unpacking: Sendable {
 extension ToolLimits {
     /// Makes a closed directory in which the tool may write.
     func makeDirectory(_ path: String) throws {
-        try NodeKit.makeDirectory(path, mode: 0o700)
+        try LocalNode.makeDirectory(path, mode: 0o700)
         if let user { try ComponentFile(path).give(to: user.uid, user.gid) }
     }
 

@@ -93,7 +93,7 @@ extension Situation {
             guard let (node, stored) = places.max(by: { $0.value.createRevision < $1.value.createRevision }),
                 let assignment = stored.value, assignment.instance == instance, assignment.scheduled == nil
             else { continue }
-            var placed = Placed(
+            let placed = Placed(
                 node: node, token: stored.createRevision, assignment: assignment,
                 report: assembly.report(of: instance, on: node))
             instances[instance] = placed

@@ -96,7 +96,7 @@ struct SimulatePlatform: ParsableCommand {
 
     private func printFewestSteps(of scenario: Scenario, breaking promise: Promise) throws {
         var smaller = scenario
-        smaller.steps = try Simulation.shrink(scenario.steps) { steps in
+        smaller.steps = try StoreSimulation.shrink(scenario.steps) { steps in
             let trial = Scenario(seed: scenario.seed, steps: steps)
             return try ChildRun.result(of: trial, showsTimeline: false).breach?.promise == promise
         }

@@ -45,10 +45,6 @@ struct PlatformFacts {
         engines = stored(3).map(\.valueText).sorted()
         let equipped = Set(stored(4).map { String($0.keyText.dropFirst(SecuringKeys.engines.count)) })
         if equipped.isDisjoint(with: engines) { survey.engineWithoutCredentials = engines.first }
-        status.features?.contains(Capability.organisations.name) != true
-        {
-            survey.olderEngine = status.leader
-        }
     }
 
     private static func nodes(records: [KeyValue], agents: [KeyValue], reports: [KeyValue])

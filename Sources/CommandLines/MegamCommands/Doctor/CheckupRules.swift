@@ -10,7 +10,8 @@ struct CheckupRules {
 
     var checkup: Checkup {
         let parts: [[Finding]] = [
-            facts.gaps.map { Self.finding(about: $0) }, leadership, nodes, clocks, doors, names, problems, certificates,
+            facts.gaps.map { Self.finding(about: $0) }, leadership, nodes, clocks, ingressNodes, names, problems,
+            certificates,
             bucket,
         ]
         return Checkup(parts.flatMap { $0 })
