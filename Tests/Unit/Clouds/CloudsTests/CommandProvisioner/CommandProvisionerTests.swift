@@ -75,7 +75,7 @@ private final class RecordingProgram {
         #expect(await failure { try await driver.reserveAddress() }?.subject == "program")
         #expect(await failure { try await driver.moveAddress(to: "1") }?.subject == "program")
         #expect(try await driver.architecture(ofSize: "small") == nil)
-        _ = try await driver.create(door)
+        _ = try await driver.create(ingress)
         let requests = try program.requests()
         #expect(requests.map(\.call) == ["check", "size", "create"])
         #expect(requests.last?.machine?.publicPorts == [22, 80, 443] && requests.last?.machine?.doorPorts == nil)
@@ -91,14 +91,14 @@ private final class RecordingProgram {
         #expect(try await driver.assess(needs).hasMovableAddress)
         #expect(try await driver.architecture(ofSize: "small") == "arm64")
         #expect(try await driver.reserveAddress().ip == "203.0.113.9")
-        _ = try await driver.create(door)
+        _ = try await driver.create(ingress)
         try await driver.moveAddress(to: "1")
         #expect(try await driver.address()?.machineID == "1")
         try await driver.setDoorPorts([443, 80, 443])
         let requests = try program.requests()
         let calls = ["check", "size", "reserve-address", "create", "get", "move-address", "address", "door-ports"]
         try #require(requests.map(\.call) == calls)
-        #expect(requests[3].machine == door && requests[5].id == "1" && requests[7].ports == [80, 443])
+        #expect(requests[3].machine == ingress && requests[5].id == "1" && requests[7].ports == [80, 443])
     }
 
     @Test func theAddressNeverMovesToAForeignMachine() async throws {

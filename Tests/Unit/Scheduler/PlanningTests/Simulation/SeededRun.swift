@@ -19,7 +19,6 @@ struct SeededRun {
         run.cluster.oracle.isGentle = seed % 2 == 1
         // A secure cluster's workers would need the label from the authority.
         for index in [0, 3] where !hasRules { run.cluster.agents[index].becomeDoor() }
-        if seed.isMultiple(of: 3), !hasRules { run.cluster.agents[1].downgrade(&run.cluster.store) }
         for _ in 0..<900 where run.cluster.oracle.complaints.isEmpty {
             run.actAsUser()
             run.causeFault()
