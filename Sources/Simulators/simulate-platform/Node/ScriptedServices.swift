@@ -69,6 +69,11 @@ final class ScriptedServices: NodeServices, SimulatedServer, SingleThreaded, @un
 
     private func answer(_ path: String, _ request: [UInt8]) throws -> [UInt8] {
         if path == NodeCheck.method { return door.check(try NodeCheck.Query(json: request)).json }
+        if path == ImageLookup.method {
+            var missing = ImageLookup.Answer(reason: "no registry is simulated")
+            missing.isMissing = true
+            return missing.json
+        }
         guard path == VolumeLink.Method.control.rawValue, let (call, _) = VolumeCall.parse(request) else {
             preconditionFailure("the simulated agent does not serve \(path)")
         }
