@@ -42,7 +42,7 @@ def now() -> str:
 
 
 class SimulatedAgent:
-    """Registers a node, and answers its assignments as an agent would."""
+    """Registers a node, and answers its assignments and preflights as an agent would."""
 
     def __init__(self, number: int, endpoint: str) -> None:
         self.name, self.ended = f"s{number}", threading.Event()
@@ -68,7 +68,7 @@ class SimulatedAgent:
             next(self.leases.LeaseKeepAlive(iter([rpc_pb2.LeaseKeepAliveRequest(ID=self.lease)]), timeout=30))
 
     def follow(self) -> None:
-        prefix = f"/megam/agents/{self.name}/assignments".encode()
+        prefix = f"/megam/agents/{self.name}".encode()
 
         def requests() -> Iterator[rpc_pb2.WatchRequest]:
             create = rpc_pb2.WatchCreateRequest(key=prefix + b"/", range_end=prefix + b"0", start_revision=self.registered)
@@ -78,10 +78,21 @@ class SimulatedAgent:
         try:
             for answer in rpc_pb2_grpc.WatchStub(self.channel).Watch(requests()):
                 for event in answer.events:
-                    self.report(event.kv.key.decode().rpartition("/")[2], event.kv.create_revision, event.kv.value)
+                    *_, folder, instance = event.kv.key.decode().split("/")
+                    if folder == "assignments":
+                        self.report(instance, event.kv.create_revision, event.kv.value)
+                    elif folder == "preflights" and event.kv.value:
+                        self.pass_preflight(event.kv.key, event.kv.mod_revision, json.loads(event.kv.value))
         except grpc.RpcError:
             if not self.ended.is_set():
                 raise
+
+    def pass_preflight(self, key: bytes, revision: int, order: dict) -> None:
+        if "result" in order:
+            return
+        unchanged = rpc_pb2.Compare(key=key, target=rpc_pb2.Compare.MOD, result=rpc_pb2.Compare.EQUAL, mod_revision=revision)
+        put = rpc_pb2.PutRequest(key=key, value=json.dumps(order | {"result": {"hasPassed": True, "failures": 0}}).encode(), ignore_lease=True)
+        self.kv.Txn(rpc_pb2.TxnRequest(compare=[unchanged], success=[rpc_pb2.RequestOp(request_put=put)]), timeout=60)
 
     def report(self, instance: str, token: int, value: bytes) -> None:
         key = f"/megam/reports/{self.name}/{instance}"

@@ -23,7 +23,7 @@ def files_in(folder: Path) -> dict[str, Path]:
 def manual(docs: Path) -> dict[str, Path]:
     """A page's address leaves its section out, so a link to it lasts when the page moves."""
     pages: dict[str, Path] = {}
-    for path, file in files_in(docs).items():
+    for file in files_in(docs).values():
         if file.suffix == ".md" and file.parent.name != "decisions":
             first = pages.setdefault(f"docs/{file.name}", file)
             if first != file:

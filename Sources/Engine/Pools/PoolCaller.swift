@@ -138,8 +138,7 @@ actor PoolCaller {
         do {
             let retiring = try await store.retire(
                 node: machine, abandonsVolumes: abandonsVolumes, while: [leading.condition])
-            // An older agent would register again, but its machine is about to be deleted.
-            return retiring.stage == .retired || retiring.stage == .awaitingAgent ? .done : .underWay
+            return retiring.stage == .retired ? .done : .underWay
         } catch let error as OperationError where error.kind == .notFound {
             return .done
         }

@@ -32,7 +32,8 @@ extension LaunchStore {
 
     /// Says which program to upgrade, if the leading engine or a live agent lacks one of the capabilities; otherwise nil.
     func upgradeComplaint(about subject: String, needing capabilities: [Capability]) async throws -> String? {
-        let cluster = try await records(in: [.prefix(Keys.nodes)] + Inventory.engineRanges)
+        let nodes: [KeyRange] = capabilities.contains { $0.program == .agent } ? [.prefix(Keys.nodes)] : []
+        let cluster = try await records(in: nodes + Inventory.engineRanges)
         for capability in capabilities {
             switch capability.program {
             case .engine:

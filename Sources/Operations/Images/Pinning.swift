@@ -27,7 +27,7 @@ extension LaunchStore {
         var seen: Set<ImageUse> = []
         let uses = specification.components.compactMap { ImageUse($0) }.filter { seen.insert($0).inserted }
         guard !uses.isEmpty else { return ([], []) }
-        let cluster = try await inventory([.prefix(Keys.nodes), .prefix(Keys.agents), .key(Keys.engineStatus)])
+        let cluster = try await inventory([.prefix(Keys.nodes), .prefix(Keys.agents)])
         let logins = try await registryLogins(of: organisation)
         let survey = ImageSurvey(
             cluster, as: client, file: specification, current: current, logins: logins, organisation: organisation)

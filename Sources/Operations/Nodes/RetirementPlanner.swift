@@ -18,9 +18,6 @@ struct RetirementPlanner {
         case report(Retiring.Stage)
     }
 
-    /// Agents of earlier releases do not know of retirements, and would register again.
-    private static let firstAgentVersion = "0.3"
-
     let node: String
     let inventory: Inventory
     let records: RepairRecords.Contents
@@ -78,9 +75,7 @@ struct RetirementPlanner {
             return isLeftToLeader && !member.isLearner ? .report(.leavingStore) : .dismiss
         }
         if records.repair?.successor?.name == node { return .report(.leavingStore) }
-        guard let record else { return .report(.retired) }
-        let isOld = record.version.compare(Self.firstAgentVersion, options: .numeric) == .orderedAscending
-        return isUp && isOld ? .report(.awaitingAgent) : .forget
+        return record == nil ? .report(.retired) : .forget
     }
 
     private func checkVolumes() throws(OperationError) {

@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 from analytics_harness import Printer, figure
-from harness import Processes, Server, clean_environment, released_gulpd
+from harness import Processes, Server, clean_environment
 from launch_harness import Programs, running_site
 from live_folder import size_of
 from platform_harness import Client, Platform, Service, program
@@ -276,20 +276,3 @@ def test_a_standby_leaves_the_place_to_an_analytics_that_comes_back(platform: Pl
     first.start()
 
 
-@pytest.mark.open_cluster("it is about releases without secure clusters")
-@pytest.mark.needs_root("the released programs connect to the store only as root")
-@pytest.mark.long("upgrade")
-def test_a_released_agent_is_followed_through_its_upgrade(server: Server, programs: Programs, processes: Processes) -> None:
-    folder = Path(released_gulpd()).parent
-    released = Programs(*(str(folder / name) for name in ("gulpd", "gulp-guard", "megamd", "megam")))
-    with running_site(server, released, processes, agents=1, engines=1, lease=30) as site, Platform(site, analytics=True) as platform:
-        printer = Printer(site)
-        name = site.launch("old", printer.component)
-        site.agents[0].gulpd = programs.gulpd
-        for word, restarted in [("one", platform.analytics), ("two", site.agents[0])]:
-            printer.print([word])
-            wait_found(platform, name, word)
-            restarted.kill().start()
-        printer.print(["three"])
-        wait_found(platform, name, "three")
-        assert whole_log(platform.admin, name) == ["one", "two", "three"]

@@ -53,8 +53,7 @@ public struct FeedbackClient: Sendable {
             try await read(stream, follow: follow, receive: receive)
         } catch let error as RPCError {
             try Task.checkCancellation()
-            throw FeedbackError(
-                description: error.code == .unimplemented ? "it is of an earlier release; upgrade it" : error.message)
+            throw FeedbackError(description: error.message)
         }
     }
 

@@ -52,8 +52,6 @@ struct RetirementPlannerTests {
         #expect(try step() == .report(.leavingStore))
         members.removeFirst()
         #expect(try step() == .forget)
-        inventory.nodes["m1"]?.value.version = "0.1.0"
-        #expect(try step() == .report(.awaitingAgent))
         inventory.presences = [:]
         #expect(try step() == .forget)
         inventory.nodes = [:]
