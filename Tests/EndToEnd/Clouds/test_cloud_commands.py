@@ -8,7 +8,6 @@ from collections.abc import Iterator
 import pytest
 from browser import NARROW, WIDE, Browser
 from cloud_scene import TIME, delete, fake_cloud, put, put_machine
-from etcd3.etcdrpc import rpc_pb2
 from fake_cloud import FakeCloud
 from harness import VERSION, Processes, Server
 from launch_harness import Agent, Programs, Site, component, running_site

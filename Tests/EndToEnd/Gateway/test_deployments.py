@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from cloud_scene import TIME, delete, put
+from cloud_scene import delete, put
 from deployment_client import Followed, deploy
 from harness import Processes, Server
 from launch_harness import Programs, Site, running_site, tidy
