@@ -61,7 +61,8 @@ function routeTable(routes, namesAssemblies) {
   const release = (/** @type {string} */ host) => confirmLoss("Release", host,
     "Any organisation may then take this host name. Take it out of your DNS first.", () => change("POST", path`hosts/${host}/release`));
   const remove = (/** @type {RouteRow} */ { assembly = "", address }) => confirmLoss("Remove", `the route ${address}`,
-    "The ingress nodes stop serving it. The instances go on.", () => change("DELETE", withQuery(path`assemblies/${assembly}/routes`, { address })));
+    "The ingress nodes stop serving it. The instances go on.",
+    () => change("DELETE", withQuery(path`assemblies/${assembly}/routes`, { address })));
   return table(routes, each => `${each.address} ${each.assembly}`, {
     "Address.roomy": each => [webLink(each.url ?? each.address), each.rules && aside(`It ${each.rules.join("; ")}.`), dnsRecords(each.dns),
       each.messages.map(text => h("div.small.warned", {}, plain(text)))],

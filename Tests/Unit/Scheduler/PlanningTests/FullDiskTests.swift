@@ -27,6 +27,7 @@ import Testing
         world.launch("a", component())
         world.report(state)
         try setDisk(of: "n1", isFull: true)
+        world.passPreflights()
         world.obey()
         #expect(world.places == ["a.web.0 on \(node)*"])
     }

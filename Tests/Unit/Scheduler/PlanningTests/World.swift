@@ -104,6 +104,16 @@ struct World {
         pass()
     }
 
+    mutating func passPreflights() {
+        for key in store.keys(Keys.agents) {
+            guard case .preflight = StoreKey(key), var order = store.value(key, Preflight.self) else { continue }
+            order.result = Preflight.Result()
+            order.result?.hasPassed = true
+            store.put(key, order)
+        }
+        pass()
+    }
+
     /// `NODE: SUBJECT` of every order to delete.
     var orders: [String] {
         store.keys(Keys.agents).compactMap { key in

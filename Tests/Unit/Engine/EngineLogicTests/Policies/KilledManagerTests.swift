@@ -109,6 +109,14 @@ private struct Simulation {
                 put(Keys.report(node, instance), report)
             }
         }
+        for key in keys.keys.sorted() {
+            guard case .preflight = StoreKey(key), var order = try? Preflight(json: keys[key]?.value ?? []),
+                order.result == nil
+            else { continue }
+            order.result = Preflight.Result()
+            order.result?.hasPassed = true
+            put(key, order)
+        }
         var cleaning = Step(.status)
         cleaning.deletes = assembly.reports.flatMap { instance, places in
             places.keys.filter { assembly.assignments[instance]?[$0] == nil }.map { .key(Keys.report($0, instance)) }
