@@ -208,7 +208,7 @@ def test_the_manual_is_in_the_program_and_links_only_to_itself(page: Browser, pl
         assert name in files and (not anchor or f"# {anchor.replace('-', ' ')}\n" in files[name].lower()), (name, anchor)
 
     page.press("Manual")
-    page.see("Guides", "h2")
+    page.see("Guides", "h3")
     page.press("Add a domain, HTTPS and a load balancer")
     page.see("Open a TCP port", "h2")
     page.press("Certificates")
