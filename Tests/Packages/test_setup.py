@@ -37,7 +37,7 @@ PACK = """
     cd /tmp/gulpd
     install -D /source/setup.sh usr/bin/gulp-setup
     printf 'Package: gulpd\\nVersion: 1\\nArchitecture: all\\nMaintainer: a\\nDescription: a\\n' >DEBIAN/control
-    sed 's/^@DISARM@$/disarm_old_package() { :; }/' /source/postinst >DEBIAN/postinst
+    sed 's/^@DISARM@$/disarm_old_package() { :; }/; s/^@SHARE_CODE@$/share_code() { :; }/' /source/postinst >DEBIAN/postinst
     sed -e '/^@UNDO_SETUP@$/{r /source/undo.sh' -e 'd}' /source/postrm >DEBIAN/postrm
     chmod 755 DEBIAN/post*
     dpkg-deb --build . /gulpd.deb

@@ -99,6 +99,8 @@ control() {
     mkdir -p "$work/$1/DEBIAN"
     sed "s|@VERSION@|$version|g; s|@MAINTAINER@|$maintainer|; s|@ARCHITECTURE@|$architecture|; s|@LIBRARIES@|$libraries|; s|@SIZE@|$(du -k -s "$work/$1" | cut -f 1)|" \
         "$source/$1/control" >"$work/$1/DEBIAN/control"
+    # Debian's policy wants a binary package's Depends on one line.
+    sed -i '/^Depends:.*,$/{N; s/\n//}' "$work/$1/DEBIAN/control"
 }
 
 # pack PACKAGE [FOLDER]: the control files, and the package. FOLDER has the scripts, if the package shares them with others.
