@@ -101,7 +101,7 @@ public final class Agent: Sendable {
     func run(equip: NodeServicesFactory<some NodeServices>) async throws {
         var options = EtcdClientOptions.ofPlatform(followsMembers: configuration.followsMembers)
         options.isInBackground = true
-        // After a cut, the pause before the next connection must not use up the rest of a short lease.
+        // Cap the pause between reconnections to the store. A longer one could use up the rest of a short lease.
         let longestPause = RegistrationRules.longestPause(within: configuration.leaseTTL)
         options.backOff = (.zero...longestPause).clamped(to: options.backOff)
         // The client then ends the lease, so the agent registers again.

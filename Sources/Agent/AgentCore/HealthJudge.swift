@@ -70,7 +70,8 @@ package struct HealthJudge: Hashable, Sendable {
         switch health {
         case .unhealthy: return reword(.unhealthy(answer), now)
         case .pending:
-            // The quick probes count only once in an interval, so that they do not use up the threshold.
+            // A new run is probed more often than the check's interval. Count at most one failure per interval, or these
+            // extra probes would reach the threshold too early.
             if now - upSince >= .milliseconds(check.graceMilliseconds), countedAt.map({ now - $0 >= interval }) ?? true
             {
                 failures += 1

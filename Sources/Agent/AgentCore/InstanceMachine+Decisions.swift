@@ -7,7 +7,8 @@ extension InstanceMachine {
         if state.run == nil { record?.portHolders = nil }
         var effects = advance(now, authority, volumes, fate)
         effects += settleChecks(now) + settleRole()
-        // A start sets the flag, so a run without it was adopted from the open cluster.
+        // In a secure cluster every start sets `isOpenRun` to false. So a live run for which it is nil began while the
+        // cluster was open.
         let isOpenRun = record?.isOpenRun ?? true
         record?.isOpenRun = authority.isolates && state.run != nil ? isOpenRun : nil
         // Do not save into a directory that is being deleted: a later agent would start the instance from that record.
@@ -158,7 +159,8 @@ extension InstanceMachine {
             record?.cluster = store.cluster
         }
         guard record?.token == token, let assignment else { return }
-        // Without its revision, a completed job whose record was lost would run again.
+        // The record was rebuilt without its assignment, so take the revision and the restart counter from the final report
+        // in the store. Otherwise a completed job would seem to have changed, and would run again.
         if record?.assignment == nil, let end = store.finalReport, end.token == token {
             record?.revision = end.revision
             record?.restart = end.restart

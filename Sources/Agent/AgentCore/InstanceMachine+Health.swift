@@ -26,8 +26,8 @@ extension InstanceMachine {
         return check
     }
 
-    /// Whether the check is the image's, may be meant for another component, and has never passed.
-    /// `ready-after` then decides.
+    /// Whether to ignore failures of the image's `HEALTHCHECK`, so that `ready-after` decides when the run is ready. They
+    /// are ignored if the check may be meant for another component of the same image, and this run has never passed it.
     var doubtsCheck: Bool {
         guard let record, let assignment = record.assignment, let image = record.image else { return false }
         return assignment.doubtsImageCheck == true && assignment.component.health == nil && image.check != nil
@@ -71,7 +71,8 @@ extension InstanceMachine {
         switch health {
         case .healthy where isImplied:
             notes.openRoutePorts += 1
-            // From here on its own check decides, or else `ready-after`.
+            // A port with a route has accepted a connection. Once all such ports have, the run's own health check decides
+            // when it is ready, or `ready-after` if it has none.
             if record?.state != .running { record?.enter(.starting, now) }
         case .healthy:
             record?.image?.hasPassed = true
@@ -87,7 +88,8 @@ extension InstanceMachine {
         case .pending(let answer):
             record?.enter(.starting, now, reason: answer.map { "has not passed its health check yet: \($0)" })
         case .unhealthy(let answer):
-            // A heal policy measures the time of the illness from `since`.
+            // Set `since` when the run turns unhealthy, because a heal policy measures from there how long it has been
+            // unhealthy.
             if record?.unhealthy == nil { record?.since = now.wall }
             record?.enter(.starting, now, reason: "fails its health check: \(answer)")
             record?.unhealthy = answer

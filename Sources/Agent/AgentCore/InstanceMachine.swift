@@ -166,7 +166,7 @@ extension InstanceMachine {
         record?.startedAt = Timestamp(milliseconds: startedAt)
     }
 
-    /// Keeps a run whose main process is dead from becoming ready while its end is on the way.
+    /// Notes that a run's main process is dead, so that the run does not become ready before its runtime reports `ended`.
     mutating func dying(_ key: RunKey, _ now: Now) {
         if state.run?.key == key, notes.endDueAt == nil { notes.endDueAt = now.boot + Self.endPatience }
     }
@@ -196,7 +196,8 @@ extension InstanceMachine {
             sequel = .failed(reason: outcome.words, isFinal: true)
         }
         if outcome.cause == .byItself, sequel != .completed {
-            // A run that an earlier agent has started was up too, although this one has not seen it.
+            // If a run was lost while no agent ran, this agent has never seen it up. Its uptime then comes from the recorded
+            // start.
             let lostAfter: Int64? =
                 outcome.ending == .lost ? record.startedAt.map { outcome.endedAt - $0.milliseconds } : nil
             record.countCrash(outcome, upMilliseconds ?? lostAfter)

@@ -6,7 +6,7 @@ enum Fate: Equatable {
     case kept
     /// An update or a scale-down has left it, so it is kept for a time.
     case retired(until: Timestamp)
-    /// A directory in `kept/` has the same name. It needs another, or one order would delete both.
+    /// A directory in `kept/` has the same ID. This one must get another, or one deletion order would delete both.
     case renamed
     case doomed
 }
@@ -31,8 +31,8 @@ struct Leftovers: Sendable {
         if moved[machine.directory] != nil, machine.store.wish == .absent { return .renamed }
         if isDoomed(machine) { return .doomed }
         guard machine.mayBeRetired else { return .kept }
-        // Only the store can say that the instance has not returned. While it answers, the renewals of the lease wake
-        // the plan, so this moment needs no alarm.
+        // Delete an expired directory only if the store confirms that the instance is not assigned here again. The expiry
+        // needs no timer: while the store answers, each renewal of the lease wakes the plan.
         if let until = machine.kept?.until, until <= now.wall, machine.store.isConfirmed, machine.store.wish == .absent
         {
             return .doomed

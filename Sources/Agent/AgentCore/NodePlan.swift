@@ -119,7 +119,8 @@ package struct NodePlan: Sendable {
             for (subject, revision) in orders { leftovers.orders[subject] = revision }
         case .assignments(let wishes):
             authority.trustsFiles = true
-            // The registration alone is not enough: the files may hold assignments that another agent has seen go.
+            // Allow starts only now that the assignments are read, and not at the registration. The saved records may hold
+            // assignments that were removed while another agent was this node.
             authority.standing = .sole
             for instance in machines.keys where wishes[instance] == nil { machines[instance]?.store.confirm(.absent) }
             for (instance, wish) in wishes { want(wish, instance) }

@@ -24,7 +24,7 @@ extension Assignment {
 
     /// Returns the bindings with this reaction whose variables differ from the `last` ones.
     func changedBindings(_ reaction: Binding.Reaction, after last: BoundVariables?) -> [Binding] {
-        // The user has asked for one run only.
+        // A component that must never restart runs only once, so a changed binding does not restart it either.
         if reaction == .restart, component.restart.when == .never { return [] }
         let present = bound(after: last)
         return (component.binds ?? []).filter {

@@ -11,7 +11,8 @@ package struct VolumeKey: Hashable, Sendable {
         self.id = id
     }
 
-    /// Agents make ids of hexadecimal digits, but anybody may have written the store's.
+    /// Returns a safe directory name for a cluster's id. Agents make ids of hexadecimal digits, but anybody may have written
+    /// the one in the store, so an id with other characters than letters and digits is hex-encoded.
     static func directoryName(_ cluster: String) -> String {
         let isPlain = !cluster.isEmpty && cluster.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber) }
         return isPlain ? cluster : "x" + cluster.utf8.map { String(256 + Int($0), radix: 16).dropFirst() }.joined()

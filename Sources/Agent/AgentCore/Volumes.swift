@@ -37,7 +37,8 @@ struct Volumes: Sendable {
             records[key.id] = record
             records[key.id]?.bytes = record.bytes ?? stored[key.id]?.bytes
         }
-        // A volume that has returned to its own name is not lost.
+        // Undoing a restore renames the displaced volume back to its original name. Drop the record of its temporary name,
+        // which would otherwise be reported as a missing volume.
         for (key, record) in own {
             guard let name = record.filling?.returned, case let id = VolumeRecord.ID(key.id.instance, name: name),
                 records[id]?.isMissing == true

@@ -91,7 +91,8 @@ actor BundleFetcher {
             do {
                 if let packed = try await blocking({ [storage, chunk] in try storage.write(chunk) }) { return packed }
             } catch let error as RPCError {
-                // The holder learns of the damage this way, and repairs its copy.
+                // The received bytes were refused. Ask the peer to verify its copy, so that it notices any damage and
+                // repairs it.
                 _ = try? await connection.verify(digest)
                 throw error
             }

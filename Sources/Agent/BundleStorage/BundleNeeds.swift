@@ -15,7 +15,8 @@ package struct BundleNeeds {
     package func includes(_ digest: String) async throws -> Bool {
         let orders = try await orders()
         if orders.assigned.contains(digest) { return true }
-        // The node writes its result into a preflight, and could change the digest too. So the assembly must name it.
+        // A preflight alone proves nothing, because the node writes its result into that key and could change the digest
+        // too. So the digest counts only if the assembly's specification also names it.
         for assembly in orders.preflights[digest] ?? [] {
             let value = try await client.get(.key(Keys.specification(assembly))).first?.value ?? []
             let components = (try? AssemblySpecification(json: value))?.components ?? []

@@ -116,7 +116,8 @@ final class BundleStore: Sendable {
         guard let size = try folder.status(of: digest)?.st_size else { throw RPCError(.notFound, "it has no copy") }
         guard size > 0 else { throw RPCError(.dataLoss, "its copy is damaged") }
         guard (0..<size).contains(offset) else { throw RPCError(.outOfRange, "the offset is outside the bundle") }
-        // After the last chunk, a peer that has got wrong bytes asks for a check.
+        // At the last chunk, forget that this copy was intact. If the peer has got wrong bytes it asks for a check, and that
+        // check must read the file again.
         if size - offset <= OpenFile.chunkBytes { checked.withLock { $0[digest] = nil } }
         var chunk = Megam_FileChunk()
         chunk.total = Int64(size)

@@ -39,7 +39,7 @@ struct UseSurvey {
             if let packed = try? await fetcher.obtain(list.digest) {
                 unseen.subtract(try await blocking { try PartList.digests(in: packed) })
             } else if try await !isLost(list) {
-                // A list that is only out of reach may name any bundle.
+                // The list still exists but cannot be fetched now. It may name any bundle, so all of them count as used.
                 return held
             }
         }
@@ -60,7 +60,8 @@ struct UseSurvey {
         return named
     }
 
-    /// Whether every holder says that it has no copy. Such a list must not keep all bundles for ever.
+    /// Whether every holder says that it has no copy of the list. The survey skips a lost list, which would otherwise keep
+    /// all bundles from being deleted for ever.
     private func isLost(_ list: FileBundle) async throws -> Bool {
         for peer in try await Peer.recordedHolders(in: client) {
             let hasCopy = try? await PeerConnection.open(to: peer, as: client) { try await $0.verify(list.digest) }

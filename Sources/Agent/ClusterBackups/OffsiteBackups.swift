@@ -13,7 +13,7 @@ import Waiting
 /// (``ClusterBackup``). So no engine is needed, and a voter that dies is followed by another within its lease. A ``ClusterDrill``
 /// takes the same turn, so no backup is pruned while it is being restored.
 package struct OffsiteBackups: AgentService {
-    /// The wall clock may be set meanwhile.
+    /// The due time is computed again at least this often, because the wall clock may be set during a sleep.
     private static let longestSleepMilliseconds: Int64 = 600_000
 
     private let backup: ClusterBackup
@@ -41,7 +41,8 @@ package struct OffsiteBackups: AgentService {
         }
     }
 
-    /// The first machine of a restored cluster gets its record last. A backup from before that would be the newest, and lack the cloud.
+    /// Whether this is the first machine of a restored cluster, and its cloud machine record is still missing. That record
+    /// is written last. Backups wait for it, because an earlier one would become the newest and lack the cloud's records.
     private func awaitsHandover() async throws -> Bool {
         guard try await context.client.get(.key(CloudKeys.pool(Pool.ofVoters))).first != nil,
             try await context.client.get(.key(CloudKeys.creatorKey)).first != nil
@@ -81,7 +82,8 @@ package struct OffsiteBackups: AgentService {
         }
     }
 
-    /// The volumes' backups are in the same bucket, so their nodes look for them at once.
+    /// Records that the cluster's backups have vanished from the bucket. The volumes' backups are in the same bucket, so
+    /// this also asks their nodes to list them at once.
     private func noteLoss(of due: OffsiteStatus) async {
         guard let newest = due.time else { return }
         context.logger.error("the cluster's backups have vanished from the bucket")
@@ -98,7 +100,7 @@ package struct OffsiteBackups: AgentService {
             else { continue }
             savers[node, default: []].append(assignment.instance)
         }
-        // A node that is not reached finds it out within the hour.
+        // Errors are ignored: a node that misses this request lists its backups within an hour anyway.
         _ = try? await within(.seconds(20)) { [savers, client = context.client] in
             await withTaskGroup(of: Void.self) { group in
                 for (node, instances) in savers {

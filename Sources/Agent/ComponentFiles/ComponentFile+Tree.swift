@@ -98,7 +98,7 @@ extension ComponentFile {
             }
             hasMoved = true
         }
-        // An empty folder must not take this one from the user that it has been handed to.
+        // If nothing was moved and this folder already belongs to a component's user, keep its owner and mode.
         guard hasMoved || status.st_uid == geteuid() else { return }
         if geteuid() == 0 { try give(to: source.status.st_uid, source.status.st_gid) }
         try setMode(source.status.st_mode & 0o7777)
@@ -233,7 +233,8 @@ extension ComponentFile {
             let isTaken = takesAll ? isInside && !found.isDevice : found.st_uid == status.st_uid && !found.isDevice
             return !isTaken || entry.give(to: uid, gid)
         }
-        // The top comes last, so that the next agent resumes after a kill.
+        // Change the top entry last. Its owner marks the hand-over as complete, so the next agent repeats an interrupted
+        // one.
         try give(to: uid, gid)
     }
 

@@ -27,7 +27,8 @@ package struct FolderMirror: Sendable {
     package static let sqliteSignature = Array("SQLite format 3\0".utf8)
     /// The endings of the files that SQLite keeps beside a database.
     private static let journalSuffixes = ["-wal", "-journal", indexSuffix]
-    /// SQLite's readers write to this one too, and the first to open a restored database makes it anew.
+    /// The suffix of SQLite's shared-memory index. Changes to this file are ignored: readers write to it too, and SQLite
+    /// rebuilds it when it opens a restored database.
     private static let indexSuffix = "-shm"
 
     private let source: ComponentFile
@@ -147,7 +148,7 @@ package struct FolderMirror: Sendable {
         let isLinked = own?.st_ino == found.st_ino
         let isCopied = own.map { $0.isRegular && $0.st_nlink == 1 && copies.contains($0.st_ino) } ?? false
         if found.isRegular, isCopied, let own, !mayDiffer(found, from: own) { return }
-        // The names of one file must stay so, which only links keep.
+        // A file with several hard links in the source is linked and not copied, because copies would become separate files.
         if found.isRegular, found.st_nlink <= (isLinked ? 2 : 1),
             try copy(name, path, found, isNew: own == nil, isCopied: isCopied, from, folder)
         {
@@ -163,7 +164,8 @@ package struct FolderMirror: Sendable {
             throw FileFailure(cannot: "link", path)
         }
         if found.isRegular { hasLinks = true }
-        // The file may have got the number of a copy that was deleted.
+        // The linked file may reuse the inode number of a deleted copy. Remove that number from `copies`, or a later pass
+        // could write to the component's own file.
         if let linked = try folder.status(of: name) { copies.remove(linked.st_ino) }
     }
 
@@ -214,7 +216,8 @@ package struct FolderMirror: Sendable {
         guard cguard_copy_metadata(original, own) == 0 else { throw FileFailure(cannot: "copy the rights of", path) }
     }
 
-    /// The original may still change under the same mtime, by which the next backup would then take it for unchanged.
+    /// Moves a copy's mtime back by a few random nanoseconds. A recently written original may change again without a new
+    /// mtime, and the next backup would skip the file if its mtime were the same.
     private func blurTime(of own: CInt, path: String) throws(FileFailure) {
         var copy = try status(of: own, path)
         copy.st_mtim.tv_nsec = max(0, copy.st_mtim.tv_nsec - Int.random(in: 1...1_000))

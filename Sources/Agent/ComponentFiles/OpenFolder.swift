@@ -24,7 +24,8 @@ package struct FileTime: Comparable, Sendable {
         return FileTime(time)
     }
 
-    /// A file may have any date in the future, which shows no write.
+    /// Whether this time is after `earlier` and not in the future. A future mtime was set explicitly, so it is no sign of a
+    /// recent write.
     func isBetweenNow(and earlier: FileTime) -> Bool { self > earlier && self <= .now }
 
     package static func < (a: Self, b: Self) -> Bool { (a.seconds, a.nanoseconds) < (b.seconds, b.nanoseconds) }

@@ -20,7 +20,8 @@ package struct PinnedMount: Sendable {
         else { throw FileFailure(cannot: "make", path) }
         do {
             try await withCheckedThrowingContinuation { (continuation: CheckedContinuation<Void, any Error>) in
-                // A thread cannot leave the namespace again, so it has to end.
+                // The mount may enter the viewer's mount namespace, which a thread cannot leave again. So it gets a thread
+                // of its own.
                 Thread.detachNewThread {
                     continuation.resume(with: Result { try Self.mount(top, entry, at: path, for: viewer) })
                 }
@@ -67,7 +68,8 @@ package struct PinnedMount: Sendable {
         }
     }
 
-    /// Deleting the place ends the mounts on it in other namespaces. It never deletes what is mounted there.
+    /// Unmounts `path` and deletes the mount point, which also ends the mounts on it in other namespaces. The mounted file
+    /// itself is never deleted.
     private static func remove(_ path: String) {
         _ = cguard_unbind(path)
         if unlink(path) != 0 { rmdir(path) }

@@ -23,7 +23,8 @@ extension Containers {
         }
         let attendant = ContainerSupervisor(run, plan, engine)
         let sources = [SIGTERM, RunDirectory.attendantKillSignal].map { number in
-            // On Linux a source installs its own handler. Until then the signal ends this process, so none is lost.
+            // On Linux a dispatch source installs its own signal handler. An earlier signal terminates this process, so no
+            // request to stop is lost.
             let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
             source.setEventHandler { Task { await attendant.endContainer(byForce: number != SIGTERM) } }
             source.resume()

@@ -51,7 +51,8 @@ final class Bridge: Sendable {
         texts += run.component.arguments
         texts += run.component.environment.values
         func explain(_ variable: String, _ service: String, _ flags: String) {
-            // Most applications use none of these services, and their logs are their own.
+            // Write the notice only if the component's command, arguments or environment mention the variable. Most
+            // applications use none of these services, and the notice would only clutter their logs.
             guard texts.contains(where: { $0.contains(variable) }) else { return }
             notices.append(
                 "\(variable) is empty: the node reaches \(service) only on loopback, which a container with "

@@ -31,7 +31,7 @@ struct CommandPlan: Record {
         settings.env = run.env.filter { variable in !replaced.contains(where: variable.hasPrefix) } + own
         // The credentials and the socket for metrics go with the run.
         settings.hostConfig.mounts.removeAll { $0.readOnly && access($0.source, F_OK) != 0 && errno == ENOENT }
-        // Only the run's attendant answers there.
+        // Drop the attendant's DNS address. It answers only inside the run's container, and not in this one-off container.
         settings.hostConfig.dns?.removeAll(where: NameServer.addresses.contains)
         settings.makeInteractive(hasTerminal: terminal != nil)
         // The permission has been revoked since the run began. Raw sockets could forge the run's MAC address.

@@ -86,14 +86,15 @@ extension ContainerPlan {
     }
 
     private mutating func answerNames(of run: PreparedRun, on engine: EngineTraits) {
-        // A name server of its own needs the port.
+        // The attendant serves no DNS in a container that declares port 53, because the container's own DNS server needs
+        // that port.
         let ports = (run.component.ports ?? []).compactMap { $0.inside ?? $0.number } + run.exposedPorts.map(\.number)
         guard !ports.contains(53) else { return }
         let ofNode = ResolverFile.ofNode()
         let servers = (settings.hostConfig.dns ?? ofNode.servers).filter { !NameServer.addresses.contains($0) }
         nameServers = servers
         if run.seat?.address != nil, !engine.isPodman { nameServerAddress = NameServer.addressBehindDocker }
-        // Without any, the engine chooses servers that are not known here.
+        // Without known upstream servers, leave the container's DNS settings to the engine, which then chooses its own.
         guard !servers.isEmpty else { return }
         settings.hostConfig.dns = [nameServerAddress ?? NameServer.address] + servers
         settings.hostConfig.dnsSearch = settings.hostConfig.dnsSearch ?? ofNode.domains

@@ -23,7 +23,8 @@ package final class ContainerRuntime: Runtime {
     private let bridge: Bridge
     private let checks: CommandChecks
     private let imageChecks: ImageChecks
-    /// As the last preparation has found them. Every run has one.
+    /// The engine's traits as of the last preparation. Every container run is prepared, so they are set before a run is
+    /// created.
     private let engineTraits = Mutex(EngineTraits())
     private let leftovers: LeftoverContainers
     /// Cancelled when the runtime is closed.
@@ -210,7 +211,8 @@ package final class ContainerRuntime: Runtime {
     package func stop(_ key: RunKey) throws { try process.stop(key) }
 
     package func kill(_ key: RunKey) throws -> RunOutcome? {
-        // This comes first, because a damaged directory is set aside with its note.
+        // If the run's directory is damaged, remove the container first. `process.kill` moves such a directory away, and
+        // with it the note that has the container's id.
         if (try? process.directory(key)) == nil, mayRun(key), let id = note(key)?.id {
             try waitFor { try await self.engine.remove(id) }
         }
@@ -247,7 +249,8 @@ package final class ContainerRuntime: Runtime {
         try ContainerNote(end: ContainerNote.End()).write(in: data.run(key))
     }
 
-    /// Holds an attendant's end back until its container is dead, and tells the container's end instead.
+    /// Wraps an observer. When the attendant exits, it waits until the container is dead too, and then reports the
+    /// container's outcome instead of the attendant's.
     private func relay(_ key: RunKey, to observer: @escaping Observer) -> Observer {
         { [self] event in
             if case .started = event { watchFirstProcess(of: key, for: observer) }
@@ -265,8 +268,8 @@ package final class ContainerRuntime: Runtime {
         }
     }
 
-    /// Tells of the death of a container's first process at once. A busy engine needs seconds to tell the end, and the run
-    /// would become ready meanwhile.
+    /// Sends `dying` as soon as the container's first process is dead. A busy engine needs seconds to report the exit, and
+    /// the run could become ready meanwhile.
     private func watchFirstProcess(of key: RunKey, for observer: @escaping Observer) {
         guard let run = try? process.directory(key) else { return }
         let descriptor = run.openAttended()

@@ -40,7 +40,8 @@ actor ContainerSupervisor {
         do { end = try await runContainer() } catch DockerError.refused(_, let message) {
             end = End(refusal: "the container engine says: \(message)", isTransient: networkOwner?.hasEnded)
         } catch {
-            // The component may put a file back in place of its link, so that is tried again too.
+            // Any other error counts as transient, so the start is retried. That includes a mount that was refused because
+            // its source is a symlink, since the component may replace the link by a file again.
             end = End(refusal: "\(error)", isTransient: true)
         }
         if plan.isConfined == true, !isAskedToEnd, end.code ?? 0 != 0 {
@@ -120,7 +121,8 @@ actor ContainerSupervisor {
 
     /// Gives the writable directories to the container's user. In an open cluster it leaves their content alone.
     private func handOverMounts(to name: String, of id: String, _ pins: MountPins) async {
-        // The engine refuses an unknown user. Root needs nothing, and may have given a volume to another user.
+        // Skip an unknown user, for whom the engine refuses the start anyway. Skip root too: it needs no ownership, and may
+        // have given a volume to another user on purpose.
         guard let user = await findUser(name, in: id), user.uid != 0 else { return }
         // Only the agent can reach the folder of these files.
         for path in plan.userFiles ?? [] where plan.isConfined != true { _ = lchown(path, user.uid, gid_t.max) }
@@ -176,7 +178,8 @@ actor ContainerSupervisor {
         while true {
             do {
                 if let end = try await findEnd(of: id) {
-                    // Only the first attachment is sure to end, because a later one may have come after the end.
+                    // Wait for the remaining output, but only on the first attachment. A later one may have connected after
+                    // the container's exit, and might never close.
                     if end.code != nil { await firstOutput.value }
                     return end
                 }
@@ -221,7 +224,8 @@ actor ContainerSupervisor {
         return nil
     }
 
-    /// Gives a running container its names, runs its hooks, and tells the agent of it. A call after a failure goes on.
+    /// Gives a running container its names, runs its post-start hooks, and reports the start to the agent. If it throws,
+    /// another call continues without running the hooks again.
     private func completeStart(of id: String, _ state: ContainerState) async throws {
         if !wasSeenRunning {
             if plan.locksPackets == true, let warning = await engine.loadIsolation(PacketLock.script, into: id) {
@@ -256,7 +260,8 @@ actor ContainerSupervisor {
     }
 
     private func describeMemoryKill(_ state: ContainerState) -> String? {
-        // podman 4 does not always see such a kill. The kernel counts them, but for the whole machine.
+        // podman 4 does not always report an out-of-memory kill. So also look for a SIGKILL while the kernel's count of such
+        // kills has grown. That count covers the whole machine, so it is only a hint.
         let coincides = state.exitCode == 128 + SIGKILL && Kernel.memoryKills > earlierMemoryKills
         guard let code = state.exitCode, code != 0, !isAskedToEnd, state.ranOutOfMemory || coincides else { return nil }
         let limit = plan.settings.hostConfig.memory

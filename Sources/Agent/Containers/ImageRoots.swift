@@ -14,7 +14,8 @@ enum ImageRoots {
     /// Reads the bundle of a container that is attached to, and has not started yet.
     static func add(of container: String, on engine: ContainerEngine, mounts: [ContainerSettings.Mount]) async {
         guard let folder = mounts.first(where: { $0.target == ContainerPlan.credentialsInside })?.source else { return }
-        // podman makes the first process at the attachment, and holds it until the start. Docker has none yet.
+        // podman creates the first process when we attach, and holds it until the start, so the files can be read through
+        // /proc. Docker has no process yet, and must be asked for an archive.
         let pid = Kernel.confirm((try? await engine.state(of: container))?.pid, inContainer: container)
         for path in bundles {
             var bundle = pid.flatMap { read(path, below: "/proc/\($0)/root") }

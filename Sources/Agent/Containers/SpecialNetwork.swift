@@ -52,7 +52,8 @@ struct SpecialNetwork: Codable, Sendable {
             theirs.startedAt != nil
         else { return nil }
         let path = "\(runs)/\(other)/\(RunKey(other, token: theirs.token, attempt: theirs.attempt).directoryName)"
-        // During an update the run may still be of a revision that had it on the node's network.
+        // Check the plan of the owner's actual run. During an update that run may still be of a revision with `network:
+        // host`, and then has no network of its own to share.
         guard let id = ContainerNote.read(in: path)?.id, let run = try? RunDirectory(adopting: path),
             let plan = try? ContainerPlan(environment: run.specification.environment), plan.specialNetwork == nil,
             plan.settings.hostConfig.networkMode != "host"

@@ -11,7 +11,8 @@ import Waiting
 package struct TestContainer: Sendable {
     private static let stoppedCode: Int32 = 42
     private static let deafCode: Int32 = 43
-    /// It first signals a process of its own. It ends by itself after a minute, in case nothing can stop it.
+    /// The container's script. It first checks that it can signal its own child, and then waits for SIGTERM. It exits after
+    /// a minute in any case, because the engine may be unable to stop it.
     private static let script =
         "sleep 60 & kill $! || exit \(deafCode); trap 'exit \(stoppedCode)' TERM; sleep 60 & wait $!"
     private static let programFolders = ["/usr", "/bin", "/lib", "/lib64"]
@@ -50,7 +51,7 @@ package struct TestContainer: Sendable {
         } catch {
             result = ContainerTest(.notStarted, detail: "\(error)")
         }
-        // The next test takes over whatever stays.
+        // Errors are ignored: the next test uses the same names, and cleans up anything that remains.
         try? await engine.remove(name)
         if let stored = try? await engine.inspect(image) { try? await engine.remove(stored) }
         return result

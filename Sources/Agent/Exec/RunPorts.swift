@@ -43,7 +43,8 @@ package struct RunPorts: Sendable {
             guard let socket = try await Self.connect(to: targets, inNetworkOf: run.root) else { throw silence }
             return socket
         }
-        // Any other address may be a name's, which the packet filter leads elsewhere.
+        // Try only loopback and the node's address. Any other address that the run has bound could be a name's virtual
+        // address, which the packet filter redirects to another instance.
         for host in ["127.0.0.1", context.configuration.advertiseHost, "::1"] {
             guard let target = try? SocketAddress(ipAddress: host, port: number),
                 try await Self.listens(run, at: target),
@@ -57,7 +58,8 @@ package struct RunPorts: Sendable {
     }
 
     private static func network(of process: String) -> String? {
-        // If the agent may not look, the stricter check for its own network applies.
+        // If the agent may not read the process's namespace, assume the node's own network, for which the checks are
+        // stricter.
         (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\(process)/ns/net"))
             ?? (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/ns/net"))
     }

@@ -198,7 +198,8 @@ struct FirewallController {
         }
     }
 
-    /// A rule that the owner has switched off looks like a lost one, so the engine is asked. Returns whether that is news.
+    /// Asks the container engine whether it masquerades its own bridge, and returns whether the answer has changed. The
+    /// ruleset cannot show whether a missing masquerading rule was lost, or switched off by the node's owner.
     private mutating func learnMasquerading(for plan: HostPlan) async -> Bool {
         let known = lostBridges
         let doubted = facts.engineMasquerades ? plan.lostBridges.filter { !known.contains($0) } : facts.bridges
@@ -220,7 +221,8 @@ struct FirewallController {
         script = wanted
     }
 
-    /// A rootless engine has its bridges in a namespace of its own.
+    /// Finds the names that the container engine's own bridge may have. A rootless engine gets none, because its bridges are
+    /// in another network namespace.
     private mutating func learnEngine() async {
         guard let engine else {
             note.engineBridges = nil

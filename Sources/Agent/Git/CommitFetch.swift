@@ -134,7 +134,7 @@ struct CommitFetch: Sendable {
             let author: String = (lines.first ?? "").split(separator: " ").joined(separator: " ").printable(limit: 100)
             return (String(lines.dropFirst().first ?? "").printable(limit: 100), author.isEmpty ? nil : author)
         } catch is GitFailure {
-            // The ref has moved on.
+            // The fetch did not bring the commit, because the fallback ref points to another one by now.
             throw lacking
         }
     }

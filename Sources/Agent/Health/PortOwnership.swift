@@ -32,7 +32,8 @@ final class PortOwnership: Sendable {
         lastTenant = Mutex(context.tenants[key.instance])
     }
 
-    /// Permissions change while a run lives, and it outlives its assignment while it stops.
+    /// The instance's current tenant, or else the last known one. It is read each time because permissions change during a
+    /// run, and remembered because a stopping run outlives its assignment.
     private var tenant: Tenant? {
         let present = context.tenants[key.instance]
         return lastTenant.withLock { last in
@@ -101,7 +102,8 @@ final class PortOwnership: Sendable {
         }
     }
 
-    /// A run keeps its user when the cluster is secured, and when its organisation loses a permission.
+    /// Whether the run's own processes hold all these listeners. The socket's user alone may not show that: a run keeps its
+    /// old user when the cluster is secured, and when its organisation loses a permission.
     private func holds(_ listeners: [Listener]) async -> Bool {
         guard let run = await processes(), let port = listeners.first?.port else { return false }
         if let last = searches.withLock({ $0[port] }), last.listeners == Set(listeners), .now - last.at < .seconds(30) {

@@ -70,7 +70,8 @@ actor BuildQueue {
         }
         await waitForNews(of: order)
         guard let job = jobs[order] else { return answer }
-        // A launch that succeeds has no place for a log, so the last lines get an answer of their own before the result.
+        // A caller without `seenLines` gets the last log lines in an answer of their own, before the result. The reply to a
+        // successful launch has no field for a log, so they would be lost otherwise.
         let takesAllLines = call.seenLines != nil
         if let result = job.result, takesAllLines || job.newLines == 0 || result.needsMetadata == true {
             answer = result
@@ -157,7 +158,8 @@ extension BuildOrder {
     /// another assembly's previews, to whose repository other people may push.
     var cacheHolder: String {
         guard isPreview == true else { return shareholder }
-        // The cache keeps the base images that a build with all logins has had.
+        // A preview with restricted logins gets a separate cache. The unrestricted one may hold private base images that
+        // this preview must not use.
         return "\(shareholder)/\(previewOf ?? assembly)" + (loginScope == nil ? "" : "/scoped")
     }
 }

@@ -57,7 +57,8 @@ actor ImageCollector {
         var images: [String: StoredImage] = [:]
         for key in notes.keys {
             images[key] = try await engine.inspect(ImageName("sha256:\(key)"))
-            // If the node's owner brings the same image later, it is not ours.
+            // Delete the note of an image that is gone. If the node's owner pulls the same image later, it must not count as
+            // ours to delete.
             if images[key] == nil { own.forget(key) }
         }
         var used = try await needs.keys(among: images.values, on: engine)

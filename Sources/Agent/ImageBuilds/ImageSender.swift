@@ -11,7 +11,8 @@ import Waiting
 
 /// Cuts an image's archive into bundles, and sends those that the holders lack.
 final class ImageSender: Sendable {
-    /// A stretch of a layer that is a bundle of its own. A builder could lie about a digest, so each organisation has its own.
+    /// Identifies a byte range of a layer that is stored as a bundle of its own. The organisation is part of the key,
+    /// because its builder could lie about a digest and must not affect the images of others.
     private struct Stretch: Hashable {
         var organisation: String
         var blob: ImageManifest.Blob

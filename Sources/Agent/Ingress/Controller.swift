@@ -38,7 +38,8 @@ struct Controller {
     /// The number of the ``StoreLink/News`` that ``layout`` follows, and when the machine is next asked about ports and
     /// names.
     private var followed = (number: 0, revision: Int64(0), until: ContinuousClock.now)
-    /// An earlier gulpd may have reloaded just before its end.
+    /// The time of HAProxy's last reload. It starts as now, because the previous gulpd may have reloaded just before it
+    /// exited.
     private var reloadedAt = ContinuousClock.now
     private var backOff = BackOff(first: .milliseconds(500), longest: .seconds(15))
     private var retryAt = ContinuousClock.now
@@ -126,7 +127,8 @@ struct Controller {
         status.thumbprint = layout.thumbprint
         // An old worker takes no commands, and passes one more request of each idle client to the servers that it knew.
         let isFollowed = processes.oldWorkers.isEmpty || reloadedAt + .seconds(Layout.keepAliveSeconds + 1) <= .now
-        // The engine stops a run that a revision has dropped unless the same status calls it busy.
+        // Update the busy tokens before the revision. The engine stops a run that the reported revision has removed from the
+        // routes, unless the same status lists that run as busy.
         if mayBeBusy {
             status.busyTokens = try await busyTokens(processes)
             mayBeBusy = status.busyTokens != nil || !isFollowed

@@ -19,7 +19,8 @@ struct HAProxy: Sendable {
     private static let socketName = "master.sock"
     private static let patience: Duration = .seconds(30)
 
-    /// systemd then restarts HAProxy while gulpd is down, and starts it at a boot.
+    /// Whether the package's systemd unit serves this directory. If so, systemd starts HAProxy at boot, and restarts it even
+    /// while gulpd is down.
     private var hasUnit: Bool {
         var (linked, own) = (stat(), stat())
         return geteuid() == 0 && access("/run/systemd/system", F_OK) == 0 && stat(Self.unitLink, &linked) == 0
@@ -86,7 +87,8 @@ struct HAProxy: Sendable {
         }
         let lines = String(decoding: outcome.errors, as: UTF8.self).split(separator: "\n")
         let reason = lines.first { !$0.hasPrefix("[NOTICE]") && !$0.hasPrefix("[WARNING]") && !$0.hasPrefix("Created") }
-        // The process's number would make a new status of each attempt.
+        // Strip the prefix with HAProxy's pid. It differs at each attempt, so every retry would write a new status to the
+        // store.
         let words = reason?.components(separatedBy: ") : ").last
         throw AgentError("\(program) \(outcome.ending)" + (words.map { ": \($0)" } ?? ""))
     }
@@ -102,7 +104,7 @@ struct HAProxy: Sendable {
             }
             shutdown(socket, CInt(SHUT_WR))
             guard let answer = readAll(socket, limitBytes: 256 << 20) else {
-                // A reload ends the connection as it likes.
+                // HAProxy may close the connection abruptly during a reload, so a failed read is no error then.
                 if line == "reload" { return "" }
                 throw AgentError(cannot: "read from", "HAProxy's socket")
             }

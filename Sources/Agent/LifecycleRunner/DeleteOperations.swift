@@ -45,7 +45,8 @@ package final class DeleteOperations: Sendable {
         let path = "\(folder)/farewell"
         do {
             if mayLaunch, access("\(path)/guard", F_OK) == 0 {
-                // It may have been killed before its last operation, so another run follows.
+                // An earlier agent has started a `delete` run. Wait for it and then allow another, because it may have been
+                // killed before its last operation.
                 return try watch(RunDirectory(adopting: path), of: instance, mayLaunchAfter: true)
             }
             if mayLaunch, access("\(folder)/work/\(LifecycleLayout.journal)", F_OK) == 0,
@@ -65,7 +66,8 @@ package final class DeleteOperations: Sendable {
             var specification = runs.map(\.specification).last(where: { $0.arguments == [LifecycleContract.subcommand] }
             )
         else { return nil }
-        // A later run with fewer rights may have written the journal, whose scripts would then run with the earlier ones.
+        // Skip the operations if the newest run was a container's or had another user. That run could have written the
+        // journal, and its scripts would then run with the rights of the earlier user.
         if context.configuration.trust != nil, let newest = runs.last?.specification,
             newest.isAttendant || newest.user != specification.user
         {

@@ -18,7 +18,9 @@ extension PreparedRun {
     /// Gives one of the run's directories to its user.
     package func takeOver(_ top: String) throws(AgentError) {
         if let owner, owner.uid != 0 { return try owner.takeOver(top) }
-        // If the assembly's user kept the directory, it would not get this run's files when the permission ends.
+        // This run is root's or an image user's, so give root the directory if the assembly's user still owns it. A
+        // hand-over skips a directory that its user owns already, so the assembly's user would otherwise not get this run's
+        // files after the permission is revoked.
         guard let folder = try? ComponentFile(top), folder.status.st_uid == limits?.assemblyUser?.uid else { return }
         do { try folder.handOver(to: 0, 0, takesAll: false) } catch { throw AgentError(error.description) }
     }

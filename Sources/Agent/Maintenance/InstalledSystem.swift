@@ -5,7 +5,8 @@ import LaunchModel
 enum InstalledSystem {
     private static let rebootMark = "/run/reboot-required"
 
-    /// Changes whenever a survey could.
+    /// The modification times of dpkg's status, the reboot mark and /boot. While they stay the same, another survey would
+    /// find nothing new.
     static var fingerprint: [Int] {
         ["/var/lib/dpkg/status", rebootMark, "/boot"].flatMap { path in
             var status = stat()

@@ -73,7 +73,8 @@ struct MaintenanceJob: Sendable {
     }
 
     private func runScript(_ order: MaintenanceOrder, _ packages: PackageSet) async throws -> MaintenanceFailure? {
-        // The script waits for this word of the new gulpd, which has just read its order from the store.
+        // If this gulpd is already the new version, create the file `started`, for which the upgrade script waits. It shows
+        // that the new gulpd runs and has read its order from the store.
         if build == packages.version { try replaceFile("\(Self.folder)/started", []) }
         if await !isScriptRunning, try text(at: "\(Self.folder)/result") == nil {
             try Task.checkCancellation()

@@ -59,7 +59,8 @@ struct NetworkKnowledge {
         unanswering = state.nodes.keys.filter { name in
             mode != .off && state.proved[name].map { answering.contains($0.key) } != true
         }.sorted()
-        // The report of the mode `preview` must not seem complete before the store has said which of these nodes are alive.
+        // When the mode `preview` begins, report all nodes without a handshake as silent until the store has said which are
+        // alive. An empty list would suggest that every peer answers.
         let beginsPreview = report.settings.privateNetwork == .off && mode == .preview
         let silent = beginsPreview ? unanswering.forReport : mode == .off ? nil : report.silent
         (report, installed) = (new, admissions)

@@ -60,7 +60,8 @@ struct DuplicateCheck: Sendable {
             if claims.claim.standing == .duplicate {
                 let reason = reason(own, other: other, isOtherRegistered: alive != nil)
                 if told != reason { logger.error("the node is not registered: \(reason)") }
-                // The other agent deletes the key whenever it registers. A second duplicate leaves the first one's alone.
+                // Write the `refusal` key if it is missing: the other agent deletes it whenever it registers. Update it only
+                // if it is ours, so that two duplicates do not overwrite each other.
                 if refusal == nil || (refusal?.lease == keeper.lease && told != reason) {
                     let note = NodeRefusal(
                         ownCluster: try data.readCluster()?.id, reason: reason, address: own.agentAddress, since: .now)

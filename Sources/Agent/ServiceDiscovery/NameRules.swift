@@ -44,7 +44,8 @@ struct NameRules: Hashable {
             fences[organisation, default: Fence()].ports.formUnion(member.privatePorts)
         }
         let own = state.own
-        // The probes do not pass this node's own rules for forwarding, which may be why a container has no address.
+        // An assembly with a local container outside the subnet does not rely on the overlay's probes. They bypass this
+        // node's forwarding rules, and those rules may be the reason why that container got no address in the subnet.
         let withOutsiders = Set(state.members.filter { $1.seat != nil && $1.seat?.address == nil }.keys.map(\.assembly))
         for (assembly, record) in state.visible {
             fences[record.organisation]?.callers.formUnion(record.hosts.compactMap(state.address))
@@ -67,7 +68,8 @@ struct NameRules: Hashable {
     private static func lostPlaces(
         of component: NameRecord.Component, in record: NameRecord, _ state: NameState, _ node: Node
     ) -> [String] {
-        // Two nodes may share an address, and a node may be lost while its runs answer.
+        // Leave out an address that a live target or this machine also has. Two nodes may share an address, and a node may
+        // count as lost while its runs still answer.
         let lost = Set((record.lostHosts ?? []).compactMap(state.address))
             .subtracting(component.targets.compactMap { state.address(ofHost: $0.host) }).subtracting(
                 node.localAddresses)
@@ -117,7 +119,7 @@ struct NameRules: Hashable {
         let toLostNodes = abandoned.sorted { $0.key < $1.key }.map { address, lost in
             "ct original ip daddr \(address) ip daddr { \(lost.joined(separator: ", ")) } jump refuse"
         }
-        // So is one to a former primary.
+        // A connection to a former primary is reset at its next packet too.
         let toFormerPrimaries = exclusive.sorted { $0.key < $1.key }.map { address, primary in
             "ct direction original ct original ip daddr \(address) \(primary.mismatch) jump refuse"
         }

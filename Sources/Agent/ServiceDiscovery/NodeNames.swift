@@ -126,7 +126,8 @@ package final class NodeNames: AgentService {
         }
     }
 
-    /// The engine gives a new node its subnet within seconds. One that gives none, as in release 0.4, names no nodes.
+    /// Waits up to ten seconds for the engine to give this node a subnet. It does not wait if the assembly's record lists no
+    /// nodes, because an engine that writes such records gives no subnets.
     private func awaitSubnet(for assembly: String) async throws -> ContainerSubnet? {
         guard let interface = overlay?.interface else { return nil }
         let node = context.configuration.nodeName
@@ -186,7 +187,8 @@ package final class NodeNames: AgentService {
             let awaitsContainer = try await install(again: checks)
             if checks { knowledge.withLock { $0.isCheckDue = false } }
             if awaitsContainer, knowledge.withLock({ $0.expectsStartUntil > .now }) { changes.signal() }
-            // A change of `networks` restarts nothing, so no run would report this.
+            // Check here that the rules that keep networks apart are loaded. A change of `networks` restarts no run, so no
+            // preparation would report the failure.
             try requireSeparation()
             // Changes that come meanwhile are installed together.
             return .after(nil, gap: .milliseconds(100))
@@ -274,12 +276,15 @@ extension NameState.Member {
             run: run.key.directoryName, isContainer: run.component.kind == .container, privatePorts: ports,
             hostname: run.component.container?.options?.hostname)
         seat = run.seat
-        // On the engine's own bridge the address is unknown until the container runs.
+        // The further names of the container's own address need that address in advance. On the engine's own bridge it is
+        // unknown until the container runs, so the container gets none of them.
         let own: [String] = run.seat?.address == nil ? [] : run.component.namesOfOwnAddress
         ownNames = own.isEmpty ? nil : own.map { $0.lowercased() }
         macAddress = run.seat.map { run.macPrefix.address(ofSeat: $0.number) }
         guard run.component.container?.network != .bridge else { return }
-        // In a secure cluster, root also works for other organisations.
+        // The packet filter recognises the calls of a run on the node's network by its user id. In a secure cluster, root's
+        // processes also make calls for other organisations. So record no user for a run as root, or those calls would get
+        // this assembly's access to undeclared ports.
         let user = run.owner?.uid ?? geteuid()
         self.user = user == 0 && run.limits != nil ? nil : user
     }

@@ -58,7 +58,8 @@ struct Gauges: Sendable {
         return part.isEmpty ? nil : part
     }
 
-    /// With up to 15 digits, both they and their power of ten are exact, so one division rounds as `Double.init` does.
+    /// Parses a number, with a fast path for plain decimals. With up to 15 digits, the digits and the power of ten are both
+    /// exact as `Double`s, so one division gives the same result as `Double.init`.
     private static func number(_ word: Bytes) -> Double? {
         var (digits, divisor, hasPoint) = (0.0, 1.0, false)
         for byte in word {

@@ -82,7 +82,8 @@ struct ProcessTree {
         if traffic != nil { traffic = files.network(of: "\(main)") ?? traffic }
         // The first survey only sets the baseline: an adopted run may have worked for weeks.
         let perSecond = surveyedAt.map { 1_000 / Double(max(1, now - $0)) } ?? 0
-        // Traffic can arrive during a rest, but work cannot happen then.
+        // CPU and disk rates leave out the time in which the processes were idle. The network rate covers the whole
+        // interval, because traffic also arrives at idle processes.
         let working = Double(max(1_000, now - max(surveyedAt ?? now, restedAt))) / 1_000
         let rates = surveyedAt == nil ? .zero : growth / working
         findings = Findings(
@@ -131,7 +132,8 @@ struct ProcessTree {
     /// Returns the process with its present counters, or nil if it has ended.
     private static func read(_ pid: Int32, known: Member?, _ files: ProcFiles) -> Member? {
         let clock = ProcFiles.processorSeconds(of: pid)
-        // A process must run to reap, read, write or start a thread. It can lose pages and inherit orphans asleep.
+        // If the process has used no CPU time since the last survey, its counters and threads cannot have changed, so skip
+        // reading them. Its memory and its children can change while it sleeps, so the caller still reads those.
         if let known, clock != nil, clock == known.surveyedSeconds { return known }
         guard let status = files.status(of: pid), known?.startTicks ?? status.startTicks == status.startTicks else {
             return nil

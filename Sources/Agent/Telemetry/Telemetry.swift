@@ -18,7 +18,8 @@ import Synchronization
 /// keeps a run from starting.
 package final class Telemetry: AgentService {
     private static let tickMilliseconds: Int64 = 1_000
-    /// Readers take a frame of the last five seconds for the present.
+    /// The sampling interval of an idle node. It must stay below five seconds, because readers treat an older frame as
+    /// stale.
     private static let idleTickMilliseconds: Int64 = 3_000
 
     private let context: NodeContext

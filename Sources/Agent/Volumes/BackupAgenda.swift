@@ -19,7 +19,8 @@ struct BackupAgenda {
 
     private static let firstBackupMilliseconds: Int64 = 15 * 60_000
     private static let retryPausesSeconds: [Int64] = [10, 60, 600, 3_600]
-    /// A failure at a later step has left a snapshot, and more of them would push older ones out.
+    /// A backup is retried only if it has failed in one of these steps. A later step fails after the snapshot was made, and
+    /// retries would add snapshots that push older ones out of `keep`.
     private static let retriedSteps = ["secrets", "repository", "before", "upload", "agent"]
 
     /// nil if the node does not know the time zone.
@@ -65,7 +66,8 @@ struct BackupAgenda {
         // A volume that has changed hands has its earlier backups in another repository.
         if status.listedAt == nil, status.saver != saver { (vanished, status.doubt) = ([], nil) }
         status.saver = saver
-        // Another node or an interrupted attempt may have pruned, which never takes the newest.
+        // Another node or an interrupted attempt may have pruned, and pruning never deletes the newest snapshot. So a
+        // missing snapshot counts as lost only if it is newer than all listed ones.
         if status.listedAt == nil || status.failure != nil || listed.count >= BackupStatus.mostSnapshots {
             vanished.removeAll { one in listed.contains { $0.time >= one.time } }
         }
@@ -73,7 +75,8 @@ struct BackupAgenda {
         // An unchanged list costs the store no write.
         if status.snapshots != listed || status.listedAt == nil { status.listedAt = now }
         status.snapshots = listed
-        // The damage has gone with the repository.
+        // A successful listing clears the doubt from a failed listing. The doubt from a failed check is cleared here only if
+        // the repository is empty, because the damaged snapshots are gone then.
         if status.doubt?.isOfCheck == false || listed.isEmpty { status.doubt = nil }
     }
 

@@ -13,7 +13,7 @@ struct BackupWorker: Sendable {
     /// The status of each volume, in the order of the specification. They differ only in their snapshots.
     typealias Statuses = [(key: VolumeKey, status: BackupStatus)]
 
-    /// The wall clock may be set meanwhile.
+    /// The due time is computed again at least this often, because the wall clock may be set during a sleep.
     private static let longestSleepMilliseconds: Int64 = 600_000
     /// After a boot, a missed backup is due before the instance runs.
     private static let readinessSeconds = 120
@@ -140,7 +140,8 @@ struct BackupWorker: Sendable {
         do {
             let sources = try volumes.map { try key($0.copy ?? $0.name) }
             var limits = ToolLimits()
-            // This also checks that each is a directory. All have the run's user.
+            // Asking for each volume's limits also checks that it is a directory. All volumes belong to the run's user, so
+            // the limits of the first one serve for all.
             for source in sources.reversed() {
                 limits = try await node.limits(forReading: source, callsOut: backup.callsOut)
             }
@@ -173,7 +174,8 @@ struct BackupWorker: Sendable {
             return nil
         } catch {
             let failure = error as? BackupStatus.Failure ?? .init(step: "agent", detail: "\(error)")
-            // A step that fails after the reading says nothing about the earlier backups, unless it is the check.
+            // Doubt the earlier backups only if the repository could not be listed, or has failed its check. Any other
+            // failure says nothing about them.
             let isNews = failure.isOfCheck || (!isListed && statuses.first?.status.doubt == nil)
             if isNews, !Task.isCancelled { await change(&statuses) { BackupAgenda.doubt(&$0, after: failure) } }
             return failure
@@ -184,7 +186,8 @@ struct BackupWorker: Sendable {
     private func upload(
         _ sources: [VolumeKey], at time: Timestamp, to repository: Repository, repairs: Bool, _ statuses: inout Statuses
     ) async throws {
-        // The command has made its own consistent copy.
+        // Take no snapshot of the volumes if there is a `before` command, because that command has made its own consistent
+        // copy.
         var moment: VolumeSnapshot?
         if backup.before == nil {
             let timeout = Duration.milliseconds(backup.timeoutMilliseconds)

@@ -7,7 +7,8 @@ import Waiting
 
 /// Fetches a restore's backups into stages beside the volumes, while the instance runs on its present data.
 extension NodeVolumes {
-    /// A stage that no order has wanted at two looks is deleted. Between two assignments none does for a moment.
+    /// The pause between two checks of whether a restore still needs a fetched stage. The stage is deleted after two misses
+    /// in a row, because it also looks unneeded for a moment between two assignments.
     private static let lookInterval: Duration = .seconds(60)
 
     package func fetch(_ seed: VolumeSeed, for instance: InstanceID, keeps: Bool, progress: PreparedRun.Progress)
@@ -28,7 +29,8 @@ extension NodeVolumes {
             }
             // A cancelled attempt may still be ending. The volume's own lock stays free, so that a run can start meanwhile.
             try await volumeTurns.withLock([store.stage(key, Self.fetching)]) {
-                // Nothing runs on a volume that the disk has lost.
+                // Skip a backup that is fetched already. Skip a volume that is missing on the disk too: nothing runs on it,
+                // so fetching ahead would save no downtime.
                 guard let record = store.find(key), access(stage, F_OK) != 0 else { return }
                 try await requireRoom(for: source, beside: record)
                 guard try await fetch(source, from: backup, of: saver, for: key, into: stage, progress) else { return }

@@ -11,7 +11,8 @@ extension NodeVolumes {
         guard let owner = user(of: key) else {
             throw AgentError("the volume \(key.id) is no directory on this node's disk")
         }
-        // Once the instance has left the node, no component could make a file readable for its user any more.
+        // If the instance has left the node, do not read as the volume's owner. No component is left that could fix the mode
+        // of a file which that user cannot read.
         let assignment = users(of: key.id).first ?? assignment(of: key.id.instance)
         let hasLeft = assignment == nil && runner(in: key) == nil
         return try await limits(

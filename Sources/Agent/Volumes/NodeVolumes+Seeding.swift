@@ -38,7 +38,8 @@ extension NodeVolumes: VolumeSeeding {
     ) async throws {
         let home = context.data.path
         try await copyRestores.attempt(order.key.instance) {
-            // Once the volumes exist, their data has taken its space.
+            // Check the free space only while a volume is missing. Once all exist, their data is on the disk and would count
+            // twice.
             if let needed = seed.neededBytes, order.volumes.contains(where: { store.find($0) == nil }) {
                 try await blocking { try RestoreChecks.requireSpace(for: needed, at: home) }
             }
@@ -167,7 +168,7 @@ extension NodeVolumes: VolumeSeeding {
                 throw AgentError("the snapshot has no directory /data")
             }
             try removeIfPresent(target)
-            // Only root restores a device, and that is one which the volume has had.
+            // Device files are allowed here: only restic as root can restore one, and only if the saved volume had it.
             try limits.accept("\(folder)/data", allowsDevices: true)
         }
         return true

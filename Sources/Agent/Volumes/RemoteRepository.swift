@@ -13,7 +13,8 @@ struct RemoteRepository: RepositoryFiles {
 
     func read(_ name: String, offset: Int, length: Int?) async throws -> [UInt8]? {
         let bytes = try await fetch(name, offset: offset, length: length)
-        // restic would ask again for minutes, and a drill is to find this very damage.
+        // For a trial copy, fail at once if a data file is missing or cut short. restic would retry for minutes, and a drill
+        // exists to report exactly this damage.
         guard pattern.reader != nil, name.hasPrefix("data/") else { return bytes }
         guard let bytes, bytes.count >= (length ?? 0) else {
             throw OffsiteError("the repository's file \(name.prefix(17)) is missing or cut short")

@@ -135,7 +135,8 @@ struct Repository: Sendable {
         guard let chosen = BackupStatus.choose(among: listed, upTo: newest.upTo) else {
             throw AgentError("the repository has no backup" + (newest.upTo.map { " up to \($0)" } ?? ""))
         }
-        // The person was given this time, and would not learn that an earlier backup has taken its place.
+        // Fail if the exact backup that the person has chosen is gone. Otherwise an older one would be restored without
+        // their knowledge.
         if let named = newest.upTo, named == source.snapshot?.time, chosen.time < named {
             throw AgentError("the repository no longer has the backup of \(named); choose another by --from")
         }

@@ -34,12 +34,14 @@ struct RepositoryStore: Sendable {
         return []
     }
 
-    /// A repository without an organisation goes to the first one that locks it, which takes its password.
+    /// Returns the directory of a call's repository. A repository without an organisation is moved to the first organisation
+    /// that writes a lock in it, because restic can do that only with the repository's password.
     private func repository(of call: VolumeCall) throws -> String {
         func exists(_ repository: String) -> Bool { access("\(repository)/config", F_OK) == 0 }
         let unowned = "\(root)/\(call.instance)"
         guard let organisation = call.organisation else {
-            // The instance may have moved back to an older agent during an upgrade.
+            // An older agent names no organisation, and the instance may have moved back to one during an upgrade. So use
+            // the repository below an organisation if there is exactly one for this instance.
             let owned =
                 try exists(unowned) ? [] : names(in: root).map { "\(root)/\($0)/\(call.instance)" }.filter(exists)
             return owned.count == 1 ? owned[0] : unowned

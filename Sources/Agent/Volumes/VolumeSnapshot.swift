@@ -165,7 +165,8 @@ struct VolumeSnapshot {
         return node.context.liveRuns.map(\.key).filter { run in users.contains { $0.instance == run.instance } }
     }
 
-    /// Makes each database that keeps changing whole in itself. If a single one is all that changes, that is one moment too.
+    /// Copies each database that keeps changing with SQLite's own backup, so that each copy is consistent in itself. If a
+    /// single database is the only thing that changes, the whole snapshot is consistent too.
     private mutating func saveDatabases() async throws {
         var saved: [(key: VolumeKey, path: String)] = []
         for (index, volume) in volumes.enumerated() {

@@ -1,7 +1,8 @@
 /// A DNS message with one question (RFC 1035, 4.1).
 package struct NameQuestion {
     private static let headerBytes = 12
-    /// A name follows its component within seconds, although its address does not change.
+    /// The TTL of an answer. A name's address does not change, but names come and go with their components, and clients
+    /// should notice that within seconds.
     private static let secondsToLive: UInt8 = 10
 
     /// In lower case, without the final dot.

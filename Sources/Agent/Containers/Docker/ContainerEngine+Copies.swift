@@ -33,7 +33,8 @@ extension ContainerEngine {
             // Docker copies at the creation, and podman at the start.
             try await start(try await create(settings, named: name))
         } catch DockerError.refused(_, let message) where message.contains(Self.missingProgram) {
-            // The runtime looks for the program last, so the copy is complete.
+            // This failure is expected. The OCI runtime looks for the program only after the engine has copied the files, so
+            // the copy is complete.
         } catch {
             failure = error
         }

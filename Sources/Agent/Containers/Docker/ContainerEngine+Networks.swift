@@ -47,7 +47,8 @@ extension ContainerEngine {
         func create(_ body: any Encodable, at path: String, version: String? = nil) async throws {
             try await send(Request(method: .POST, path: path, body: body, patience: .minutes(1), version: version))
         }
-        // Its form of Docker's call would switch its own DNS on, and podman 4.3 would not name the bridge.
+        // Use podman's own API. Its Docker-compatible call would turn podman's DNS on, and podman 4.3 would ignore the
+        // bridge's name.
         if try await isPodman() {
             let network = PodmanNetwork(name: name, interface: name, subnets: addresses, options: ["mtu": mtu])
             return try await create(network, at: "/libpod/networks/create", version: "4.0.0")

@@ -121,7 +121,7 @@ struct HostPlan: Sendable {
         func each(_ names: [String], _ side: String, _ action: String = Self.marking) -> [String] {
             names.map { "\(side) \"\($0)\" \(action)" }
         }
-        // Only the side that opens a connection decides whose it is.
+        // Skip reply packets: a connection is marked by the side that has opened it.
         let start = ["ct direction reply accept"]
         let toNode: [String] =
             each([NetworkSettings.interface], "iifname", "goto from_tunnel")
@@ -150,7 +150,8 @@ struct HostPlan: Sendable {
                 "forward", hook: "filter hook forward priority -400",
                 start + forwarding
                     + each(facts.bridgeNames, "meta nfproto ipv4 ct status dnat oifname", "goto translated")),
-            // The first packet of a call to a published port of this node has its destination only here.
+            // A local call to a published port gets the container's address only by DNAT, at priority -100. This chain runs
+            // after that, so it can mark the call's first packet.
             .init(
                 "output_translated", hook: "filter hook output priority -90",
                 start + facts.bridges.map { "ct status dnat ip daddr \($0.subnet) \(Self.marking)" }),
@@ -200,7 +201,8 @@ struct HostPlan: Sendable {
             return
                 "\(host) \(mapping.port.protocolName) dport \(mapping.port.number) dnat ip to \(mapping.container):\(mapping.inside)"
         }
-        // A neighbour on the bridge would answer past the node, and so from an address that the caller has not called.
+        // Hairpin NAT: masquerade a caller that is on the same bridge as the container. Otherwise the container would answer
+        // it directly, from an address that the caller has not called.
         let neighbours = Set(lostMappings.compactMap { facts.bridge(of: $0.container)?.subnet.description }).sorted()
             .map { "ct status dnat ip saddr \($0) ip daddr \($0) masquerade" }
         let leaving = lostBridges.map { "ip saddr \($0.subnet) ip daddr != { \($0.subnet), 224.0.0.0/4 } masquerade" }

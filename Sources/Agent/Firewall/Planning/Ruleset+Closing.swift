@@ -27,7 +27,7 @@ extension Ruleset.Table {
                 case .back: course = .returns
                 case .jump(let name), .goto(let name):
                     if known[name] == nil {
-                        // The entry also ends a loop of chains.
+                        // Store a provisional result first, so that chains that jump to each other do not recurse for ever.
                         known[name] = .returns
                         let found = self.course(of: chain(name)?.rules ?? [], &known).0
                         known[name] = found

@@ -9,7 +9,8 @@ extension AddressSet {
         let ends = text.split(separator: "-").map { IPNetwork(String($0))?.numbers }
         guard ends.count <= 2, let first = ends.first??.lowerBound, let last = ends.last??.upperBound, first <= last
         else { return nil }
-        // The highest address is a multicast group, which no rule here is about.
+        // A half-open range cannot include the highest address, so it is left out. It is a multicast address, which no rule
+        // here is about.
         self.init(first..<(last == .max ? last : last + 1))
     }
 

@@ -61,7 +61,9 @@ struct CommandProcess {
             streams.closeAll()
             kill(-pid, SIGHUP)
             kill(-pid, SIGCONT)
-            // An attendant must have its container engine end the command. A run's end may be its fencing deadline.
+            // The time between SIGHUP and SIGKILL. An attendant gets a minute, because it must ask its container engine to
+            // stop the command. Any other command gets none if the run has ended, because that may have been the run's
+            // fencing deadline.
             let grace = order.specification.isAttendant ? 60 : interruption == .runEnded ? 0 : 2
             let deadline = BootTime.now + .seconds(grace)
             while Self.death(of: pid) == nil, .now < deadline { usleep(10_000) }

@@ -64,14 +64,16 @@ package struct PageLayout: Record {
               http-request deny deny_status 429 if { sc2_conn_cur gt 4096 }
 
             """
-        // A check of the only gateway would just delay its return.
+        // Use health checks only with several gateways. With one there is no alternative, and a check would only delay its
+        // use after an outage.
         let hasChoice = gateways.count > 1
         if hasChoice { text += Self.choice }
         for (index, gateway) in gateways.enumerated() {
             let file = "\(Layout.folder)/gateway\(index)"
             let server = "\(gateway.address) ssl verify required ca-file \(file).ca crt \(file).pem"
             text += "  server g\(index) \(server)\(hasChoice ? " check inter 2s rise 1 fall 2" : "")\n"
-            // Without the store all fail their checks, but still answer some calls.
+            // List each gateway again as an unchecked backup server. While the store is down all gateways fail their checks,
+            // but they can still answer some calls.
             if hasChoice { text += "  server b\(index) \(server) backup\n" }
         }
         return text

@@ -26,7 +26,8 @@ extension VolumeStore {
             report(key, find(key))
             report(kept, nil)
         } else if seed.replay != nil, present?.token ?? .max > seed.undoesAfter ?? 0 {
-            // This instance was new on the node, and its component copies the data from the others.
+            // The point-in-time restore displaced nothing here, because the instance came to this node during or after it.
+            // So the volume is emptied, and the component copies the data from its other instances.
             try removeIfPresent(stage(key, Self.partial))
             let empty = try makeStage(key, Self.partial)
             try makeDirectory("\(empty)/data", mode: 0o700)

@@ -31,7 +31,7 @@ enum MirrorProbe {
         for subnet in subnets {
             var mirror = own
             mirror.sin_addr.s_addr = subnet.mirror.bits.bigEndian
-            // A datagram that cannot be sent gets no answer, which says the same.
+            // Ignore a failed send: the subnet then does not answer, and counts as unreachable.
             _ = use(&mirror) { sendto(probe, token, token.count, 0, $0, $1) > 0 }
             // The socket's buffer would not hold the answers of a large fleet.
             receive()

@@ -35,7 +35,8 @@ final class Overlay: Sendable {
         self.context = context
         name = ContainerSubnet.overlayPrefix + context.data.identity.prefix(6)
         otherNetworks = Self.networks(of: routes.listed(as: NetworkTool.Device.self))
-        // No run starts before this. `keepPortClosed` reports a failure that lasts.
+        // Close the VXLAN port here, before any run can start. If this fails, `keepPortClosed` retries and reports a lasting
+        // failure.
         try? await closePort()
     }
 

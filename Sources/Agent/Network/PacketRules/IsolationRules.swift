@@ -17,7 +17,8 @@ struct IsolationRules {
 
     private static let flag: UInt32 = IsolatedCaller.tagFlag
     private static let isTagged = "ct mark & \(flag) != 0"
-    /// The kernel also calls a connection new if it has missed its start, and may then mistake the server for the caller.
+    /// Skips TCP packets other than the first SYN. Connection tracking also calls a connection new if it has missed its
+    /// start, and may then mistake the server for the caller.
     private static let onlyStarts = "tcp flags & (syn | ack) != syn return"
 
     private let all: FilterRules
@@ -79,7 +80,8 @@ struct IsolationRules {
                 exceptTunnel + [
                     "ct state new jump from_elsewhere", "\(isAnswer) \(all.isBridge("iif")) jump container_answers",
                 ]),
-            // The address of a name becomes a port of this node only after the chains above.
+            // A call to a name's virtual address is translated to a port of this node only after the chains above. So check
+            // the ports again at the hook `input`.
             .init("walls_input", hook: "filter hook input priority -160", ["ct state new \(Self.isTagged) jump ports"]),
         ]
     }
@@ -115,7 +117,8 @@ struct IsolationRules {
             .init(
                 "user_of_\(number)",
                 [isOwn, "update @\(Self.byUser) { ct mark . meta skuid }"] + cut(FilterRules.refusingAnswer)),
-            // The bridge sees no connections, so the packet itself gets the flag.
+            // The bridge's table cannot see connection marks, so a guest's packet also gets the flag in its own mark, by
+            // which that table accepts it.
             .init(
                 "guest_of_\(number)",
                 [Self.marking(number), "\(all.isBridge("iif")) meta mark set meta mark | \(Self.flag)"]),
@@ -131,7 +134,8 @@ struct IsolationRules {
         }
         let hasMetadata = "\(FilterRules.sourcePrefix) == \(MACPrefix.metadata)"
         return [
-            // A container with that prefix has raw sockets, so no mark could bind it.
+            // Containers with the metadata prefix stay untagged. They have raw sockets and could forge their packets, so a
+            // tag would not confine them.
             .init(
                 "from_container",
                 ["\(hasMetadata) return"] + byPrefix("as") + ["goto as_\(IsolationTag.stranger.rawValue)"]),

@@ -44,7 +44,8 @@ struct PrivateRules {
             }
     }
 
-    /// A peer that calls another address of this machine, such as a floating one, does so beside the tunnel.
+    /// Keeps the replies out of the tunnel when a peer has called another address of this machine, such as a floating one.
+    /// Such a call did not come through the tunnel either.
     private var answersAtOtherAddresses: [String] {
         rule(over: all.peers.map(\.description)) {
             "ct direction reply ct original \(own.family) daddr != \(own) \(own.family) daddr \($0) "
@@ -67,7 +68,8 @@ struct PrivateRules {
         let published = all.residents.flatMap { one in one.published.map { "\(one.user) . \($0.element)" } }
         return ["ct direction original accept", "oifname \(Self.tunnel) accept"] + inside
             + rule(over: published) { "meta skuid . meta l4proto . th sport \($0) accept" }
-            // The kernel may mistake the caller for the server if it has missed a connection's start.
+            // Judge only TCP packets with SYN. If connection tracking has missed a connection's start, it may take a
+            // caller's later packets for a server's replies.
             + ["tcp flags & syn == 0 accept"]
             + rule(over: all.residents.map { "\($0.user)" }) { "meta skuid \($0) goto private_refuse" }
             + rule(over: all.residents.flatMap(\.published).map(\.element)) { "meta l4proto . th sport \($0) accept" }
@@ -87,7 +89,8 @@ struct PrivateRules {
             "meta mark \(TunnelPlan.directMark) accept",
             "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept",
         ]
-            // Another routing rule may come before ours.
+            // Drop all other packets to a peer. Another program's routing rule may come before ours, and would send them
+            // unencrypted.
             + rule(over: all.peers.map(\.description)) { "\(own.family) daddr \($0) drop" }
     }
 }

@@ -13,7 +13,8 @@ struct InboundTrafficLedger: Sendable {
         fileprivate var longestPause: Int64 { isClosed ? 3_600_000 : 7 * 86_400_000 }
     }
 
-    /// The kernel lists a connection for a minute after its end, so a person's single test must stay below this.
+    /// A port counts as in use once callers were seen over this many milliseconds. The kernel lists a closed connection for
+    /// another minute, so a shorter time would let a person's single test count.
     private static let shortestUse: Int64 = 120_000
     /// A busy ingress node has a long list of connections, so the list is read rarely once the port is known to be in use.
     private static let pauseBetweenLooks: Int64 = 600_000

@@ -14,7 +14,8 @@ final class NodeSurvey: Sendable {
     /// Each node tests the agents of the next nodes in the order of their names, so each is tested by as many.
     private static let neighbourCount = 2
     private static let ringInterval = Duration.seconds(300)
-    /// For a cluster that is still growing to its first nodes, and for a neighbour that may have another address by now.
+    /// The neighbours are read from the store this often while there are too few of them, as in a new cluster, or while one
+    /// does not answer and may have changed its address.
     private static let shortRingInterval = Duration.seconds(30)
     private static let patience = Duration.seconds(3)
 

@@ -321,7 +321,8 @@ package final class TrialIsolation: AgentService {
         }
     }
 
-    /// A run starts only after both steps. So the note has every member that may run, and outlasts the tables.
+    /// Loads the isolation rules, and then saves the members on disk. A run starts only after both, so the file lists every
+    /// member that may be running, and the rules can be restored from it.
     private func install(_ wanted: TrialMembers, _ state: inout Installed) throws {
         var members = wanted
         members.boot = Self.boot

@@ -45,7 +45,8 @@ struct TunnelPlan: Hashable {
     var rules: [String] {
         guard carriesTraffic else { return [] }
         let (first, last) = (Self.priorities.lowerBound, Self.priorities.upperBound)
-        // A container's answer has its inner port, which may be any.
+        // Match source ports only for the node's own packets (`iif lo`). A container's reply still has its inner port when
+        // it is routed, and that could equal a direct port by chance.
         let direct =
             Self.directPorts.flatMap { ["ipproto 6 dport \($0)", "iif lo ipproto 6 sport \($0)"] }
             + ["iif lo ipproto 17 sport \(NetworkSettings.port)", "fwmark \(Self.directMark)"]

@@ -6,7 +6,8 @@ import LocalNode
 
 /// A worker's connection to a voter, for the requests to archives. It stays open, because a database sends many small files.
 actor VoterLink {
-    /// The voter gathers a long request like a lock of a repository, whose abandoned pieces it deletes after a day.
+    /// The pieces of a long request are stored on the voter as if they were a repository's lock file. The voter then deletes
+    /// abandoned ones after a day.
     static let pieceFolder = "locks/"
 
     private let context: NodeContext
