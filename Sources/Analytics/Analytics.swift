@@ -87,7 +87,8 @@ public final class Analytics: Sendable {
         func follow(_ records: [String: NodeRecord]) async {
             let outdated = followers.filter { records[$0.key]?.agentAddress != $0.value.address }
             for follower in outdated.values { follower.task.cancel() }
-            // The next follower must see the last write of this one.
+            // Wait until each cancelled follower has exited, so that the node's next follower sees its last write to the
+            // archive.
             for node in outdated.keys { await followers.removeValue(forKey: node)?.task.value }
             newest.setRecords(records)
             for (node, record) in records where followers[node] == nil {
@@ -98,7 +99,7 @@ public final class Analytics: Sendable {
         var records: [String: NodeRecord] = [:]
         func note(_ kv: KeyValue) {
             guard case .node(let node) = StoreKey(key: kv.key) else { return }
-            // A deleted key has no value.
+            // A deleted key has no value, so decoding fails and the assignment of nil removes the node.
             records[node] = try? NodeRecord(json: kv.value)
             // A worker writes its own record, and must not export its figures as another node's.
             records[node]?.name = node

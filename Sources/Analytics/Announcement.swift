@@ -9,7 +9,8 @@ struct Announcement {
     let store: EtcdClient
     let record: AnalyticsRecord
     let status: Status
-    /// How long it leaves the place to another one that has stopped, whose archive has the past.
+    /// How long this analytics waits before it replaces another that has stopped. The other's archive has the earlier lines
+    /// and samples, so it gets time to restart.
     let takeOverDelay: Duration
 
     /// Runs `work` while no other analytics is known to be announced, also through an outage of the store. It starts
@@ -29,7 +30,7 @@ struct Announcement {
                     status.setTrouble(nil, of: .announcement)
                     working = Task { await work() }
                     _ = try? await keeper.waitUntilLost()
-                    // A task of its own, because this one may be cancelled.
+                    // Revoke the lease in a separate task, so that the call is made even if the current task is cancelled.
                     _ = await Task { try await keeper.revoke(timeout: .seconds(1)) }.result
                     continue
                 }
@@ -47,7 +48,8 @@ struct Announcement {
         await stopWork()
     }
 
-    /// A watch is silent about an outage of the store, so this also returns after a while.
+    /// Waits until the key of the running analytics changes or is deleted. A watch does not report an outage of the store,
+    /// so this also returns after 30 seconds.
     private func waitForChangeOfHolder() async throws {
         let follower = StoreFollower(store, of: "the analytics' lease", logger: nil)
         let holder = KeyRange.key(AnalyticsRecord.aliveKey)

@@ -23,7 +23,8 @@ struct AssignmentCheck {
         self.store = store
     }
 
-    /// Returns whether the node's word on a run counts. It always does in an open cluster.
+    /// Returns whether the node was assigned this run, so that its lines and samples can be trusted. In an open cluster it
+    /// is always true.
     mutating func accepts(_ instance: InstanceID, token: Int64) async throws -> Bool {
         let run = Run(instance: instance, token: token)
         if let verdict = verdicts[run] { return verdict }
@@ -34,7 +35,8 @@ struct AssignmentCheck {
         return verdict
     }
 
-    /// A secure cluster stays so, and an open one is asked once a minute.
+    /// Returns whether the cluster is secure. A secure cluster never becomes open, so true is cached for good, and false for
+    /// a minute.
     private mutating func checkSecure() async throws -> Bool {
         if isSecure || foundOpenAt.map({ $0.duration(to: .now) < .seconds(60) }) == true { return isSecure }
         do { isSecure = try await store.admissions().isEnforced } catch _ where foundOpenAt != nil {
@@ -52,11 +54,12 @@ struct AssignmentCheck {
                 .get(.key(Keys.assignment(node, run.instance)), options: keysOnly),
                 .get(.key(FormerAssignment.ID(run.instance, on: node).key))), mayRepeat: true)
         let former = read.get(1)?.first.flatMap { try? FormerAssignment(json: $0.value).token }
-        // An earlier token may be another launch's, which this node never had.
+        // Require the exact token. An earlier token may belong to another launch, which this node never ran.
         return read.get(0)?.first?.createRevision == run.token || former == run.token
     }
 
-    /// The note on a former assignment has only the last token, and goes with its assembly.
+    /// Reads the assignment at the revision of the run's token. `hasOrHad` is not enough, because a `FormerAssignment` has
+    /// only the last token and is deleted with its assembly.
     private func wasAssignedThen(_ run: Run) async throws -> Bool {
         var then = GetOptions()
         then.keysOnly = true

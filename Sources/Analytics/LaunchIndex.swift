@@ -28,8 +28,8 @@ struct LaunchIndex {
 
     init(_ store: EtcdClient) { self.store = store }
 
-    /// - Parameter moment: knowledge from before it is read again if the store answers, because an update may have
-    ///   brought new secrets.
+    /// - Parameter moment: a launch that was cached before this time is read again if the store answers, because an
+    ///   update may have added secrets.
     mutating func launch(of assembly: String, token: Int64, knownAfter moment: ContinuousClock.Instant? = nil)
         async throws -> Launch
     {

@@ -43,7 +43,7 @@ struct SampleIntake {
                 analytics.logger.debug(
                     "a feedback stream has ended", metadata: ["node": "\(node)", "error": "\(error)"])
             }
-            // A restarted agent has forgotten its past.
+            // Store the pending means now. If the agent has restarted, it has lost its frames and cannot send them again.
             if unstoredSince != nil, !isStalled { isStalled = await !store() }
             try? await Task.sleep(for: .seconds(1))
         }

@@ -108,7 +108,7 @@ struct LevelFinder {
         var level: Level?
         _ = LineFields.visitObject(&rest) { keys, value in
             guard Self.isLevelField(keys) else { return true }
-            // A name goes before a number, whose scale is a guess.
+            // Prefer a level's name to a number, because loggers use different scales and the scale must be guessed.
             let named = Self.level(ofValue: value)
             level = named ?? level ?? Self.level(ofNumber: value)
             return named == nil
@@ -197,7 +197,8 @@ struct LevelFinder {
 
     private mutating func staysInHeader(after word: Bytes, isFirst: Bool) -> Bool {
         if Self.isTime(word) { hasTime = true }
-        // A count begins a sentence: `3 ERROR lines were found`.
+        // A small number at the start begins a sentence, as in `3 ERROR lines were found`, so the line has no header. The
+        // day of a date is the exception.
         if isFirst, word.count < 10, word.allSatisfy(Self.isDigit), !Self.calendarWords.contains(Self.code(nextWord)) {
             return false
         }

@@ -1,6 +1,6 @@
 import LaunchRecords
 
-/// An agent's cursor: a place in the log of an instance's runs.
+/// An agent's cursor: a position in the log of an instance's runs.
 public struct LogCursor: Record, LosslessStringConvertible {
     public var token: Int64
     public var attempt: Int64
@@ -17,8 +17,8 @@ public struct LogCursor: Record, LosslessStringConvertible {
 
     public var description: String { "\(token).\(attempt).\(offset).\(isOver ? 1 : 0)" }
 
-    /// Names the lines that are missing between a place and the lines of a run; nil if none are. The agent itself tells
-    /// of lines that are missing within a run.
+    /// Describes the lines that are missing between the cursor and the given attempt; nil if none are. The agent itself
+    /// reports lines that are missing within a run.
     public static func gap(after place: LogCursor?, token: Int64, attempt: Int64) -> String? {
         var first: Int64 = 1
         if let place, place.token == token { first = place.attempt + (place.isOver ? 1 : 0) }

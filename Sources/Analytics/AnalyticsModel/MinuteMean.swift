@@ -24,11 +24,12 @@ public struct MinuteMean: Record {
     /// Minutes since 1970.
     public var minute: Int64 { start / 60_000 }
 
-    /// Returns the part of the `kept` frames that lies before an agent's own finer ones, followed by those.
+    /// Returns the archived frames (`kept`), cut to the time from `since` to the agent's first frame, followed by the
+    /// agent's finer frames (`own`).
     public static func join(_ kept: [Frame], since: Int64, before own: [Frame]) -> [Frame] {
         let past: [Frame] = kept.compactMap { frame in
             let (start, end) = (max(frame.start, since), min(frame.time, own.first?.start ?? .max))
-            // A shorter rest comes from the difference between two readers' clocks.
+            // Drop a remainder of less than 500 ms. It comes only from the difference between two readers' clocks.
             return end - start < 500 ? nil : Frame(time: end, spanMilliseconds: end - start, samples: frame.samples)
         }
         return past + own

@@ -82,7 +82,8 @@ struct SearchTerm: Sendable {
     var phrases: [String] {
         if isExcluded { return [] }
         guard let field else { return written.phrase.map { [$0] } ?? [] }
-        // The keys of nested objects need not be neighbours.
+        // The keys of a nested field such as `http.status` need not be adjacent in the line, so each word is a separate
+        // phrase.
         let names = WordPattern(field.name[...], isQuoted: true).words.map { "\"\($0)\"" }
         return names + (field.value?.phrase.map { [$0] } ?? [])
     }

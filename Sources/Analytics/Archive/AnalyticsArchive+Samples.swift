@@ -26,7 +26,8 @@ extension AnalyticsArchive {
                 for mean in means.sorted(by: { $0.end < $1.end }) {
                     let source = try db.register(mean.source)
                     if samples.outbox != nil {
-                        // A receiver refuses a point that is no later than the last one of its series.
+                        // An OTLP receiver refuses a point that is no later than the last point of its series, so skip a
+                        // mean that ends no later than the stored one.
                         let find = "SELECT until FROM means WHERE minute = ? AND source = ? AND token = ?"
                         guard try mean.end > db.number(find, [mean.minute, source, mean.token]) ?? 0 else { continue }
                         queued.append([source, mean.token, mean.end])

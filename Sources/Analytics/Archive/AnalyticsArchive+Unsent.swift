@@ -48,7 +48,8 @@ extension AnalyticsArchive {
         let count = outbox.last(in: segments) - sent
         guard let newestKey = waiting.first?.keys?.upperBound else { return (count, false) }
         let age = Timestamp.now.milliseconds - (kind == .lines ? newestKey / 1_000_000 : (newestKey + 1) * 60_000)
-        // The other kind takes what it needs, up to its share. The newest segment is never deleted.
+        // This kind has its share of the archive, or more if the other kind leaves space unused. Retention never deletes the
+        // newest segment, so a backlog within that segment is not at risk by its size.
         let (share, other) = kind == .lines ? (retention.bytes / 4 * 3, samples) : (retention.bytes / 4, lines)
         let room = max(share, retention.bytes - other.bytes)
         let isLarge = waiting.count > 1 && waiting.reduce(0) { $0 + $1.bytes } > room / 2

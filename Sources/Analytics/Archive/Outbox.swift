@@ -24,7 +24,8 @@ final class Outbox: Sendable {
         let saved = text.flatMap { Int64($0) }.flatMap { (0..<1 << 62).contains($0) ? $0 : nil }
         let first = segments.compactMap(\.queued).first?.lowerBound
         let sent = saved ?? (first ?? 1) - 1
-        // A power failure can undo rows that were sent. They are collected again, and must lie after the cursor.
+        // A power failure can lose rows that were already sent, and they are then collected again. `used` starts at the
+        // cursor, so that they get positions after it and are exported.
         positions = Mutex((sent, sent))
         guard saved == nil else { return }
         if first != nil { logger.warning("the export has no cursor, and starts over", metadata: ["path": "\(file)"]) }

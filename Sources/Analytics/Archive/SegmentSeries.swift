@@ -47,7 +47,8 @@ final class SegmentSeries: Sendable {
         let number = (last?.number ?? 0) + 1
         try Segment.create(kind, at: path(number), bookmarks: bookmarks ?? [])
         do { try append(number) } catch {
-            // Writes may go on in the last segment, and would outdate the bookmarks of this one.
+            // Delete the new file. Writes may continue in the previous segment, so the bookmarks copied to this file would
+            // be out of date when a restart opens it.
             unlink(path(number))
             throw error
         }

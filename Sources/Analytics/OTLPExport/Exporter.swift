@@ -124,7 +124,8 @@ final class Exporter: Sendable {
     private func recordSuccess(_ rows: [QueuedRow], _ outcome: Outcome) {
         state.withLock { $0.figures.sent += Int64(rows.count) }
         if case .accepted(let rejected) = outcome.kind, rejected > 0 {
-            // A receiver counts data points, and a sample has several.
+            // The receiver counts rejected data points, and one row can have several, so cap the count at the number of
+            // rows.
             recordRefusal(min(rejected, Int64(rows.count)), among: rows, outcome)
         } else if !outcome.message.isEmpty,
             state.withLock({ exchange(&$0.lastAdvice, with: outcome.message) }) != outcome.message
@@ -164,7 +165,7 @@ final class Exporter: Sendable {
         if archive.backlog(of: signal.kind).count == 0 { state.withLock { $0.nextRow = nil } }
     }
 
-    /// Logs a trouble once, and the end of the receiver's.
+    /// Sets or clears a problem, and logs it only when its text changes. Recovery is logged only for failed requests.
     private func setTrouble(_ trouble: Trouble, _ text: String?, reason: String = "") {
         guard state.withLock({ exchange(&$0.troubles[trouble], with: text) }) != text else { return }
         if let text {

@@ -107,7 +107,7 @@ package struct Receiver: Sendable {
             try await client.stream(
                 .POST, url, headers: headers, body: body, patience: timeout, onConnection: {}, receive: receive)
         } catch is LongAnswer {
-            // The status decides alone.
+            // Discard a body that is too long, and judge the answer by its status and headers.
             answer = []
         }
         return Outcome(status: head.status, headers: head.headers, body: answer, now: Timestamp.now.milliseconds)

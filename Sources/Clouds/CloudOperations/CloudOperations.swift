@@ -26,7 +26,7 @@ package protocol CloudAccess: CloudList {
     func adoptMachine(_ name: String) async throws -> MachineSummary
 }
 
-/// The part of a ``CloudAccess`` that also a machine without a cluster has.
+/// The calls of a ``CloudAccess`` that also work on a computer without a cluster.
 package protocol CloudList: Sendable {
     func clouds() async throws -> [CloudSummary]
     /// Tries the credentials and stores the cloud. An earlier one of that name is replaced as a whole.

@@ -77,7 +77,8 @@ extension CloudStore {
             var watched: [KeyRange] = [.prefix(CloudKeys.clouds)]
             if !differences.isEmpty {
                 try await requireSamePlace(connection, differences, records)
-                // The first machine would tie the cloud to its former place.
+                // The cloud has no machine, so its account or region may change. Fail the transaction if a machine is
+                // created meanwhile, because that machine would be in the former account or region.
                 if records.machineNames(in: name).isEmpty { watched.append(.prefix(CloudKeys.machines)) }
             }
             var write = unchanged(watched, since: inventory).then(.put(CloudKeys.cloud(name), cloud.json))

@@ -58,7 +58,8 @@ package struct CloudStore: CloudAccess {
             }
             environment = environment.filter { Self.harmlessVariables.contains($0.key.uppercased()) }
         }
-        // Without a stored id the cluster owns nothing, and so does a new id.
+        // A cluster without a stored owner id has nothing in the cloud. A random id matches nothing either, so it can be
+        // used instead.
         let owner: CloudOwner? = try await client.get(.key(CloudKeys.owner)).first.map { try decode($0) }
         return try CloudConnection(cloud, credentials: credentials, owner: owner ?? .drawn(), environment: environment)
     }

@@ -103,7 +103,8 @@ package struct ClusterBuilder: Sendable {
             try await founder.remote.upload(PackageSource(of: record.order, otherwise: standardPackages, shell: shell))
             let handover = try require(Handover(record, credentials: credentials))
             if let doomed = record.restoration?.doomed, !doomed.isEmpty {
-                // Their disks are all that is left if the backup does not open.
+                // Fetch the backup before deleting the lost cluster's voters. If the backup does not open, their disks are
+                // the only copy of the data.
                 try await founder.found(record, handover, onlyFetches: true)
                 for id in doomed { try await cloud.delete(id: id) }
             }
@@ -118,7 +119,7 @@ package struct ClusterBuilder: Sendable {
             let visit = try await GatewayVisitor(entry, at: ShellTarget(entry), shell: shell).visit()
             self.visit = visit
             do { recoveryKey = try await RemoteShell(ShellTarget(entry), shell).enrol(record) } catch {
-                // Packages of 0.3 lack the command.
+                // Packages of release 0.3 lack the command, so its failure only leaves the cluster without a recovery key.
                 guard error.kind == .command else { throw error }
             }
             return .login(link: visit.link, authority: visit.authority)
@@ -180,7 +181,8 @@ package struct ClusterBuilder: Sendable {
         plan.wantsAddress = plan.hasDoors == true && outlook.hasMovableAddress
         plan.isUnprepared = true
         plan.warnings = (facts.warnings ?? []) + outlook.warnings
-        // An engine's own packages have no signature beside them, but the platform runs them already.
+        // Warn only about packages that the order names. An engine's own packages have no signature file, but the platform
+        // runs them already.
         if warnsOfUnsignedPackages, order.packages != nil, let notice = packages.notice {
             plan.warnings?.append(notice)
         }
@@ -213,7 +215,7 @@ package struct ClusterBuilder: Sendable {
                 throw BuildProblem(
                     .creator, detail: "the cluster may not keep your credentials; type yes, or give --yes")
             }
-            // The step is repeated after a passing failure, and one answer is enough.
+            // This step is repeated after a transient failure, so remember the consent instead of asking again.
             consent = { _ in true }
         }
 

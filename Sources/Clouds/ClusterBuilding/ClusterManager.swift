@@ -58,7 +58,8 @@ package struct ClusterManager: Sendable {
         defer { shell.removeFiles() }
         let report = controllers.reporter(for: .clusters)
         await ControlLoop(to: ControllerKind.clusters.task, logger: logger, report: report).run {
-            // An attempt takes minutes, so each of its steps shows that an earlier failure is over.
+            // An attempt takes minutes, so report the controller as healthy after each step. Otherwise an earlier failure
+            // would show until the attempt ends.
             var hasStepped = false
             do {
                 let isDone = try await attempt(key, shell) {

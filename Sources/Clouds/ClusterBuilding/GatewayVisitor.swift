@@ -13,7 +13,7 @@ package struct GatewayVisitor: Sendable {
         package var session: String?
         /// Why there is no session.
         package var failure: String?
-        /// An unused link. Its twin has opened the session.
+        /// An unused login link for the person. A second link was used to open `session`.
         package var link: String
         /// The certificates of the cluster's authority, as PEM.
         package var authority: String
@@ -65,7 +65,8 @@ package struct GatewayVisitor: Sendable {
         return Visit(entry: present, session: session, failure: failure, link: start + tokens[1], authority: authority)
     }
 
-    /// A jump host carries only SSH, so behind one the cluster is good without a session. Any server may be behind one.
+    /// Logs in over HTTPS. A jump host forwards only SSH, so behind one a failed login is returned and not thrown. The same
+    /// holds for a person's own server, whose SSH configuration may name a jump host.
     private func logIn(at address: GatewayAddress, by token: String, trusting authority: String)
         async throws(BuildProblem) -> (session: String?, failure: String?)
     {

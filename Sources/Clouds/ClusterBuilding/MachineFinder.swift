@@ -5,7 +5,7 @@ import ClusterPlanning
 package struct MachineFinder {
     private let shell: SecureShell
     private let listMachines: () async throws -> [CloudMachine]
-    /// Its host answers, if any voter does.
+    /// If the recorded `host` does not answer SSH, it is replaced here by the address of a voter that does.
     package private(set) var entry: ClusterEntry
     package private(set) var hasWayIn = true
 
@@ -18,7 +18,8 @@ package struct MachineFinder {
         self.listMachines = listMachines
         guard entry.servers == nil else { return }
         if try await shell.reaches(entry.host, for: ShellTarget(entry)) { return }
-        // Without a quorum the address stays on a dead machine, just when a person must get in.
+        // Without a quorum no engine moves the cluster's address away from a dead machine, and that is when a person needs
+        // SSH. So try each running voter at its own address.
         let voters = ((try? await listMachines()) ?? []).filter { $0.pool == Handover.voters }
         for voter in voters where voter.state == .running {
             guard let host = voter.publicAddress ?? voter.address, host != entry.host,

@@ -24,7 +24,8 @@ package struct ClusterProgress: Sendable {
     private static let briefSeconds = 30
 
     package private(set) var record: ClusterRecord
-    /// Whether the cloud may have made the first machine unheard. The creator then lists instead of creating.
+    /// Whether the cloud may have created the first machine without the creator receiving the answer. The creator then lists
+    /// the machines instead of creating another.
     package private(set) var isInDoubt: Bool
     /// The passing problem that made the last step wait.
     package private(set) var obstacle: BuildProblem?
@@ -34,7 +35,7 @@ package struct ClusterProgress: Sendable {
     private var mayBeInUse: Bool
     private var stepBegan = Duration.zero
     private var now = Duration.zero
-    /// The start of the present doubt, or of the present series of empty lists.
+    /// Since when the cloud's lists have been empty or, while `isInDoubt`, have lacked the first machine.
     private var emptySince: Duration?
 
     package init(_ record: ClusterRecord, habits: CloudTiming) {
@@ -43,7 +44,7 @@ package struct ClusterProgress: Sendable {
         self.record.blocker = nil
         isInDoubt = record.step == .creating && record.plan?.isUnprepared != true
         mayBeInUse = [.growing, .loggingIn].contains(record.step)
-        // The report says whether it is in use.
+        // Repeat the step `growing`, because its report says whether somebody uses the cluster by now.
         if record.step == .loggingIn { self.record.step = .growing }
     }
 
@@ -75,7 +76,8 @@ package struct ClusterProgress: Sendable {
             case .checking: min(patience, Self.briefSeconds)
             case .handingOver, .loggingIn: min(patience, 4 * Self.briefSeconds)
             case .creating, .booting: patience + habits.listingDelaySeconds
-            // The engine's own deadline comes first, because it knows the reason.
+            // Wait longer than the engine does, so that the engine's failure, which names the reason, arrives before this
+            // timeout.
             case .growing: 2 * patience + habits.listingDelaySeconds + 4 * Self.briefSeconds
             case .deleting, .cleaning: Self.deletionSeconds + habits.listingDelaySeconds
             default: patience

@@ -120,7 +120,8 @@ package struct ClusterRecord: Record, CustomStringConvertible {
     package var restoration: Restoration?
     /// Set until the volumes of a restored cluster are filled.
     package var awaitsVolumes: Bool?
-    /// The end of the first machine's name in a restored cluster, whose id has named one before.
+    /// The random suffix of the first machine's name in a restored cluster. The usual suffix comes from the cluster's id,
+    /// and the lost cluster's first machine has had that name.
     package var founderSuffix: String?
     /// The id under which the cluster's store makes machines, if a restore by hand has made that another one.
     package var otherOwner: CloudOwner?
@@ -139,7 +140,8 @@ package struct ClusterRecord: Record, CustomStringConvertible {
     package var name: String { order.name }
     package var description: String { "the cluster \(name)" }
 
-    /// Each attempt has a name of its own, because a cloud may take the name for a token.
+    /// The first machine's name. It differs for each zone that is tried, because a cloud may use the name as an idempotency
+    /// token.
     package var founderName: String {
         if let first = servers?.first { return first.name }
         return "\(name)-\(founderSuffix ?? String(owner.id.suffix(6)))" + (fullZones == 0 ? "" : "-\(fullZones)")
@@ -197,7 +199,7 @@ package struct ClusterRecord: Record, CustomStringConvertible {
         }
     }
 
-    /// Before the handover no engine makes machines, so none must be stopped.
+    /// The first step of a destruction. Before the handover no engine creates machines, so `stopping` is skipped.
     var stepThatEnds: Step { hasStore ? .stopping : .deleting }
 
     /// Whether its first machine runs the store and the services.

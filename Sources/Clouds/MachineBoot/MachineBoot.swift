@@ -23,7 +23,8 @@ import Trust
 package actor MachineBoot {
     /// The place of the packages on every machine that runs an engine.
     package static let standardFolder = "/var/lib/megam/packages"
-    /// A machine's clock starts later than its ticket's, because a cloud takes time to make it.
+    /// The extra lifetime of a machine's join ticket. The ticket is issued before the cloud has created the machine, so it
+    /// must outlast the time that the machine has to join.
     private static let ticketGraceSeconds = 600
 
     /// The user data of a machine that has not joined yet, cut at the secret of its join URL.

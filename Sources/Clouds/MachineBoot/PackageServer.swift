@@ -40,7 +40,8 @@ final class PackageServer: RPCLoopService, Sendable {
 
     /// Serves until the process ends, and returns the port. That is a free one if the standard port is taken.
     ///
-    /// It then also opens the standard port as soon as that is free, because its holder may have served for both.
+    /// In that case it also opens the standard port as soon as that is free, because machines may have been sent to the
+    /// process that held it, which served the same folder.
     static func listen(at host: String, serving folder: PackageFolder) async throws -> Int {
         let service = PackageServer(folder: folder.path)
         var options = RPCServerOptions()
@@ -102,7 +103,8 @@ final class PackageServer: RPCLoopService, Sendable {
     }
 }
 
-/// Closes a connection that is sent too little, so that nobody keeps a place by small requests or by not reading.
+/// Closes a connection on which too few bytes are sent in time. Otherwise a client could hold one of the limited connections
+/// by making small requests or by not reading.
 private final class LeastRate: ChannelOutboundHandler {
     typealias OutboundIn = IOData
 

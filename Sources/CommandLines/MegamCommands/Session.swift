@@ -94,7 +94,8 @@ struct Session: Sendable {
         return "\(NSUserName())@\(host)"
     }
 
-    /// Tells how a change goes. The command goes on if nobody hears it, for its exit code says how it went in the end.
+    /// Prints the progress of a change. A failed write does not stop the command, because its exit code must report the
+    /// outcome of the change.
     func tell(_ words: () throws -> Void) {
         do { try words() } catch let failure as CommandFailure { losses.add(failure) } catch {}
     }

@@ -28,11 +28,11 @@ actor Broadcast {
     private let view: LiveView
     private let client: EtcdClient
     private let logger: Logger
-    /// Each loop's own, which the first listener signals.
+    /// One wakeup for each background loop. The first listener signals them, because the loops idle while there is none.
     private let wakeups = (snapshots: Wakeup(), database: Wakeup(), analytics: Wakeup())
     private var parts = PartStates()
-    /// The snapshot that all listeners were told. Nil without listeners, because keeping it makes the view copy its
-    /// records at the next change.
+    /// The snapshot that was last sent to all listeners. It is nil without listeners, because holding it makes the view copy
+    /// its records at the next change.
     private var told: ClusterSnapshot?
     private var listeners: [Scope: [Int: Listener]] = [:]
     private var lastNumber = 0

@@ -20,7 +20,8 @@ actor Outlooks {
     /// Returns nil until the first outlook of a large cluster is done.
     func outlook(of snapshot: ClusterSnapshot) async throws -> Outlook? {
         if Self.isLarge(snapshot) { return latest?.outlook }
-        // A change of the voters does not show in the revision, so even an unchanged cluster is played again.
+        // A change of the voters does not change the snapshot's revision, so compute the forecast again even if the snapshot
+        // is the same.
         return try await shared.answer(to: "outlook") { try await self.compute(snapshot) }
     }
 

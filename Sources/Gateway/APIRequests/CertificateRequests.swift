@@ -14,7 +14,7 @@ extension DomainSettings: Exemplified {
     public static var examples: [String] { [#"{"domain": "example.org"}"#, #"{"wildcardService": "nip.io"}"#] }
 }
 
-/// Tools send the examples as they are, so this one does not agree.
+/// Tools send the examples unchanged, so this example does not agree to the ACME service's terms.
 extension AcmeChoice: Exemplified {
     package static var examples: [String] { [#"{"directory": "letsencrypt", "agree": false}"#] }
 }

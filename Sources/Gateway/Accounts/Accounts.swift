@@ -24,7 +24,8 @@ public final class Accounts: Sendable {
     let passwords = Passwords()
     let providerCalls = Shares(each: 16, assured: 0)
     let cache = Mutex(GrantCache())
-    /// The checkpoint of a shared database on which the cached grants rest.
+    /// The checkpoint that a shared database had last loaded when the grants were cached. Loading another one empties the
+    /// cache.
     let loadOfCache = Mutex<Place?>(nil)
     /// The uses of keys that are not written yet: the time by the digest.
     let keyUses = Mutex<[String: Int64]>([:])

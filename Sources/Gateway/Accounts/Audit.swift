@@ -32,7 +32,8 @@ extension Accounts: Auditor {
     public func finish(_ call: AuditedCall, entry: Int64?) async {
         do {
             try await database.append { sql in
-                // Anybody can fail to log in under an admin's email.
+                // Only an admin's successful call may use a full store's reserve, because anybody can fail to log in under
+                // an admin's email.
                 if entry == nil { try sql.spareReserve(unlessBy: call.status < 400 ? call.who : nil) }
                 let id = try entry ?? sql.insert(call)
                 try sql.describe(call, in: id)

@@ -85,7 +85,8 @@ extension Accounts: Authenticator {
     /// Lets a signature serve either reads or a single change. It does not cover the method, so an overheard GET could
     /// else come again as a DELETE.
     private func spend(_ signature: Signature, isRead: Bool) async throws {
-        // The second window allows for gateways whose clocks differ.
+        // Remember the signature for twice its validity window, because another gateway's clock may be behind and still
+        // accept it.
         let end = signature.time.milliseconds + 2 * Signature.windowMilliseconds
         let isAccepted = try await database.append { sql in
             try sql.spareReserve(unlessBy: signature.email)

@@ -63,7 +63,8 @@ extension Accounts {
             try sql.run("UPDATE people SET password = \(hash) WHERE id = \(person)")
             try sql.run("UPDATE credentials SET may_reset_until = NULL WHERE person = \(person)")
             if account.isNull("password") {
-                // No session can stem from a stolen password yet. But an unused link could replace the new one.
+                // This is the first password, so no session can stem from a stolen one, and the sessions stay. Delete the
+                // unused links, because they could be used to replace the new password.
                 try sql.run("DELETE FROM credentials WHERE person = \(person) AND kind = 'link'")
             } else {
                 try sql.endLogins(of: person, except: caller)

@@ -8,7 +8,8 @@ import Waiting
 
 /// Reserves the gateway's host names for the admins. A browser would send its session to a route of such a name.
 ///
-/// The reservation is that of a page's former name, so it outlasts the gateway by the length of a session.
+/// Each name is stored like a former name of the web UI, with `unusedSince` renewed daily. So the reservation outlasts the
+/// gateway by the length of a session.
 struct OwnHosts {
     private static let renewalMilliseconds: Int64 = 86_400_000
 

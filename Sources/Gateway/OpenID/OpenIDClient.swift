@@ -151,7 +151,8 @@ package struct OpenIDClient: Sendable {
         do { claims = try await userInfo(at: url, by: accessToken) } catch is OpenIDError
             where verified.mentions(groupsClaim)
         {
-            // Only missing groups would take a person's roles away.
+            // The token has the groups, so go on without UserInfo. Its failure is an error only if the groups are missing,
+            // because the person would then lose their roles.
             return verified
         }
         try verified.add(userInfo: claims)

@@ -45,7 +45,8 @@ package struct ClusterRegister: Sendable {
                     + "or convert the platform by gulpctl secure")
         }
         var order = given
-        // The engine's own packages have no signature beside them, but the platform runs them already.
+        // Named packages must by default be signed by the platform's release key. The engine's own packages are exempt: they
+        // have no signature file, but the platform runs them already.
         if order.packages != nil, order.releaseKey == nil, order.allowUntrusted != true,
             let stored = try await client.get(.key(ReleaseKey.key)).first
         {
@@ -73,7 +74,8 @@ package struct ClusterRegister: Sendable {
             let unchanged = Transaction.if(
                 .modRevision(.key(key), .equal, former?.revision ?? 0),
                 .modRevision(.key(cloudKey), .equal, cloud.modRevision))
-            // Touching the cloud makes a removal fail that has looked for clusters just before.
+            // Rewrite the cloud's key unchanged. A concurrent removal of the cloud, which has just found no cluster in it,
+            // then fails its comparison of revisions.
             let change = unchanged.then(.put(key, record.json), .put(cloudKey, cloud.value))
             if try await client.commit(change).succeeded { return record }
         }

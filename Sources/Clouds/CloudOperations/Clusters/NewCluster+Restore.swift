@@ -40,8 +40,9 @@ extension NewCluster {
             Transaction().then(kinds.map { .delete(.prefix($0.key())) } + keys.map { .delete(.key($0)) }))
     }
 
-    /// The lost cluster has opened incidents since its backup, and people's messages and tickets have their numbers. The engine
-    /// counts on from the highest key, and shows none that holds no incident.
+    /// Skips 1,000 incident numbers by storing an empty placeholder. The lost cluster may have used numbers after its
+    /// backup, and people's messages and tickets quote them. The engine continues from the highest key, and does not show
+    /// the placeholder.
     private func skipIncidentNumbers() async throws {
         var options = GetOptions()
         options.keysOnly = true
@@ -110,7 +111,8 @@ extension NewCluster {
                 }
                 continue
             }
-            // A new machine may be lost too, and its instance then copies the restored primary.
+            // Skip an instance whose component is already restoring or running on a new node. Even if its own machine was a
+            // new one and is lost too, it copies the restored primary and needs no second restore.
             if hasArchive, replayed.contains(instance.first) { continue }
             let backup = assembly.specification.saver(of: stored.value.component)?.backup
             guard hasArchive || (backup != nil && backup?.holder == nil) else {

@@ -56,7 +56,8 @@ package struct NewCluster: Sendable {
         // The creator is root on every machine anyway. Without `metadata`, no application reaches the cloud's role.
         let rules = (Keys.rules(of: Ownership.standard), OrganisationRules(permissions: [.containerEngine]).json)
         var values = isRestore ? [] : [rules]
-        // The applications of a restored cluster may depend on each other's ports.
+        // Network isolation is off by default in a restored cluster, because its applications may depend on each other's
+        // ports.
         var network =
             try await client.get(.key(Keys.network)).first.map { try NetworkSettings(json: $0.value) }
             ?? NetworkSettings(walls: isRestore ? .off : .on)
@@ -125,7 +126,7 @@ package struct NewCluster: Sendable {
     ///
     /// - Returns: the id under which the cluster has made its machines.
     package func standDown() async throws -> CloudOwner? {
-        // A backup of the half-deleted cluster would be the newest.
+        // Stop the offsite backups first. A backup of the half-deleted cluster would become the newest one in the bucket.
         try await client.delete(.key(OffsiteStatus.key))
         let prefixes = [CloudKeys.pools, CloudKeys.clouds, CloudKeys.credentials]
         _ = try await client.commit(Transaction().then(prefixes.map { .delete(.prefix($0)) }))

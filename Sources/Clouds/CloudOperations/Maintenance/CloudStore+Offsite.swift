@@ -41,7 +41,8 @@ extension CloudStore {
         next.isAutomatic = status == nil ? true : status?.isAutomatic
         next.drillSeconds = status == nil ? TrialLimits.drillSeconds : status?.drillSeconds
         next.drillBytes = status?.drillBytes
-        // The counts go on, because a caller may wait for an earlier number.
+        // Carry the request counters over, because a caller may still be waiting for the answer to an earlier request
+        // number.
         next.drillsAsked = status?.drillsAsked
         next.drillsAnswered = status?.drillsAnswered
         next.asked = (status?.asked ?? 0) + 1
@@ -71,7 +72,8 @@ extension CloudStore {
 
     /// The engine may not have passed the new backups on to the nodes yet.
     private func offsiteWithNewBackups() async throws -> OffsiteReport {
-        // The answer may have the only print of the recovery key. It names the volumes that have got no backup.
+        // Ignore a failure, because this report may be the only chance to show the recovery key. The report still lists the
+        // volumes that have no backup.
         let added = Set(((try? await store.addBackupsWithoutRestarts()) ?? []).map(\.description))
         var news = try await offsite()
         news.unsavedVolumes.removeAll(where: added.contains)

@@ -122,7 +122,7 @@ extension CloudStore: MaintenanceAccess {
                     || (order.waiting == true && node.record.system?.needsReboot == true))
         }
         guard !chosen.isEmpty else {
-            // The record of the last upgrade or round of reboots stays.
+            // Store nothing, so that the record of the last upgrade or round of reboots is kept.
             var news = MaintenanceStatus(nil)
             news.message = "no machine waits for a reboot"
             return news
@@ -175,7 +175,8 @@ extension CloudStore: MaintenanceAccess {
                     .refused, "the cluster is busy (\(former.sentence)); wait, or run megam upgrade --cancel",
                     cause: .init(.conflict))
             }
-            // After an upgrade that has stopped midway, the nodes differ, and the cluster states no build.
+            // Only a round of reboots keeps `stated`, the packages of the last completed upgrade. It is dropped after an
+            // upgrade that stopped midway, because the nodes then run different builds.
             rollout.stated =
                 rollout.packages == nil && (former?.packages == nil || former?.state == .done) ? former?.stated : nil
             guard try await replaceRollout(stored, by: rollout, alsoWriting: writes) else { continue }

@@ -160,7 +160,8 @@ package struct ServerBuilder: Sendable {
         record.follow(roster)
         takenSlots = roster.takenSlots
         let (facts, complaints) = await describe(destinations, at: addresses)
-        // Only the mark shows that a destination still leads to the installation that the record means.
+        // Resume only the servers that have this cluster's mark. Without the mark, the destination may lead to a reinstalled
+        // or different machine.
         let begun = facts.filter { $0.clusterMark == record.serverMark }.compactMap { facts in
             servers.last { $0.destination == facts.destination && (!$0.hasJoined || roster.isUp($0.name)) }
         }
@@ -329,7 +330,8 @@ package struct ServerBuilder: Sendable {
         }
         (record.voters, record.doorAddresses) = (report.machines, report.addresses)
         try save(record)
-        // The nodes report a missing handshake only after some seconds, which are not worth a wait: the ports were tried.
+        // Wait only for tunnel problems that are already reported. The nodes need some seconds to report a missing
+        // handshake, and waiting for that is not worthwhile, because the ports were probed before.
         _ = try await self.report(of: voter, within: 60) { $0.tunnelProblems?.first }
     }
 

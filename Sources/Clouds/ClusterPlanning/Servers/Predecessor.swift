@@ -41,7 +41,8 @@ package struct Predecessor: Hashable, Sendable {
         let hasVoted = recorded?.isVoter == true && recorded?.hasJoined == true
         // In release 0.4 a forgotten voter keeps its place in the store.
         let hasVoterSlot = roster.hasFreeVoterSlot || roster.seat(of: name) == .taken
-        // An interrupted command has put the server's own entry in the former node's place.
+        // An interrupted command may have replaced the former node's entry with the new server's. `inheritsVote` then
+        // records that the former node was a voter.
         let hasInherited = recorded?.inheritsVote == true && recorded?.hasJoined == false
         leavesVotersPlace = roster.mayVote(name) || hasInherited || (hasVoted && hasVoterSlot)
     }

@@ -69,7 +69,8 @@ package struct ServerSurvey: Sendable {
         areVoters = asVoters
     }
 
-    /// Returns why a newcomer cannot have the place that it seems to have, or the one that a person gives it.
+    /// Returns why a new server cannot replace the node whose address or destination it has, or the node that `--replace`
+    /// names; nil if nothing is wrong.
     private static func complaint(
         about facts: ServerFacts, after former: Predecessor?, replacing replaced: String?, in record: ClusterRecord,
         _ roster: NodeRoster
@@ -160,7 +161,8 @@ package struct ServerSurvey: Sendable {
             || members.contains { $0.publicAddress.map(ServerFacts.isPrivate) == false }
         var servers: [Server] = []
         for facts in newcomers {
-            // An address counts if everybody gets through to it. A closed port must not lead to the next one, which may be public.
+            // Take the first address that every probing server reaches on at least one port. A single closed port must be
+            // reported, and must not select the next address, which may be public.
             let shared = candidates(of: facts).first { address in
                 Dictionary(grouping: probes(to: facts, at: address), by: \.from).values.allSatisfy {
                     $0.contains(where: reached.contains)

@@ -33,7 +33,8 @@ package actor Lookups<Value: Sendable> {
     private static func result(of find: () async throws -> Value) async -> Result<Value, CloudError> {
         do { return .success(try await find()) } catch {
             let error = error as? CloudError ?? CloudError(.refused, detail: "\(error)")
-            // The caller's own change has not begun, whatever has become of this preparation.
+            // `noAnswer` would mean that the caller's change may have happened. A lookup comes before that change, so report
+            // `unreachable` instead.
             return .failure(error.kind == .noAnswer ? CloudError(.unreachable, detail: error.detail) : error)
         }
     }

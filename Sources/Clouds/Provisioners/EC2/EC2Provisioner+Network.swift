@@ -55,7 +55,8 @@ extension EC2Provisioner {
         }
     }
 
-    /// Returns the subnets to try, at least one. The same `offset` gives the same order, so a repeated creation meets its token.
+    /// Returns the subnets to try, at least one. The same `offset` gives the same order, so a repeated creation tries the
+    /// same zone, where EC2 recognises its idempotency token.
     func subnets(in zone: String?, startingAt offset: Int) async throws(CloudError) -> [Subnet] {
         let subnets = try await subnets().filter { zone == nil || $0.zone == zone }
         guard !subnets.isEmpty else { throw CloudError(.unknownZone, zone, detail: "none of the subnets is in it") }

@@ -131,7 +131,8 @@ extension EC2Provisioner {
             try await client.call("AllocateAddress", trial, tolerating: ["DryRunOperation", "AddressLimitExceeded"])
         }
         guard answer != nil else { return false }
-        // A count that is too low only leaves the refusal to the allocation, which also precedes the first machine.
+        // Counting too few addresses is harmless: the allocation is then refused, and that also happens before the first
+        // machine is created.
         let used = all.count { $0["serviceManaged"] == nil && $0["publicIpv4Pool"] == "amazon" }
         if let quota = await limits.quota(AccountLimits.addressQuota), used >= quota {
             throw .ec2(code: "AddressLimitExceeded", message: "it has \(used) of \(quota) Elastic IPs in \(region)")

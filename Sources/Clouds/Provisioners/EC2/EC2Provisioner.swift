@@ -82,7 +82,8 @@ struct EC2Provisioner: Provisioner {
         guard request.userData.utf8.count <= 16 << 10 else {
             throw CloudError(.refused, request.name, detail: "its user data is longer than 16 KiB")
         }
-        // A token holds only within one zone, and not every compatible API honours it.
+        // Look for a machine of this name first. An idempotency token holds only within one zone, and not every compatible
+        // API honours it.
         let namesakes = try await machines(filters: ["tag:\(Self.machineTag)": request.name])
         if let existing = namesakes.first(where: { $0.name == request.name }) { return existing }
 

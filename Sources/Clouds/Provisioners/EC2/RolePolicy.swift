@@ -50,7 +50,8 @@ struct RolePolicy {
         return Self.document(statements)
     }
 
-    /// The account stays open, because images have none, and a shared subnet has another.
+    /// Returns ARNs with `*` as the account, because an image's ARN has no account, and a shared subnet belongs to another
+    /// account.
     private func arns(_ resources: [String]) -> [String] {
         let partition = roleARN.split(separator: ":").dropFirst().first ?? "aws"
         return resources.map { "arn:\(partition):ec2:\(region):*:\($0)" }

@@ -102,7 +102,8 @@ struct LibvirtProvisioner: Provisioner {
             }
             try await virsh.change("autostart", "--domain", id)
         } catch {
-            // Every other kind promises that nothing was made.
+            // Every error kind but `noAnswer` promises that nothing was created, so pass a refusal on only if the cleanup
+            // succeeds.
             if error.kind == .refused, (try? await delete(id: id)) != nil { throw error }
             throw CloudError(.noAnswer, detail: error.detail, advice: error.advice)
         }
@@ -254,7 +255,8 @@ struct LibvirtProvisioner: Provisioner {
     }
 
     private func volumes(in storage: String) async throws(CloudError) -> [String] {
-        // libvirt learns only so of a copied image or a rotated log. It refuses while another volume is being made.
+        // libvirt notices a copied image or a rotated log only after a refresh. It refuses to refresh while another volume
+        // is being created, so a failure is ignored.
         _ = try? await virsh.read("pool-refresh", "--pool", storage)
         let rows = try await virsh.names("vol-list", "--pool", storage)
         return rows.map { $0.prefix { $0 != "/" }.trimmingCharacters(in: .whitespaces) }

@@ -53,8 +53,8 @@ extension OpenStackProvisioner {
 
     func architecture(ofSize size: String) async throws(CloudError) -> String? {
         if let stated = try await statedArchitecture(of: flavor(size)) { return stated }
-        // The image then decides, so the answer is known only if the images agree. An image that names no CPU is
-        // usually for amd64: it contradicts any other, and proves nothing.
+        // The flavor states no architecture, so it is known only if all images agree. An image that states none is usually
+        // for amd64: it rules out the answer arm64, but is not enough for the answer amd64.
         let named = Set(try await activeImages().map(Self.architecture(of:)))
         if named == ["arm64"] { return "arm64" }
         return named.subtracting([nil]) == ["amd64"] ? "amd64" : nil

@@ -59,7 +59,7 @@ enum EndpointCommands {
             for endpoint in endpoints {
                 group.addTask { await health(of: endpoint, connection) }
             }
-            // As they come, which is etcdctl's order.
+            // Collect the results in the order of their arrival, as etcdctl does.
             return await group.reduce(into: []) { $0.append($1) }
         }
         if format is SimpleFormat {
@@ -81,7 +81,7 @@ enum EndpointCommands {
         do {
             _ = try await connection.call(.range, request, mayRepeat: false, at: endpoint.address)
         } catch let error as RPCError where error.reason == .permissionDenied {
-            // The cluster agreed on that.
+            // A denied read has still passed through consensus, so the endpoint is healthy.
         } catch {
             health.error = CommandFailure(error).text
         }

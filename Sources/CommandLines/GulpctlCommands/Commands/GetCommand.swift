@@ -65,7 +65,7 @@ enum GetCommand {
 
     /// The flags are checked in etcdctl's order, so that of several mistakes the same one is named.
     static func request(_ flags: ParsedFlags) throws(CommandFailure) -> Etcdserverpb_RangeRequest {
-        // etcdctl says so, and yet takes more arguments for nothing.
+        // The message is etcdctl's. Like etcdctl, this refuses only a missing key, and not surplus arguments.
         guard !flags.arguments.isEmpty else {
             throw CommandFailure(
                 "get command needs one argument as key and an optional argument as range_end", .badArguments)

@@ -18,7 +18,8 @@ struct LeasedHold: Sendable {
         keeper = try await client.keepLease(timeToLive: .seconds(seconds > 0 ? seconds : 60))
     }
 
-    /// Waits for `acquire`, which a signal cancels; then it throws `CancellationError`, when it has withdrawn.
+    /// Waits for `acquire`. A signal cancels it; this then throws `CancellationError` once `acquire` has withdrawn its
+    /// claim.
     func taking<Taken: Sendable>(_ acquire: @escaping @Sendable () async throws -> Taken) async throws -> Taken {
         let signals = signals
         return try await withThrowingTaskGroup(of: Taken?.self) { group in

@@ -40,7 +40,7 @@ struct WatchArguments {
         if words.keys.count == 2, flags.bool("prefix") {
             throw CommandFailure("`range_end` and `--prefix` are mutually exclusive", .badArguments)
         }
-        // etcdctl takes a third argument and more for nothing, and then the second too.
+        // With three or more arguments, etcdctl ignores all but the first, so do the same.
         let range = try KeyArguments(
             words.keys.count == 2 ? words.keys : [key], isPrefix: flags.bool("prefix"), isFromKey: false)
         create.key = range.key

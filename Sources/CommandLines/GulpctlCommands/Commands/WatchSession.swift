@@ -15,7 +15,7 @@ actor WatchSession {
         try sendNext()
     }
 
-    /// Every watch will hear of the revision that the server has come to; without a stream, none.
+    /// Asks the server to send its current revision to every watch. It does nothing while there is no stream.
     func requestProgress() throws {
         var request = Etcdserverpb_WatchRequest()
         request.progressRequest = Etcdserverpb_WatchProgressRequest()
@@ -58,8 +58,8 @@ actor WatchSession {
         }
     }
 
-    /// For so long after the loss of a server, others that have no leader are taken to be electing one, and a server
-    /// that comes back not to have found it yet. (etcdctl ends its watches if it meets one then.)
+    /// For this long after a stream is lost, the error "no leader" is retried: the servers are probably electing a leader,
+    /// or a restarted server has not found it yet. (etcdctl ends its watches on that error.)
     private static let electionTime = Duration.seconds(10)
 
     private func sendNext() throws {

@@ -52,7 +52,8 @@ actor ClusterConnection: EtcdConnection {
         try await logIn()
         while true {
             do {
-                // Without a leader a watch would wait in silence; asked so, the server says it.
+                // A watch on a server without a leader would wait silently. With `needsLeader` the server returns an error
+                // instead.
                 let stream = try await client.open(.watch, needsLeader: true, timeout: .seconds(2))
                 hasWarned = false
                 return ClientWatchStream(stream: stream, connection: self)

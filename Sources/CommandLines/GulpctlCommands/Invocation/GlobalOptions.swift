@@ -91,7 +91,7 @@ struct GlobalOptions: Sendable {
         isDebug = bool("debug")
         accessFlags = Self.accessFlags(parsed, prefix: "")
         accessVariables = environment
-        // Servers take more than a question in 5 seconds for abuse; 10 is what gRPC's own clients keep to.
+        // Servers treat more than one keepalive ping in 5 seconds as abuse. gRPC's own clients keep a minimum of 10 seconds.
         keepaliveTime = max(duration("keepalive-time"), .seconds(10))
         keepaliveTimeout = duration("keepalive-timeout")
         for name in Self.notServed {

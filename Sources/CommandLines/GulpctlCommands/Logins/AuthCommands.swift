@@ -40,7 +40,7 @@ enum AuthCommands {
         do { _ = try await connection.call(.roleAdd, .with { $0.name = "root" }) } catch let error as RPCError
             where error.loginReason == .roleExists
         {
-            // etcdctl gives up here, although only the grant is missing.
+            // The role exists already, so go on to grant it. etcdctl fails here, although only the grant is missing.
         }
         var grant = Etcdserverpb_AuthUserGrantRoleRequest()
         grant.user = "root"

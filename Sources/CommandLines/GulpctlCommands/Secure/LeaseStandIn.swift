@@ -10,7 +10,8 @@ struct LeaseStandIn {
 
     private static let interval = Duration.milliseconds(500)
     private static let timeout = Duration.seconds(2)
-    /// A machine that has died in its turn counts as lost after this time and its lease's.
+    /// The longest time for which a lease is renewed. A machine that dies during its restart counts as lost after this time
+    /// plus its lease's time to live.
     private static let longest = Duration.seconds(60)
 
     /// Stands in for the machine that has the turn, and no longer for the one before it.

@@ -8,7 +8,8 @@ import Voters
 struct SecuringRun {
     private let planner: SecuringPlanner
     private let invocation: Invocation
-    /// Holds the order during the roll call, so that a command that ends there leaves nothing behind.
+    /// The lease of the order's key during the roll call. If the command exits in that phase, the key expires and nothing is
+    /// left in the store.
     private var rollCall: LeaseKeeper?
     private var nextWaking = ContinuousClock.now
     private var lastLine: String?
@@ -17,7 +18,8 @@ struct SecuringRun {
 
     private static let pollInterval = Duration.milliseconds(300)
     private static let rollCallTimeToLive = Duration.seconds(20)
-    /// A standby needs a third of its offer's lease to notice that it has ended.
+    /// The least time between two revocations of the standbys' offers. A standby needs a third of its offer's lease to
+    /// notice a revocation.
     private static let wakingInterval = Duration.seconds(20)
     /// Each round of sealing restarts all members once more.
     private static let maxSealings = 3

@@ -19,8 +19,8 @@ struct AssemblyWait: Sendable {
     /// The revision that created the specification.
     let launch: Int64
     let goal: Goal
-    /// Set if instances may have run before the command. One may then be unhealthy only by a check from before its
-    /// repair, so it is a failure only when it has had time for another check.
+    /// Set if instances may have run before the command. An instance may then be unhealthy only because of a check from
+    /// before the fix, so it counts as failed only after there was time for another check.
     var awaitsNextCheck = false
 
     /// The time for the result of a check to pass through the agent and the engine.
@@ -140,7 +140,7 @@ struct AssemblyWait: Sendable {
         return .milliseconds(specification?.proofMilliseconds ?? 0)
     }
 
-    /// Whether it does not run any longer before that time is over.
+    /// Whether the assembly leaves the goal state again within the time `proof`.
     private func hasFallen(_ view: inout View, within proof: Duration) async throws -> Bool {
         guard proof > .zero else { return false }
         let fallen = try await within(proof) { [view] in
@@ -163,7 +163,8 @@ struct AssemblyWait: Sendable {
             let wasComing = machines.isMachineComing
             apply(progress, &view, isMachineComing: wasComing)
             try await machines.run()
-            // The record is out of date if the node has come meanwhile. `why` does not judge the nodes of an update.
+            // Keep waiting if a node may have joined meanwhile, because the record's error is then out of date. `why` does
+            // not judge placement during an update, so there the record counts unless a machine was coming.
             guard machines.isHopeless || (record.rollout != nil && !wasComing) else { return false }
             do { return try isDone(view) } catch var failure as CommandFailure {
                 failure.text += printable(machines.obstacles)

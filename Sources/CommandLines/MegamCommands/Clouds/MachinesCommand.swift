@@ -97,7 +97,8 @@ struct MachinesCommand: ParsableCommand {
 }
 
 extension PoolSummary {
-    /// The engine forgets a machine that never joined when another one has. A dead one is only history.
+    /// Whether a failure is still current. The engine removes `neverJoined` failures once another machine joins, so a listed
+    /// one is current. Any other failure matters only while the pool's brake is on.
     fileprivate func isAffected(by failure: MachineFailure) -> Bool {
         failure.kind == .neverJoined || status.brakedAt == pool.generation
     }

@@ -9,7 +9,7 @@ struct GatewayLacksReading: Error, CustomStringConvertible {
     var description: String { "\(Self.cause); name the files by -f and write . for ${PWD}, or upgrade the cluster" }
 }
 
-/// A compose project with a former reading that the cluster takes, after it has refused the project alone.
+/// A compose project that the cluster has refused as it is, but accepts together with a ``FormerReading`` of its files.
 struct AcceptedOffer {
     let source: SourceFile
     /// Only for a gateway that cannot give the reason itself.
@@ -30,7 +30,8 @@ struct AcceptedOffer {
                 guard try await plan(offer) != nil else { continue }
                 return AcceptedOffer(source: offer, warnings: [])
             } catch is GatewayLacksReading {
-                // Such a gateway holds nothing back, and a newer one beside it may have deployed the present reading.
+                // A gateway of release 0.5 applies the former reading unchecked, and a newer gateway may have deployed the
+                // present one. So accept the offer only if its plan changes no data or ports.
                 let alone: SourceFile = offer.withoutPresentReading
                 guard let planned = try? await plan(alone), !planned.changesDataOrPorts else { continue }
                 var notes: [String] = ["\(GatewayLacksReading.cause), so they have no effect; upgrade the cluster"]
@@ -56,7 +57,8 @@ extension Plan {
 }
 
 extension Session {
-    /// Returns a project without its `COMPOSE_FILE` if that renames it, and it runs only under its other name.
+    /// Returns the project without its `COMPOSE_FILE` if that variable would rename it, and an assembly runs only under the
+    /// name that it has without the variable. Otherwise it returns `source`.
     func keepingName(of source: SourceFile) async throws -> SourceFile {
         guard let (former, name, listedName) = source.withoutRenamingList(),
             (try? await cluster.specification(of: name)) != nil

@@ -19,6 +19,7 @@ extension ClusterCommandContext {
 }
 
 extension ClusterOrder {
-    /// The flags' wish, as long as this is the order of the present command.
+    /// The trust that `--release-key` and `--allow-untrusted` ask for. Use it only on the order that the present command has
+    /// made from its flags, and not on a saved order.
     var wishedTrust: PackageTrust { PackageTrust(key: releaseKey, allowsUntrusted: allowUntrusted == true) }
 }

@@ -118,7 +118,8 @@ struct LaptopCreator: ClusterCreator {
             record.orderDestruction()
             try save(record)
             guard let other = try await carryOut(record).record.otherOwner else { return }
-            // They may be a living cluster's, whose snapshot was only tried here. So a person must name them.
+            // The machines of the other owner id may belong to a live cluster whose snapshot was only tested here. So list
+            // them, and leave their deletion to an explicit command.
             record.owner = other
             let left = try await builder(for: record).machines(of: record).map(\.name).sorted()
             guard !left.isEmpty else { return }

@@ -215,7 +215,8 @@ struct DeployOptions: ParsableArguments {
         var refusal: (any Error)?
         switch answer {
         case .failure(let error): refusal = error
-        // Behind an open deployment, a refused file gets a note in place of its plan.
+        // While another deployment is open, the cluster answers a refused file with a note and no plan. So a missing plan
+        // counts as a refusal.
         case .success(let planned): if planned.plan != nil { return (try own.get(), planned) }
         }
         let accepted: AcceptedOffer? = await AcceptedOffer.find(of: source, after: refusal) {

@@ -115,7 +115,8 @@ struct DeploymentsCommand: ParsableCommand {
         func run(in session: Session) async throws {
             let chosen = try await choice.find(in: session)
             let deployment = try await session.cluster.cancelDeployment(chosen.id)
-            // The engine ends one that has begun, and it may succeed first.
+            // A deployment that has begun is cancelled later by the engine, and may succeed before that. So say "cancelling"
+            // for it.
             let text =
                 deployment.state == .cancelled
                 ? "cancelled \(deployment.title)"

@@ -128,12 +128,13 @@ struct LoginCommand: LoginChange {
                     password: console.ask("Password", isSecret: true))
             return try await logIn(at: gateway, by: proof, console).token
         } catch let error as GatewayError where error.status == 401 {
-            // The usual advice for this status is to run this very command.
+            // Replace the error, because the usual advice for a 401 is to run `megam login`, which is this command.
             throw CommandFailure(.failed, printable(error.description))
         }
     }
 
-    /// Returns nil if the login goes another way. A script that sends a password is never left waiting for a browser.
+    /// Logs in through the browser; nil if another login method applies. Without a terminal only `--browser` chooses it, so
+    /// a script that sends a password never waits for a browser.
     private func tokenByBrowser(of gateway: GatewayClient, _ environment: [String: String], _ console: any Console)
         async throws -> String?
     {

@@ -15,7 +15,8 @@ enum StoreFlagSpelling: StoreFlagNames {
             let isPlain = prefixed.contains { word == "--\($0.rawValue)" || word.hasPrefix("--\($0.rawValue)=") }
             return isPlain ? "--store-" + word.dropFirst(2) : word
         }
-        // `--key` of login has no value, so it may hide the command's name from the second reading.
+        // Look for the command's name in both spellings. `--key` of `login` takes no value, but as `--store-key` it would
+        // consume the word `login`.
         let commands = [Array(head), spelled].map { Megam.words(in: $0).first }
         return commands.contains(LoginCommand.configuration.commandName)
             ? arguments : spelled + arguments[head.endIndex...]

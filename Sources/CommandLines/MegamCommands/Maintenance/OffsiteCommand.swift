@@ -113,7 +113,7 @@ struct OffsiteCommand: ParsableCommand {
     struct BackupWait: ParsableArguments {
         @Option(help: "How long to wait for the backup (default: 1h).", transform: duration)
         var waitTimeout: Duration = .seconds(3_600)
-        /// The other changes wait only with this flag, so people will give it here too.
+        /// Accepted and ignored. This command waits by default, but most others need `--wait`, so people give it here too.
         @Flag(help: .hidden) var wait = false
 
         func finish(_ first: OffsiteReport, _ session: Session) async throws {

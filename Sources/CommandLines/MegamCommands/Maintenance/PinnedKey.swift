@@ -63,7 +63,8 @@ struct PinnedKey {
         return text.split(whereSeparator: \.isNewline).map { String($0) }
     }
 
-    /// Returns whether it has. A job with a read-only home must still be able to upgrade a cluster.
+    /// Returns whether the key was written. A failure is only a warning, because a job with a read-only home must still be
+    /// able to upgrade a cluster.
     @discardableResult
     private func write(_ key: String, places: [String]) -> Bool {
         guard let folder else { return false }

@@ -112,7 +112,8 @@ struct UpgradeCommand: StoreCommand {
         }
     }
 
-    /// A gateway of 0.4 fetches the sums itself, and may have got others. An upgrade's first step installs nothing.
+    /// Cancels the upgrade if its digests differ from the signed ones. A gateway of 0.4 fetches the sums itself, and may
+    /// have got different ones. Cancelling is in time, because an upgrade's first step installs nothing.
     private func cancelUnlessSigned(_ news: MaintenanceStatus, files: [PackageFile], _ session: Session) async throws {
         let ordered: [PackageSet.File] = news.rollout?.packages?.files ?? []
         for file in ordered where !files.contains(where: { $0.name == file.name && $0.sha256 == file.sha256 }) {
@@ -167,11 +168,12 @@ struct NodesRebootCommand: StoreCommand {
 
 /// Follows an upgrade or a round of reboots to its end.
 struct MaintenanceFollower: ParsableArguments {
-    /// The machine with the cluster's address, or its only gateway, may be at work.
+    /// How long the command tolerates an unreachable cluster. The machine with the cluster's address, or with its only
+    /// gateway, may be the one that is upgrading or rebooting.
     private static let longestOutage = Duration.seconds(900)
 
     @Flag(help: "Return at once; megam upgrade shows how far it is.") var detach = false
-    /// The other changes wait only with this flag, so people will give it here too.
+    /// Accepted and ignored. This command waits by default, but most others need `--wait`, so people give it here too.
     @Flag(help: .hidden) var wait = false
 
     func follow(_ first: MaintenanceStatus, _ session: Session) async throws {

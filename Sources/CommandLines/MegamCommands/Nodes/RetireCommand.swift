@@ -26,7 +26,7 @@ struct NodesRetireCommand: StoreCommand {
     @Option(help: "How long to wait (default: 5m).", transform: duration)
     var waitTimeout: Duration = .seconds(300)
 
-    /// The other changes wait only with this flag, so people will give it here too.
+    /// Accepted and ignored. This command waits by default, but most others need `--wait`, so people give it here too.
     @Flag(help: .hidden)
     var wait = false
 

@@ -59,7 +59,8 @@ struct RoutesCommand: ParsableCommand {
             guard parts.count == 2 else {
                 throw CommandFailure(.usage, "\"\(component)\" is not ASSEMBLY.COMPONENT, such as shop.web")
             }
-            // The store's flag must not pass for a guard of the route, which would then be open to all.
+            // Refuse `--password` without `--user`. It is the store's flag, but a person may expect it to protect the route,
+            // which would then be open to all.
             guard !global.store.hasPasswordWithoutUser else {
                 throw CommandFailure(
                     .usage,

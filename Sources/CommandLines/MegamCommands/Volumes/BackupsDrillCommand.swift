@@ -60,7 +60,7 @@ struct BackupsDrillCommand: StoreCommand {
     @Option(help: "How long to wait for the end (default: 3h).", transform: duration)
     var waitTimeout: Duration = .seconds(3 * 3_600)
 
-    /// The other changes wait only with this flag, so people will give it here too.
+    /// Accepted and ignored. This command waits by default, but most others need `--wait`, so people give it here too.
     @Flag(help: .hidden) var wait = false
 
     @OptionGroup var global: GlobalOptions

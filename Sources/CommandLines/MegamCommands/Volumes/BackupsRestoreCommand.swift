@@ -18,7 +18,8 @@ struct BackupsRestoreCommand: StoreCommand {
             \(CommandStatus.help)
             """)
 
-    /// An archive that is further behind has an incident.
+    /// How long to wait for the archive to reach the wanted moment. An archive that lags more than this has an incident, so
+    /// a longer wait would not help.
     private static let archivePatience: Duration = .milliseconds(OwnBackups.mostLagMilliseconds)
 
     @Argument(help: "An instance, or an assembly or a component in which only one thing has backups.")

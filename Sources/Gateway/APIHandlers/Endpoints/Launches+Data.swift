@@ -80,7 +80,8 @@ extension Launches {
         let found: [ListedQueue]
         if let name {
             let grant = try await grant(.viewer, on: name, to: call.caller, evenIfDestroyed: true)
-            // An error quotes only the caller's own words. A mark in their place would confirm a guessed secret.
+            // Redact the result but not the error, which quotes only the caller's own words. A redaction mark there would
+            // confirm that the caller has guessed a secret.
             let listed = try await explaining { try await grant.store.queues(of: name, named: queue, group: group) }
             found = try await perform(grant) { _ in listed }
         } else {

@@ -176,7 +176,8 @@ extension Launches {
         return try await upload.excerptToDeploy(among: earlier)
     }
 
-    /// Refuses a text while an open deployment brings files. The text would carry this revision's, and so undo those.
+    /// Refuses an edited text while an open deployment brings new files. The text is deployed with the current revision's
+    /// files, and would so undo the new ones.
     private func requireNoNewerFiles(than revision: Int, for grant: Grant, token: String?) async throws {
         let stored = try await grant.store.storedDeployments(of: grant.name, in: grant.organisation)
         // A repeated call finds its deployment, and stores nothing.

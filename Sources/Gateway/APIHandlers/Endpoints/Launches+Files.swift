@@ -288,7 +288,8 @@ extension Launches {
         return try await upload.load(resetting: reset, after: earlier, isEdit: isEdit)
     }
 
-    /// A file that was written from values uses none of the revision's inputs. A new password must not seem to work.
+    /// Refuses a new value for one of the revision's inputs. A file that was written from the revision's values uses none of
+    /// those inputs, so a new password would be accepted and have no effect.
     private static func refuseIdle(_ given: [String: String], of specification: AssemblySpecification) throws {
         guard let name = given.keys.sorted().first(where: { specification.inputs[$0] != nil }) else { return }
         throw Problem.invalid(

@@ -95,7 +95,8 @@ extension Launches {
 
     private func listIncidents(_ call: Call) async throws -> Listing<IncidentReport> {
         let reports = try await snapshot().incidents.reports(for: call.caller.reader, all: call[Self.all])
-        // Pages go by ascending keys, and these have the same length.
+        // Paging sorts by ascending text keys. `Int.max - id` puts the newest incident first, and always has the same number
+        // of digits.
         return try call.page(reports) { "\(Int.max - $0.id)" }
     }
 

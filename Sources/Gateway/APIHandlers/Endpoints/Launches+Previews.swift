@@ -49,7 +49,8 @@ extension Launches {
     private func listPreviews(_ call: Call) async throws -> PreviewOverview {
         let grant = try await grant(.viewer, on: call[Parameters.name], to: call.caller)
         var overview: PreviewOverview = try await explaining { try await grant.store.previews(of: grant.name) }
-        // A pull request's file may declare any of them secret.
+        // Hide the variables' values from viewers and limited keys, because a pull request's file may declare any variable
+        // secret.
         if !call.caller.may(.operator, in: grant.organisation) || call.caller.limits != nil {
             for index in (overview.values ?? []).indices { overview.values?[index].value = nil }
         }

@@ -86,7 +86,7 @@ extension Launches {
                 return entry
             }
             if !scope.includes(name.flatMap(snapshot.organisation)) {
-                // The gap and the end of a full page may name the assemblies of others.
+                // The gap's text and the next position may name other organisations' assemblies, so remove those names.
                 page.gap = page.gap.map { _ in "earlier events may be missing, because they were trimmed or compacted" }
                 page.next = page.next.naming(only: page.events.last?.position)
             }

@@ -47,7 +47,8 @@ extension Launches {
             try await LaunchStore(client: client).settingListWithPreviews(of: name, organisation: organisation)
         }
         let keyMayDeploy = caller.limits?.verbs?.contains(where: { $0 == .launch || $0 == .update }) ?? true
-        // The file that is still to come may declare any of them secret.
+        // Hide the values from callers who may not deploy, because the file of the coming launch may declare any variable
+        // secret.
         if !caller.may(.operator, in: organisation) || !keyMayDeploy {
             for index in list.variables.indices { list.variables[index].value = nil }
         }

@@ -42,7 +42,8 @@ extension ClusterProblem {
         let concerns = findings.filter { finding in
             switch finding.topic {
             case .engine, .brake: false
-            // Nothing would take the card away again, because no record changes when a crash becomes old.
+            // Leave out recent crashes. Problems are recomputed only when a record changes, and none changes when a crash
+            // becomes old, so the web UI would keep showing this one.
             case .failing: finding.cause?.kind != .recentCrashes
             case .notPlaced, .notHealthy, .notReachable, .policy: true
             case .state, .waiting: isError

@@ -46,7 +46,7 @@ public struct ClusterSnapshot: Sendable {
     private(set) var drills = DrillResults()
     private(set) var offsite: OffsiteStatus?
     private(set) var activityBook = ActivityIndex()
-    /// For results that depend only on that book, on revisions and on secrets.
+    /// For results that depend only on `activityBook`, on revisions and on secrets.
     private(set) var activityMemo = Memo(capacity: 1_024)
     /// Counts the replacements of that memo.
     private(set) var activityRevision = 0
@@ -159,7 +159,8 @@ public struct ClusterSnapshot: Sendable {
 
     private mutating func applySecret(_ kv: KeyValue?, at key: String) {
         guard let name = SecretIndex.assembly(ofKey: key) else { return }
-        // A destroy deletes these keys before the specification.
+        // A destroy deletes the stored secrets before the specification, so remember them now, to redact the records that
+        // outlast the launch.
         if kv == nil { keepSecrets(of: records.specifications[name]?.value, name) }
         storedSecrets.apply(kv?.value, at: key)
         entries[name]?.revisionsMemo = Memo()
@@ -183,7 +184,7 @@ public struct ClusterSnapshot: Sendable {
         // certificates the workers lack.
         case .door, .hosts(.entrance, _), .hosts(.domain, _), .hosts(.gateway, _): assemblies(withRoute: { _ in true })
         case .hosts(.host, let host): assemblies(withRoute: { $0.host == host })
-        // The reasons of an assembly that lacks a place depend on the pools.
+        // The reasons why an assembly cannot be placed depend on the pools, so a change of a cloud concerns such assemblies.
         case .cloud:
             records.states.filter { $0.value.value.state != .running || $0.value.value.hindrances != nil }.map(\.key)
         case .cluster, .deletion, .refusal, .adoption, .request, .hosts, .preflight, .routes, .registries, .other: []
@@ -197,7 +198,7 @@ public struct ClusterSnapshot: Sendable {
     private func assemblies(concernedByNode node: String) -> [String] {
         let present = tenants[node]?.map(\.assembly) ?? []
         let former = records.kept[node]?.keys.map(\.instance.assembly) ?? []
-        // The reasons of an assembly that lacks a place name every node.
+        // The reasons why an assembly cannot be placed name every node, so a change of any node concerns such assemblies.
         let others = unsettled.filter { name in
             let record = records.states[name]?.value
             return record?.reason != nil || record?.hindrances != nil || record?.formerNodes?.contains(node) == true

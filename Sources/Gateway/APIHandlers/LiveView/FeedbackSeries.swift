@@ -29,7 +29,8 @@ public struct FeedbackSeries: Codable, Sendable {
     /// Averages each instance over the time that it was measured within a step, and adds up a component's instances.
     public init(_ frames: [Frame], until: Timestamp, spanMilliseconds: Int64, points: Int) {
         let width = max(2, (spanMilliseconds / Int64(points) + 999) / 1_000) * 1_000
-        // The nodes sample at different moments, so the last step ends early enough to have all of them.
+        // The nodes sample at different moments, so the last step ends at least 1.5 seconds before `until`. A later step
+        // would lack some nodes' samples, and its sum would be too low.
         let (start, end) = (until.milliseconds - spanMilliseconds, until.milliseconds)
         let lastStep = (end - 1_500) / width
         (from, self.until, stepMilliseconds) = (Timestamp(milliseconds: start), until, width)

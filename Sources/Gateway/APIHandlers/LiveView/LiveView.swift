@@ -29,8 +29,8 @@ public actor LiveView {
     private var snapshot = ClusterSnapshot()
     /// A hash of each key's value and revisions.
     private var fingerprints: [[UInt8]: Int] = [:]
-    /// The keys of the newest change and of those since the last question, as the watch told them. A store that was
-    /// restored meanwhile has them otherwise, whatever its revision is.
+    /// The keys of the newest change, and those that changed since the last check, as the watch delivered them. `confirm()`
+    /// compares them with the store: a difference shows that the store was restored, whatever its revision is.
     private var witnesses: [[UInt8]: KeyValue] = [:]
     private var waiters: [CheckedContinuation<ClusterSnapshot, any Error>] = []
     private var wakeUp: AsyncStream<Void>.Continuation?
@@ -173,7 +173,7 @@ public actor LiveView {
             turns += 1
             return false
         }
-        // A witness that has changed during the question stays for the next one.
+        // Skip a witness that changed while the read was under way. The next check compares it.
         for (index, told) in asked.enumerated() where witnesses[told.key]?.modRevision == told.modRevision {
             // A deletion has the version 0.
             let stored = answer.get(index)?.first

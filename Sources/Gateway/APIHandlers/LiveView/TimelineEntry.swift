@@ -48,7 +48,8 @@ public struct TimelineEntry: Codable, Hashable, Sendable {
         (kind, tone) = Self.classify(cause, in: event)
         if kind == .revision { revision = cause.revision ?? 1 }
         guard by != nil, kind != .revision else { return }
-        // The engine announces a start only by naming the places again.
+        // The engine has no event for a start, only another `placed` event with a caller. So add that the assembly was
+        // started.
         if cause.kind == .placed { text = "it is started, and \(text)" }
         (kind, tone) = (.request, .act)
     }
@@ -82,7 +83,8 @@ extension AssemblySnapshot {
         events(last: count).map { TimelineEntry($0.event, of: assembly.name, sequence: $0.sequence) }
     }
 
-    /// Returns the events, together with the revisions and ends that have no event or have lost it, in no order.
+    /// Returns the events, unsorted, plus an entry for each revision and each last exit whose event was never written or was
+    /// trimmed.
     public func timeline() throws -> [TimelineEntry] {
         try entry.memo.value("timeline") {
             var moments = moments()
@@ -109,7 +111,9 @@ extension AssemblySnapshot {
         }
     }
 
-    /// The engine thins out the ends of an instance that keeps failing, and quotes only five lines.
+    /// Adds each instance's last exit from its agent's report, or puts the report's log lines into the event for that exit.
+    /// The events alone are not enough: the engine records only some exits of an instance that keeps failing, and quotes
+    /// only five log lines.
     private func addLastEnds(to moments: inout [TimelineEntry]) throws {
         for place in try detail().instances {
             guard let node = place.node, let report = place.report, let end = report.lastEnd,

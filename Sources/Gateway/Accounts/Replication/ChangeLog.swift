@@ -105,7 +105,8 @@ struct ChangeLog: Sendable {
         while let prefix = entry.pieces, bytes.count < entry.bytes {
             let key = Key.numbered(prefix, Int64(bytes.count))
             let piece = try await reachingStore { try await store.get(.key(key), timeout: Self.readTimeout).first }
-            // A checkpoint has removed it, and has its rows.
+            // A newer checkpoint has deleted the piece and contains its rows. This error makes the caller load the
+            // checkpoint.
             guard let piece else { throw SQLError.failed("the store's key \(key) is gone") }
             guard !piece.isSealed, !piece.value.isEmpty else { throw Self.unreadable(key) }
             bytes += piece.value
@@ -116,7 +117,8 @@ struct ChangeLog: Sendable {
         return script
     }
 
-    /// Puts a large script into the store. One that has lost a race is used again, unless a checkpoint has come since.
+    /// Prepares a script for `append`, and puts a large one into the store in pieces. After a lost race with another
+    /// gateway, the same script's pieces are reused, unless a checkpoint, which may delete them, was written since.
     func stage(_ script: [UInt8], after tail: Tail, reusing last: Staged?) async throws -> Staged {
         if let last, last.checkpointRevision == tail.checkpointRevision, last.script == script { return last }
         await removePieces(last?.pieces)

@@ -74,7 +74,7 @@ struct ReplicaFile: Sendable {
         try await pool.perform(.write, patience: Self.wholeFilePatience) { sql in
             guard try sql.place() == old else { return }
             try sql.run("PRAGMA defer_foreign_keys = ON")
-            // The checkpoint brings the step back if its history has it.
+            // Drop the tables of the deferred migration. The checkpoint creates them again if its database had them.
             try deferred?.undo(in: sql)
             if old?.log != place.log { try sql.run("DELETE FROM audit") }
             for statement in checkpoint.statements { try sql.run(statement) }
@@ -102,7 +102,8 @@ struct ReplicaFile: Sendable {
             // The insertions move the counters of ids, so those come last.
             let counters = try [deletion("sqlite_sequence")] + insertions("sqlite_sequence")
             var statements: [Statement] = []
-            // This also stops a gateway of the previous release that loads the checkpoint.
+            // Include the deferred migration. It raises the schema's version, which also stops a gateway of the previous
+            // release that loads the checkpoint.
             if let deferred, try deferred.isApplied(in: sql) { statements = deferred.statements }
             statements += tables.map(deletion)
             statements += try tables.flatMap(insertions)

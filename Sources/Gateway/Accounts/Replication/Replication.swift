@@ -134,7 +134,8 @@ final class Replication: Sendable {
             return try await file.mark(.first())
         }
         if let own, own.log == checkpoint.place.log {
-            // A restored store must not bring back a revoked key.
+            // The file is ahead of the log, as after a restore of the store. Publish the file instead of loading the older
+            // checkpoint, which could bring back a revoked key.
             if tail.changes.isEmpty { return try await publish(over: tail) }
         } else if try await file.isUsed() {
             throw SQLError.unusable(
@@ -143,7 +144,8 @@ final class Replication: Sendable {
         try await load(checkpoint, replacing: own)
     }
 
-    /// A file that has only been away for long looks like one whose history a restore has cut, so each is kept as a copy.
+    /// Replaces the file's rows with a checkpoint, and saves a copy of the file first. A file that is merely far behind
+    /// cannot be told from a file with changes that a restore has cut from the log.
     private func load(_ checkpoint: ChangeLog.Entry, replacing own: Place?) async throws {
         var metadata: Logger.Metadata = ["position": "\(checkpoint.place.position)"]
         if let own { metadata["former-file"] = "\(try await file.saveCopy(named: own.mark))" }

@@ -77,7 +77,7 @@ extension Transaction {
         let isAdmin = try person(id).admin
         if former.admin || !isAdmin {
             let hasOtherAdmin = try hasAdmin(beside: id)
-            // The last admin stays one, as on every other way.
+            // The last admin keeps that right even if their groups do not give it, as with any other change of a person.
             given.admin = wanted.admin || (isAdmin && !hasOtherAdmin)
             try run("UPDATE people SET admin = \(given.admin) WHERE id = \(id)")
         }

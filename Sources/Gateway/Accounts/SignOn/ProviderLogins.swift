@@ -80,7 +80,7 @@ extension Accounts {
             try sql.spareReserve(unlessBy: person.email)
             if person.disabled { throw Problem.notAdmitted("your account here is disabled; ask an admin") }
             guard person.admin || !person.organisations.isEmpty else {
-                // The loss of the rights must be committed, so this refusal is no error yet.
+                // Return nil instead of throwing, because an error would roll back the removal of the person's rights.
                 try sql.endProviderLogins(where: "person = \(id)")
                 return nil
             }

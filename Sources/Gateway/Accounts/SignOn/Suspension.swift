@@ -26,7 +26,8 @@ struct Sponsors: Record {
 }
 
 extension Transaction {
-    /// Records on whom an account depends for which the caller makes a link. An admin without the provider sets it free.
+    /// Records the caller, or the caller's own sponsor, as the sponsor of an account for which the caller makes a link.
+    /// A link from an admin who does not depend on the provider leaves the account without a sponsor.
     ///
     /// A suspended account loses its logins, because its former sponsor may have made them.
     func noteSponsor(of id: Int64, linkedBy caller: Caller) throws {

@@ -45,7 +45,7 @@ extension Transaction {
     /// The count is in a shared table, so it holds at all gateways. Only somebody who has passed the first proof gets here.
     func spend(_ code: TypedCode, of id: Int64) throws -> Bool {
         guard let factor = try secondFactor(of: id) else { return false }
-        // A full store must refuse a right code as it refuses the count of a wrong one.
+        // A full store cannot count wrong codes, so it must refuse a right code too. Otherwise guesses would be unlimited.
         try spareReserve(unlessBy: person(id).email)
         switch code {
         case .recovery(let digest):
