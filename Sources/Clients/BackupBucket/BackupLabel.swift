@@ -6,7 +6,8 @@ import LaunchRecords
 package struct BackupLabel: Record {
     /// The name of a label in the bucket. The numbers give the backups their order, so no clock matters.
     package struct Name: Hashable, Sendable, Comparable, CustomStringConvertible {
-        /// All of the last backups are kept up to this count, and of the older ones each with a multiple of it.
+        /// The newest `period` backups are all kept. An older one is kept only if its number is a multiple of `period`, and
+        /// only for `keptPeriods` periods.
         package static let period = 24
         private static let keptPeriods = 30
 

@@ -13,7 +13,8 @@ package struct Bucket: Sendable {
     typealias Answer = WebClient.Answer
 
     private static let mostListMebibytes = 16
-    /// All values share them, because a voter reads the bucket's keys anew for each call.
+    /// The connections are static so that they are reused: a voter reads the credentials and makes a new `Bucket` for each
+    /// call.
     private static let connections = KeptConnections(connectTimeout: .seconds(10))
     private static let lastingFaultsOfTLS: [TLSError.Reason] = [
         .unusableSettings, .plainText, .unsupportedVersion, .noSharedCipher, .expired, .notYetValid, .revoked,
@@ -120,7 +121,7 @@ package struct Bucket: Sendable {
         _ method: HTTPMethod, _ url: WebURL, _ headers: HTTPHeaders, _ body: [UInt8], limitMebibytes: Int
     ) async throws -> Answer {
         do {
-            // The patience covers the upload, at 16 KiB a second.
+            // The timeout includes the upload, so it is 60 seconds plus one second for each 16 KiB of the body.
             return try await Self.connections.send(
                 method, url, headers: headers, body: body, patience: .seconds(Int64(60 + body.count >> 14)),
                 limitMebibytes: limitMebibytes)

@@ -27,7 +27,8 @@ package struct BucketArchives: Sendable {
         self.readable = readable
     }
 
-    /// Returns whether the component may make a request, which is not one to delete several files.
+    /// Returns whether the component may make a request. Do not use it for a request that deletes several files, whose keys
+    /// are in the body.
     package func admits(_ request: ArchiveRequest) -> Bool {
         guard let action = request.action else { return false }
         // The prefix `db` would also list `db2`, and a prefix may end in the middle of a name.
@@ -67,7 +68,8 @@ package struct BucketArchives: Sendable {
     {
         var (query, headers) = (request.query, action == .write ? Bucket.checksum(of: body) : [:])
         if action == .list { query["prefix"] = bucket.prefix + root + (query["prefix"] ?? "") }
-        // The prefix could not be cut from encoded names. A client decodes only if the answer says so.
+        // Ask for plain names, because the real bucket's prefix could not be cut from URL-encoded ones. That is safe: a
+        // client decodes names only if the answer says that they are encoded.
         query["encoding-type"] = nil
         if action == .read {
             guard let range = request.range, range.lowerBound >= 0,

@@ -30,7 +30,8 @@ package struct BucketRepository: RepositoryFiles {
         if name == "config", let present = try await bucket.read(file), present != bytes {
             throw OffsiteError("the repository exists")
         }
-        // A creation that was cut off has left only its key, which restic might take for that of the new one.
+        // If the repository has nothing but key files, an earlier `restic init` was interrupted. Delete them, or restic
+        // might open the new repository with an old key.
         if name.hasPrefix("keys/"), case let present = try await bucket.list(folder),
             case let keys = try await bucket.list("\(folder)/keys"), keys.count == present.count
         {

@@ -43,7 +43,8 @@ package final class RepositoryRelay: RPCLoopService {
             try await Self.answer(request, about: name, from: files)
         }
         answer.assumeIsolated().whenComplete { [faults] result in
-            // The request of a restic that has ended must not end the next one.
+            // A closed request comes from a restic that has exited. Its failure is not reported, because that could cancel
+            // the next run of restic.
             guard request.isOpen else { return }
             switch result {
             case .success(let answer):

@@ -53,7 +53,8 @@ public struct GatewayClient: Sendable {
         self.token = token
         self.timeout = min(timeout, .seconds(86_400))
         let proxies = ProxyRules(environment: ProcessInfo.processInfo.environment)
-        // A server that is switched off does not refuse a connection, and the next one needs time too.
+        // Connecting to a machine that is switched off hangs until the timeout. If there are other gateways, allow only a
+        // third of the time, so that the rest is left for them.
         let connecting: Duration = self.roster?.hasOthers == true ? self.timeout / 3 : self.timeout
         web = WebClient(proxies: proxies, connectTimeout: TimeAmount(connecting)) {
             try TLSClient(authorities: authorities)
@@ -222,7 +223,8 @@ public struct GatewayClient: Sendable {
         } catch let error as ProxyError {
             throw GatewayError("\(address): \(error); to use no proxy for this gateway, add its host to NO_PROXY")
         } catch let error as TLSError where address != self.address {
-            // A remembered address may have gone to a stranger, who has got nothing of the call.
+            // An address from the roster may belong to another server by now. The handshake has failed before the request
+            // was sent, so treat the gateway as unreachable.
             (failure, isConnected) = (GatewayError(.unreachable("\(error)"), from: address), false)
         } catch let error as TLSError {
             throw GatewayError(

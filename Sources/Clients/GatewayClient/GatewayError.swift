@@ -86,7 +86,7 @@ public struct GatewayError: Error, Sendable, CustomStringConvertible {
     /// Notes that the call was a change, and may have arrived.
     mutating func noteDoubt() {
         mayHaveBeenDone = true
-        // The gateway's own answer says so where it applies.
+        // Add the warning only if the gateway gave no answer. Its own answers already say when a change may have been made.
         if status == nil { description += "; it may have been done all the same, look before you repeat it" }
     }
 }

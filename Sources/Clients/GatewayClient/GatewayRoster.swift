@@ -3,9 +3,10 @@ import Synchronization
 
 /// The hosts at which one cluster's gateways answer. A client that cannot reach one goes on with the next.
 ///
-/// Give it only to a client that trusts a private authority alone. A public one could certify the next owner of an address.
+/// Use a roster only with a client that trusts nothing but a private certificate authority. A remembered address may pass to
+/// a stranger, who could get a certificate for it from a public authority.
 public final class GatewayRoster: Sendable {
-    /// A gateway behind a cluster's ingress lists the IP addresses of all in this header.
+    /// The response header in which a gateway behind a cluster's ingress lists the IP addresses of all gateways.
     static let header = "megam-gateways"
     private static let mostHosts = 16
 

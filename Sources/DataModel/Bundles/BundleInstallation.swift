@@ -108,7 +108,8 @@ public struct BundleInstallation: Sendable {
                 continue
             }
             if status.st_mode & S_IFMT == S_IFDIR {
-                // This fails, as it should, if the component has files in the folder.
+                // The result is ignored: the removal fails if the component has files of its own in the folder, which then
+                // stays.
                 if versions.contains(.folder), !folders.contains(path) {
                     unlinkat(parent.descriptor, name, AT_REMOVEDIR)
                 }
@@ -141,7 +142,8 @@ public struct BundleInstallation: Sendable {
             }
             let (parent, name) = (try open(path.parent, in: root), path.name)
             if let status = try parent.status(of: name), item != .folder || status.st_mode & S_IFMT != S_IFDIR {
-                // This is the component's work: a changed file, or a link to a volume in place of a folder.
+                // The component has put this entry here, such as a changed file, or a link to a volume in place of a folder.
+                // Keep it, unless the bundle brings something new at this path.
                 guard news.contains(path) else {
                     left.insert(path)
                     continue

@@ -142,7 +142,8 @@ package struct PackedContext: Sendable {
         return try part.file.read(content.range.prefix(limit))
     }
 
-    /// A part is not read whole for each build. And a wrong digest would let a later context pass for unchanged.
+    /// Checks one file against its digest in the index, because a build does not verify whole parts. With a wrong digest, a
+    /// later context could look unchanged although the file differs.
     private func check(_ content: Content, in part: PackedBundle, copyingTo copy: OpenFile? = nil) throws {
         guard try part.file.digest(of: content.range, copyingTo: copy) != content.digest else { return }
         onDamage(content.part)

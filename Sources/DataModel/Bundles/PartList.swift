@@ -37,7 +37,8 @@ package struct PartList: Record {
         try PartList(in: packed)?.parts.map(\.digest) ?? []
     }
 
-    /// A node fetches the parts before it can check their contents. Their indexes add far less than a quarter.
+    /// Bounds the number and the declared sizes of the parts, because a node downloads them before it can check their
+    /// contents. The total may exceed a context's limit by a quarter, which is ample for the parts' indexes.
     private var isWithinLimits: Bool {
         parts.count <= Self.mostParts && parts.allSatisfy { (1...Int64(BundleLimits.packedBytes)).contains($0.bytes) }
             && parts.reduce(0) { $0 + Int($1.bytes) } <= BundleLimits.context.bytes / 4 * 5

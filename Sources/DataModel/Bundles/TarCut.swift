@@ -125,7 +125,8 @@ package struct TarCut {
         return nil
     }
 
-    /// Docker gives a layer the time of the image that it saves.
+    /// Sets a header's modification time to 0, and corrects its checksum. Docker stamps each layer with the time of the
+    /// saved image, so the same layer would otherwise differ between images.
     private static func withoutTime(_ header: [UInt8]) -> [UInt8] {
         var header = header
         header.replaceSubrange(136..<148, with: Array("00000000000\0".utf8))

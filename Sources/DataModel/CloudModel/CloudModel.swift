@@ -69,7 +69,7 @@ package struct CloudOwner: Record {
 
     /// Makes the id of a created cluster. It has the name, so that a person finds the cluster by the cloud's tags alone.
     package init(naming cluster: String, random: UInt64) {
-        // The highest bit gives the random part 13 digits.
+        // With its highest bit set, the random number always has 13 digits in base 36, which `label` relies on.
         id = "n" + Self.label(of: cluster) + String(random | 1 << 63, radix: 36)
     }
 

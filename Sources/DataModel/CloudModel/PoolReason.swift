@@ -29,7 +29,8 @@ package struct PoolReason: Record, CustomStringConvertible {
         /// The names are the zones.
         case zonesFull = "zones-full"
         case atMaximum = "at-maximum"
-        /// The cause is placement's obstacle at a new node. The machine is the one that has shown the lack.
+        /// A new machine of the pool could not take the instance, and `cause` says why. If `machine` is set, that machine of
+        /// the pool has had the same obstacle.
         case unfit
         /// The detail is a field that names an image or a file, which a new machine does not have.
         case needsPreparedNode = "needs-prepared-node"
@@ -76,7 +77,7 @@ package struct PoolReason: Record, CustomStringConvertible {
         let (remove, why) = (["machines", "rm", machine], ["why", instance?.assembly ?? "NAME"])
         let change = ["pools", "set", pool]
         return switch kind {
-        // Without the node, the first two would take another node's volume of that name.
+        // `--node` is needed, or `volumes export` and `volumes rm` could act on another node's volume of the same name.
         case .volumes:
             [
                 ["volumes", "export", "VOLUME", "FILE", "--node", machine],

@@ -126,7 +126,7 @@ package struct CloudFacts: Record {
     package var account: String
     /// The zones in which machines can be made; empty if the cloud has none.
     package var zones: [String]
-    /// A size that carries a cluster's first machines, if the driver knows one.
+    /// A type of machine that is large enough for a cluster's first machines, if the driver knows one.
     package var defaultSize: String?
     /// Sentences for the person who adds or checks the cloud, such as that its credentials will expire.
     package var warnings: [String]?

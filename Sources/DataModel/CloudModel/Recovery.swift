@@ -128,7 +128,8 @@ package struct OffsiteStatus: Record {
         guard let drillSeconds, let number else { return nil }
         let interval = Int64(min(max(1, drillSeconds), 1 << 30)) * 1_000
         guard let drill else {
-            // The first is due after a seventh of the interval, and the number of backups shows their age.
+            // The first drill is due a seventh of the interval after the backups began. Their age is estimated as their
+            // number times the time between two backups.
             let backups = Int64(min(max(0, number), 1 << 20))
             let age: Int64 = backups * Int64(min(max(1, everySeconds), 1 << 30)) * 1_000
             return age >= interval / 7 ? 0 : nil

@@ -5,7 +5,8 @@ extension Assignment {
         public var introduced: Int?
         /// The token of the assignment that an update replaces by this one.
         public var replaces: Int64?
-        /// The run has served on the data of a restore, so no later fault takes that back.
+        /// The run has served on restored data. The restore then counts as successful, and a later failure of the run does
+        /// not undo it.
         public var hasServedRestore: Bool?
         /// The run is about to end, so its address is no longer published.
         public var isWithdrawn: Bool?

@@ -48,7 +48,8 @@ extension ComponentSpecification {
         return binds?.contains { $0.ownProvider != $0.component } == true ? "binds" : nil
     }
 
-    /// The first field that release 0.3 would drop or refuse. It may drop those that only add care, such as `inherit`.
+    /// The first field that release 0.3 would drop or refuse. Fields without which the component still runs, such as
+    /// `inherit`, do not count.
     private var fieldOfRelease04: String? {
         if volumes?.contains(where: { $0.isShared || $0.isReadOnly == true || $0.content != nil }) == true {
             return "volumes"

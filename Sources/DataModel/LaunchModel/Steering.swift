@@ -72,13 +72,14 @@ public struct Steering: Record {
     public var remedies: [String: Remedy] = [:]
     /// The latest decisions, among them all after ``AssemblyRecord/lastDecision``.
     public var decisions: [Decision] = []
-    /// Why a policy does not act although it is not content, by the policy's name.
+    /// Why a policy that needs to act cannot do so, by the policy's name.
     public var hindrances: [String: String] = [:]
     /// By component.
     public var scalings: [String: Scaling]?
     /// By the instance's name.
     public var healings: [String: Healing]?
-    /// The kinds of hindrances that a decision has told already, by the policy's name. The last is the present one.
+    /// The kinds of blockers that a decision has reported already, by the policy's name. The last kind is the present
+    /// blocker.
     public var told: [String: [String]]?
 
     public init(launch: Int64) { self.launch = launch }

@@ -14,7 +14,8 @@ extension AssemblyRecord {
         public var published: [String: String]?
         /// A digest of the published ``NameRecord``.
         public var publishedNames: String?
-        /// The time of each run's last end, failure and failed health check that are in the events.
+        /// The times of the last exit, failure and failed health check that have an event already, so that none gets a
+        /// second one. The keys are `INSTANCE@TOKEN KIND`.
         public var told: [String: Timestamp]?
         public var unrest: Unrest?
         /// The latest completed jobs that revisions have removed.

@@ -8,7 +8,7 @@ public struct Capability: Hashable, Sendable {
 
     // Release 0.5 lacks these, so they are checked during an upgrade.
 
-    /// The agent reports ``Report/isStable``. Without it a trial ends by the engine's clock alone.
+    /// The agent reports ``Report/isStable``. Without it a run's probation ends by the engine's clock alone.
     public static let confirmsTrials = Capability(name: "confirms-trials", program: .agent)
     /// The agent heeds the registry logins that a preview's build may use.
     public static let loginScopes = Capability(name: "login-scopes", program: .agent)
@@ -16,7 +16,8 @@ public struct Capability: Hashable, Sendable {
     public static let fetchesFirst = Capability(name: "fetches-first", program: .agent)
     /// The agent notes a ``VolumeRecord/Filling``, and heeds ``VolumeSeed/undoes``.
     public static let undoing = Capability(name: "undoing", program: .agent)
-    /// The engine passes these on to the agents, and orders the return after a failed restore.
+    /// The engine passes ``VolumeSeed/undoes`` on to the agents, and orders the return to the former data after a failed
+    /// restore.
     public static let undoingInEngine = Capability(name: "undoing", program: .engine)
     /// The engine keeps a setting within its `env_file`.
     public static let scopedSettings = Capability(name: "scoped-settings", program: .engine)

@@ -156,7 +156,7 @@ public struct Report: Record {
     public var hasImageData: Bool?
     /// The run passes its component's check `primary`; nil for false.
     public var isPrimary: Bool?
-    /// The run was still healthy when its agent learned that its trial's time is over; nil for false.
+    /// The run was still healthy when its agent learned that its probation is over; nil for false.
     public var isStable: Bool?
     /// The age of the run at which Docker would have seen it pass its image's `HEALTHCHECK`; nil unless it passes that.
     public var imageProbeAgeMilliseconds: Int64?

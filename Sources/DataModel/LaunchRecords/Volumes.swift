@@ -81,7 +81,7 @@ public struct VolumeRecord: Record {
         self.bytes = bytes
     }
 
-    /// Whether the assignment with this token has opened the volume, or a later one that shares it.
+    /// Whether the volume was opened by the assignment with this token or, if it is shared, by a later assignment.
     package func isOpened(under assigned: Int64) -> Bool { token == assigned || (user != nil && token > assigned) }
 
     /// The node that keeps its backups; nil for S3, and without backups.
@@ -119,7 +119,8 @@ public struct BackupStatus: Record {
 
         static let checkStep = "verification"
 
-        /// Whether the check of the repository has failed, which no mere reading refutes.
+        /// Whether the repository's integrity check has failed. Listing its snapshots successfully does not clear such a
+        /// failure.
         package var isOfCheck: Bool { step == Self.checkStep }
     }
 
@@ -281,7 +282,7 @@ public struct VolumeSeed: Record {
     /// Empty if a person has called off an earlier seed.
     public var sources: [Source]
     public var backup: BackupSpecification?
-    /// See ``MoveOrder/groupSince``. A shared volume with a later token has its content.
+    /// See ``MoveOrder/groupSince``. A shared volume whose token is later than this revision has been filled already.
     public var groupSince: Int64?
     /// In a trial copy, the disk space that the instance's data takes.
     public var neededBytes: Int64?

@@ -83,7 +83,8 @@ public enum SecretInputs {
     private static func passwords(in text: String) -> [String] {
         if text.contains("PRIVATE KEY-----") { return [text] }
         let found = (passwordsOfURLs(in: text) + passwordsOfSettings(in: text)).filter { !$0.isEmpty }
-        // A short password is not searched for within texts, so the whole text takes its place.
+        // `SecretFilter` does not search within texts for a very short password, so the whole text counts as the secret
+        // instead.
         return found.flatMap { password in
             password.utf8.count < SecretFilter.shortestEmbedded
                 ? [text] : [password, password.removingPercentEncoding ?? password]
@@ -95,7 +96,8 @@ public enum SecretInputs {
         text.components(separatedBy: "://").dropFirst().compactMap { rest in
             let url = rest.prefix { !$0.isWhitespace }
             let authority = url.prefix { !"/?#".contains($0) }
-            // People leave a slash in a password unescaped. The text after the colon is then no port.
+            // An unescaped slash in a password cuts the authority short. If the text after the colon is no port number,
+            // search the whole URL for the `@`.
             let afterColon = authority.drop { $0 != ":" }.dropFirst()
             let endsEarly = !authority.contains("@") && !authority.hasPrefix("[") && !afterColon.allSatisfy(\.isNumber)
             let searched = endsEarly ? url : authority

@@ -22,7 +22,8 @@ package enum SecretPlaces {
                 "primary.check.host", "primary.handOver", "container.options.postStart.command",
                 "container.options.preStop.command", "container.imageBuild.inline",
             ].map { "components.\($0)" })
-    /// The same for the values of these maps. Answers do not hide their keys.
+    /// The maps whose values may hold a secret, as the fields in `sealed` may. Their keys may not, because the API's answers
+    /// do not redact keys.
     private static let sealedValues: Set = [
         "components.environment", "components.health.headers", "components.primary.check.headers",
         "components.offer.environment", "components.container.options.postStart.environment",

@@ -266,7 +266,8 @@ public struct HostMachine: Sendable {
             return nil
         }
         let isDone = step.kind != .start && entry != nil && !isOutdated(step)
-        // A service that has died starts again without its targets, because the store may be out of reach.
+        // Wait for other hosts' steps only until this host has been ready once. A service that has died restarts without
+        // that wait, because the store may be unreachable.
         if !isDone, !journal.wasReady, let awaited = awaitedStep(before: step) { return .wait(awaited) }
         if !isDone, let missing = step.script.flatMap({ missingValue(for: $0) }) {
             return .wait("\(missing), for \(step.name)")

@@ -29,7 +29,7 @@ public struct HostRecord: Record {
     }
 
     public var instance: InstanceID
-    /// Tells two places of an instance apart: the assignment's token, or a container's address.
+    /// Distinguishes two placements of the same instance: the assignment's token, or a container's address.
     public var place: String
     public var launch: Int64
     public var values: [String: Value] = [:]

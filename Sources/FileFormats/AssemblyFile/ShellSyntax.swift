@@ -40,7 +40,8 @@ enum ShellSyntax {
         switch scalar {
         case ">", "<": return needsShell("\(scalar)", in: word)
         case "|", "&", ";":
-            // At an end, or twice, it is meant for a shell also there.
+            // The sign may be part of a value, as in `--set=a;b`. At the start or end of a word, doubled, or before `>`, it
+            // is always shell syntax.
             let isWithin = before != nil && after.map { $0.isQuoted || $0.scalar != scalar && $0.scalar != ">" } == true
             if isWithin, hasValue(word.characters[..<index], isFirst: word.isFirst) { return nil }
             return needsShell(after?.scalar == scalar ? "\(scalar)\(scalar)" : "\(scalar)", in: word)

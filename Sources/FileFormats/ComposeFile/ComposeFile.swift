@@ -49,7 +49,8 @@ public struct ComposeFile {
 
         /// The files to merge over it, in order.
         public var overlays: [String] = []
-        /// The folder above whose `COMPOSE_FILE` has chosen this file; nil for any other. Its `.env` counts first.
+        /// The parent folder whose `COMPOSE_FILE` has chosen this file; nil if it was chosen otherwise. That folder's `.env`
+        /// wins over the file's own.
         package var listFolder: String?
         /// False if the caller explains why `COMPOSE_FILE` has no effect.
         package var warnsOfList = true
@@ -123,7 +124,8 @@ public struct ComposeFile {
         use = translator.use
         hasUnsetVariables = !translator.variables.missing.isEmpty || !translator.variables.unset.isEmpty
         errors = Self.ordered(translator.errors)
-        // `.env` is read before the file says what is generated. Its lines get those values at the launch.
+        // Drop the "not set" warnings about generated variables. They arise because `.env` is read before the file declares
+        // them, and its lines get their values at the launch.
         let unset = translator.variables.unset.filter { !translator.variables.generated.contains($0.key) }
         warnings = Self.ordered(translator.warnings + unset.values)
     }
@@ -189,7 +191,8 @@ public struct ComposeFile {
                 for name in form.namedInputs { values[name] = inputs[name].map { $0.value ?? "" } }
                 let lines = head(declaring: values.mapValues { _ in Variables.Input() }) + form.lines()
                 let bytes = Array(lines.map(\.text).joined(separator: "\n").utf8)
-                // The field alone is no sound assembly. The cluster's reading reports its real errors.
+                // This read is only for its calls of `pack`. Errors are ignored, because one field is no valid assembly, and
+                // the cluster reports the real ones when it reads the whole file.
                 _ = try? AssemblyFile.read(bytes, file: file, inputs: values, packFiles: pack)
             }
         }

@@ -64,7 +64,8 @@ extension Translator {
     func finishOutsideValues(forms: OwnForm) {
         for name in variables.inputs.keys where !outside.madeInputs.contains(name) {
             guard var found = variables.outsideValue(of: name) else { continue }
-            // With the same path, the variable and the line that a service has from `.env` are listed as one.
+            // Give a kept variable the path `.env` if a service has the same line from that file, so that the two are listed
+            // as one value.
             if found.source == .kept, around.kept.lines[".env"]?[name] == found.value { found.path = ".env" }
             outside.variables[name] = found
             outside.toKeep.variables[name] = found.value

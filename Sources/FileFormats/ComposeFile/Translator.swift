@@ -162,7 +162,7 @@ final class Translator {
 
     private func chooseName(_ name: String?, written: Element?) throws {
         variables.projectName = name
-        // It is read in either case, so that its variables are the same inputs with and without --name.
+        // Read the file's `name` even if --name overrides it, so that the variables in it become inputs in both cases.
         let own = try written.map(text)
         guard name == nil else { return }
         // An update must know its assembly before it knows the inputs.
@@ -211,7 +211,8 @@ final class Translator {
         variables.declare(namedVariables + variables.generated)
         // Its name looks like a password's, but the shell sets it to a folder.
         if variables.isPWDOfShell { variables.inputs["PWD"]?.isSecret = false }
-        // The kept file must have the folder, because a setting may activate a path below it.
+        // This call makes the kept file record the working folder. A later setting may activate a service with a path below
+        // `${PWD}`.
         if variables.usesPWDOfShell { _ = around.workingFolder() }
         for name in variables.generated {
             variables.inputs[name]?.isSecret = true
@@ -272,7 +273,8 @@ final class Translator {
         return .map(map)
     }
 
-    /// Such a variable is meant for the container's shell. As an empty text it would turn `$FOLDER/*` into `/*`.
+    /// Refuses an unset variable without a default in a command. It is probably meant for the container's shell, and as an
+    /// empty text it would turn `$FOLDER/*` into `/*`.
     private func refuseUnsetVariables(in word: Element) throws {
         for reference in try Template(word.written(), at: word.place).references
         where reference.action == nil && variables.value(of: reference.name) == nil

@@ -104,7 +104,8 @@ final class Variables {
 
     /// Returns the value that a variable has without inputs and settings.
     func outsideValue(of name: String) -> OutsideValue? {
-        // The kept file records each look at the shell, and must not hold a value that a given input has replaced.
+        // Do not read the shell's variable if a given input overrides it. Every such read is recorded in the kept file,
+        // which must not hold the overridden value.
         if given[name] == nil, let value = shell(name) { return OutsideValue(value: value, source: .shell) }
         if let line = dotenv[name] {
             return OutsideValue(value: line.value, source: .file, path: defaults.contains(name) ? nil : ".env")
@@ -145,7 +146,8 @@ final class Variables {
             dotenv[entry.name, default: ("", [])].names += names(inEnvFile: template)
             dotenv[entry.name]?.value = text.string
             dotenvTemplates[entry.name] = template
-            // A later line may set the variable again, and only the compose file's own uses make inputs.
+            // `expand` has recorded inputs, so clear them: only uses in the compose file make inputs, and a later line may
+            // still change the value.
             inputs = [:]
         }
     }
@@ -171,7 +173,7 @@ final class Variables {
         template.references.filter { $0.hasBraces || value(of: $0.name) != nil }.map(\.name)
     }
 
-    /// Makes inputs of these variables too, and of those that their lines in `.env` name. They count for other values.
+    /// Makes inputs of these variables, and of those that their lines in `.env` name, because other values depend on them.
     func declare(_ names: [String]) {
         var waiting = names + Array(inputs.keys) + Array(missing.keys)
         var seen: Set<String> = ["COMPOSE_PROJECT_NAME"]
@@ -279,7 +281,8 @@ final class Variables {
             if inputs[name] == nil { inputs[name] = Input(isFromOutside: true) }
             return Text(input: name, value: nil)
         case nil:
-            // In a file of variables the name may be the rest of a password with a dollar sign.
+            // In a file of variables, the warning leaves out the name, which may be the rest of a password that has a dollar
+            // sign.
             let text =
                 isInEnvFile
                 ? "uses a variable that is not set; put the value in single quotes if its $ is meant as it is"

@@ -67,7 +67,8 @@ struct Hosts {
         for host in all { host.describe(topology.relationships, read: unknowns, findings) }
     }
 
-    /// Returns the node and all below it. It ends before it would repeat a node; the order of steps reports that circle.
+    /// Returns the node, followed by the chain of nodes that host it. It stops before a node would repeat; `StepOrder`
+    /// reports that cycle.
     func chain(from node: String) -> [String] {
         var seen: Set<String> = []
         return Array(sequence(first: node) { carriers[$0] }.prefix { seen.insert($0).inserted })

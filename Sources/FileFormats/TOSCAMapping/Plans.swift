@@ -65,7 +65,8 @@ struct Plans {
         (target.add, target.remove) = (script("add_source"), script("remove_source"))
         source.keepsLinks = [source.add, source.change, source.remove, target.add, target.remove].contains { $0 != nil }
         target.keepsLinks = source.keepsLinks
-        // Without scripts an end only orders a stop, which the engine does unless the hosts form a circle.
+        // Without scripts, a relationship only decides the order of stopping. The engine handles that, so the runners need
+        // the relationship only if the hosts form a cycle.
         guard source.keepsLinks || (from != to && order.needs(to, from)) else { return }
         plans[from]?.ends.append(source)
         plans[to]?.ends.append(target)

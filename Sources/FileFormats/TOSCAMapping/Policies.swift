@@ -13,7 +13,7 @@ struct Policies {
         let labels = Labels.distinct(policies.map(\.name))
         for host in shared {
             let members = hosts.all.filter { $0 === host || $0.beside === host }.map(\.name)
-            // Labels have no underscore, so this name is free.
+            // The names from `Labels` have no underscore, so this name cannot collide with a policy of the template.
             let policy = Policy(name: "on_\(host.name.suffix(60))", components: members, place: PlaceRule(.together))
             add(policy, at: host.root.position, to: &specification)
         }

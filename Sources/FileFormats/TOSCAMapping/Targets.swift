@@ -88,7 +88,8 @@ struct Targets {
 }
 
 extension Topology.Activity {
-    /// The operation that it stands for. A node's own deployment is done, so only its `start` can be left to delegate.
+    /// The operation that the activity calls. A node is already deployed when a workflow runs, so `delegate` of `deploy` or
+    /// `install` only starts it.
     var call: (interface: String, operation: String, inputs: [String: Term])? {
         switch self {
         case .callOperation(let interface, let operation, let inputs): (interface, operation, inputs)

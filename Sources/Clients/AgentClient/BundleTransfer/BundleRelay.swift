@@ -81,7 +81,8 @@ public enum BundleRelay {
         var attempts: [String: Int] = [:]
         var failures: [String: String] = [:]
         while true {
-            // A node gets a second try, because it refuses a piece that was repeated after a lost answer.
+            // A node refuses a piece that it gets twice, which happens when an answer is lost. So a node is left out only
+            // after its second attempt.
             let spent = failures.keys.filter { attempts[$0, default: 0] >= 2 }
             let survey = try await relay(Step(bundle: packed.bundle, nodes: spent))
             failures.merge(survey.failures) { $1 }
@@ -103,7 +104,7 @@ public enum BundleRelay {
         }
     }
 
-    /// Does the middleman's part of a sound step.
+    /// Carries out a step on the middleman, which calls the agents. The caller must have checked ``Step/complaint``.
     public static func perform(_ step: Step, in client: EtcdClient) async throws -> Outcome {
         let peers = try await Peer.holders(in: client).ranked(for: step.bundle.digest)
         var outcome = Outcome(liveNodes: peers.count)

@@ -4,7 +4,7 @@ import EtcdClient
 import Foundation
 import LaunchRecords
 
-/// Puts bundles on the disks of several agents. It comes before the revision that names them.
+/// Puts bundles on the disks of several agents. Upload the bundles before writing the revision that names them.
 public struct BundleUpload: Sendable {
     /// The most bundles that are under way at once.
     private static let width = 4
@@ -34,13 +34,14 @@ public struct BundleUpload: Sendable {
         return try await warnings.union(send(whole, to: peers) { $0 }).sorted()
     }
 
-    /// Whether a context may be split. An older holder would drop the parts, because no revision names them.
+    /// Whether a build context may be sent in parts, which needs all holders to know parts. An older agent would delete them
+    /// as unused, because a revision names only their `PartList`.
     package func takesParts() async throws -> Bool {
         try await Peer.recordedHolders(in: client).allSatisfy(\.knowsParts)
     }
 
-    /// Returns the digests of which all agents that ``send(_:)`` would choose have an intact copy. They then keep it as they
-    /// keep a new one.
+    /// Returns the digests that need no upload, because every agent that ``send(_:)`` would choose has an intact copy. After
+    /// this question, the agents keep those copies for as long as they keep a new upload.
     package func kept(among digests: [String]) async throws -> Set<String> {
         guard !digests.isEmpty else { return [] }
         return await survey(digests, on: try await Peer.holders(in: client)).kept

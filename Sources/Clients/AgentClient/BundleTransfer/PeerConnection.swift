@@ -10,7 +10,8 @@ import Trust
 package struct PeerConnection: Sendable {
     private let client: RPCClient
 
-    /// Connects for the duration of `body`. A node writes its own record, so a holder must prove that it is no worker.
+    /// Connects for the duration of `body`. A peer that claims to be a holder must prove that it is a voter, because a
+    /// worker could make that claim in its own node record.
     ///
     /// - Throws: `BundleError` in place of an error of gRPC.
     package static func open<Value>(to peer: Peer, as store: EtcdClient, _ body: (PeerConnection) async throws -> Value)

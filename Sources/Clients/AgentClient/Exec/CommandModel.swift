@@ -18,7 +18,8 @@ public enum CommandMethod {
     /// ``InputOrder`` → ``InputReceipt``.
     public static let input = "/megam.Commands/Input"
 
-    /// Returns the key by which a caller proves that it may write to the store. A reader of the key cannot learn the order.
+    /// Returns the key that a caller writes to prove that it may write to the store. The key has only the order's digest, so
+    /// its readers cannot learn the command.
     public static func ticket(for order: [UInt8]) -> String { KeyKind.ticket.key(Digest.sha256(order).hexadecimal) }
 }
 
@@ -47,7 +48,8 @@ public struct CommandRequest: Record {
     public var terminal: Terminal?
     /// Whether input will follow. A terminal implies it.
     public var input: Bool?
-    /// The name or number of a port of the run. A connection to it takes the command's place, which is then empty.
+    /// The name or number of a port of the run. If it is set, the agent connects to that port instead of running a command,
+    /// and ``command`` is empty.
     public var port: String?
 
     public static let mostCommandBytes = 64 << 10

@@ -5,7 +5,7 @@ package struct VolumeCall: Record {
     package enum Action: String, Codable, Sendable {
         /// Begins the export ``VolumeCall/name``.
         case export
-        /// Returns its piece at the offset, and nothing at the end.
+        /// Returns the piece of the export at the offset; no bytes at the export's end.
         case read
         /// Adds the payload to the import ``VolumeCall/name``, which begins at the offset 0.
         case write
@@ -25,7 +25,8 @@ package struct VolumeCall: Record {
         case password
         /// Returns the stored secret ``VolumeCall/name``, which opens the instance's repository, to a ``VolumeCall/reader``.
         case secret
-        /// Passes a piece of the instance's request to its archive there, and returns the answer after the last one.
+        /// Carries one piece of an instance's request to its archive in the cluster's bucket. The call with the last piece
+        /// returns the answer.
         case archive
     }
 

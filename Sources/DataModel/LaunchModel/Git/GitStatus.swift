@@ -56,7 +56,8 @@ public struct GitStatus: Record {
         public var hasSucceeded: Bool?
         /// The commit of that deployment, if ``commit`` is a later one that changes nothing.
         public var deployedCommit: String?
-        /// The last verdict on a deployment that has ended well. It follows what runs.
+        /// The status last reported to the forge for a deployment that has succeeded. It changes when a rollback, a
+        /// deployment of other files or a start changes what runs.
         public var standing: Report.Verdict?
         /// Why the deployment has failed before it wrote a revision.
         public var failure: String?
@@ -89,7 +90,8 @@ public struct GitStatus: Record {
         public var commentDigest: String?
         /// It waits for a free place; nil for false.
         public var isWaiting: Bool?
-        /// Its last commit, and the digest of what that gives the assembly, while that is the same as in production.
+        /// Set while the pull request changes nothing in this assembly, and so gets no preview: its last commit, and the
+        /// digest of all that the assembly takes from that commit.
         public var unrelatedCommit: String?
         public var unrelatedContent: String?
 

@@ -1,4 +1,4 @@
-/// The user, the view and the reach of something that runs for an organisation in a secure cluster.
+/// The user and the network access of a run, a tool or a build that works for an organisation in a secure cluster.
 ///
 /// Its initialiser is the one place that turns permissions into these, and Tests/Layout keeps it so. Call it at each
 /// start, with the permissions of that moment.
@@ -27,12 +27,14 @@ package struct Confinement: Hashable, Sendable {
     /// Whether any listener of the node may be the run's own, such as a service that it starts by `systemctl`.
     package let servesByOtherUsers: Bool
 
-    /// A `user` without its permission is never granted, although the plan has refused such a run before.
+    /// A component's `user` is ignored without its permission. The planner refuses such a run already, and this is a second
+    /// check.
     package init(of work: Work, granted: Permissions) {
         reachesMetadata = granted.allows(.metadata)
         switch work {
         case .image: user = .root
-        // Only root can read and restore the files of several owners, and such an organisation is root in its volumes anyway.
+        // Only root can read and restore the files of several owners. An organisation with either permission can already act
+        // as root in its volumes, so its tools run as root.
         case .tool: user = granted.allows(.root) || granted.allows(.containerEngine) ? .root : .assembly
         case .run(let component) where component.kind == .container:
             let escapesFilter = component.needsBridgeForImageUser(granted: granted)
@@ -54,6 +56,7 @@ package struct Confinement: Hashable, Sendable {
 }
 
 extension Permissions {
-    /// The part that a trial copy gets. Every other permission passes its isolation.
+    /// The permissions that a trial copy keeps: only `containerEngine`. Any other would let the copy get around its
+    /// isolation.
     public var ofTrialCopy: Permissions { allows(.containerEngine) ? [.containerEngine] : [] }
 }

@@ -12,7 +12,8 @@ extension ComponentSpecification {
             needed.append(("options.\(field).user", .containerEngine))
             if container?.network == .host { needed.append(("options.\(field).user", .metadata)) }
         }
-        // Docker finds any image by the start of its id, also one that another organisation has built.
+        // Naming an image by its id needs a permission, because Docker finds any image by the start of its id, even one that
+        // another organisation has built.
         if let container, ImageName(container.image).isID { needed.append(("image", .containerEngine)) }
         if pendingBuild != nil { needed.append(("build", .containerEngine)) }
         for mount in container?.mounts ?? [] where mount.nodePath != nil && !mount.isTimeZone {

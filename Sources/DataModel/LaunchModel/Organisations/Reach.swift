@@ -34,7 +34,8 @@ package enum Reach: Hashable, Sendable {
         // A transfer reaches what the organisation's components do. That includes the owner's registry on a node.
         case (.transfer(let limits), .otherOrganisation), (.transfer(let limits), .metadata): limits.reachesMetadata
         case (.transfer, .machine), (.transfer, .outside): true
-        // The engine calls from a voter, which a cloud and the other machines trust.
+        // The engine sends from a voter, which the cloud and the other machines trust. So only the admins' channels may call
+        // into the cluster, and no channel may call the metadata service.
         case (.channel(let organisation), .otherOrganisation), (.channel(let organisation), .machine):
             organisation == nil
         case (.channel, .metadata): false

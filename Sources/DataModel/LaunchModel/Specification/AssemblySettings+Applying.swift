@@ -52,7 +52,8 @@ extension AssemblySpecification {
         for setting in variables {
             let input = setting.inputName
             if setting.storedSecret == nil {
-                // The reading has the last word on a declared input. It generates a value for an empty one, for example.
+                // If the file declares this input, keep the value from reading the file. It may differ from the setting: an
+                // empty value may have been replaced by a generated one.
                 if !setting.isOfAssembly || inputs[input] == nil { merged.inputs[input] = values[input] ?? "" }
                 merged.givenInputs = Set((merged.givenInputs ?? []) + [input]).sorted()
             }
@@ -84,7 +85,8 @@ extension AssemblySpecification {
         let namesakes = all.filter { $0.name == setting.name }
         let withOwn = Set(namesakes.compactMap(\.component))
         let files = Set(namesakes.compactMap(\.file))
-        /// Returns the file whose setting a component gets. As in Compose, `environment` and a later file's line win.
+        /// Returns the `env_file` whose setting a component gets. As in Compose, it is nil if `environment` or a line of a
+        /// later file overrides the variable.
         func fileOfSetting(for component: String) -> String? {
             guard !files.isEmpty, use.written[component]?.contains(setting.name) != true else { return nil }
             let ofLine: String? = use.linePaths[component]?[setting.name]

@@ -88,7 +88,8 @@ extension AssemblySpecification {
 }
 
 extension ComponentSpecification {
-    /// A job has no node between its runs, and a replica's copy changes its role at any time.
+    /// Whether the cluster may add a backup. Jobs get none, because they have no node between runs. Components whose volumes
+    /// are copies of a primary get none, because the primary can change at any time.
     fileprivate var takesAutomaticBackup: Bool {
         backup == nil && declinesBackup != true && isJob != true && schedule == nil && !hasCopies
     }
@@ -106,7 +107,8 @@ extension ComponentSpecification {
             + "and for the catalogue's PostgreSQL --input archive-url=none"
     }
 
-    /// Returns the rest of such a sentence; nil without any volume to save.
+    /// Adds an automatic backup of these volumes. Returns a description that follows the component's name in a sentence; nil
+    /// if there is no volume to save.
     mutating func addBackup(of chosen: [VolumeSpecification], at schedule: String) -> String? {
         guard !chosen.isEmpty else { return nil }
         var added = BackupSpecification(schedule: schedule, to: BackupSpecification.offsite, password: "")
@@ -114,7 +116,7 @@ extension ComponentSpecification {
         added.volumes = chosen.map { .init(name: $0.name) }
         var manner = "of its files, for which it may be paused for up to 2 s"
         if let copy = DatabaseCopy(for: self), chosen.contains(where: { $0.name == copy.source }) {
-            // The first volume decides as which user all are read.
+            // Put the database's volume first, because the first volume decides which user reads all of them.
             added.volumes?.removeAll { $0.name == copy.source }
             added.volumes?.insert(.init(name: copy.source, copy: DatabaseCopy.volume.name), at: 0)
             added.before = copy.command

@@ -28,7 +28,8 @@ extension AssemblySpecification {
 
 extension HealthCheck {
     private static let dockersStartIntervalMilliseconds: Int64 = 5_000
-    /// Release 0.5 waited for no interval, so a long one must not hold a launch up for hours.
+    /// The longest wait for the moment at which Docker would probe a run. Without this cap, a check with a long interval
+    /// could delay a launch for hours, which it did not in release 0.5.
     package static let longestAwaitedIntervalMilliseconds: Int64 = 60_000
 
     /// Returns the age of a run at Docker's first probe from this age on. Docker probes once in each interval, and not at the start.

@@ -62,7 +62,8 @@ struct DatabaseCopy {
         PGPASSWORD=$POSTGRES_PASSWORD pg_basebackup -w -U "${POSTGRES_USER:-postgres}" --checkpoint=fast -D "$copy"
         """#
 
-    /// MySQL's clone would leave the tables of other engines than InnoDB empty. MariaDB's health check needs the two notes.
+    /// The script for MySQL and MariaDB. For MySQL it refuses tables of other engines than InnoDB, which `CLONE` would leave
+    /// empty. For MariaDB it also copies `.my-healthcheck.cnf` and `*_upgrade_info`, which the image's health check needs.
     private static let ofMySQL = #"""
         password=${MARIADB_ROOT_PASSWORD:-$MYSQL_ROOT_PASSWORD}
         file=${MARIADB_ROOT_PASSWORD_FILE:-$MYSQL_ROOT_PASSWORD_FILE}

@@ -94,7 +94,8 @@ extension AssemblySpecification {
     /// The number of this revision. A specification of an earlier release is revision 1.
     public var revisionNumber: Int { revision?.number ?? 1 }
 
-    /// Returns the specification with the restarts of another, so that no run is replaced for their sake.
+    /// Returns the specification with each component's `restartedByRevision` taken from `other`, so that a difference in
+    /// this field replaces no run.
     public func keepingRestarts(of other: AssemblySpecification) -> AssemblySpecification {
         let restarts = Dictionary(other.components.map { ($0.name, $0.restartedByRevision) }) { first, _ in first }
         var kept = self
@@ -129,7 +130,8 @@ extension ComponentSpecification {
             other.volumes?[index].isNamed = volume.isNamed
             other.volumes?[index].content = volume.content
         }
-        // No run has the secrets of its build. A plan, whose image is not built yet, would otherwise replace it for ever.
+        // Ignore the build's secrets, which assignments never carry. Otherwise a dry run, whose image is not built yet,
+        // would always report the run as replaced.
         other.container?.imageBuild?.secretTexts = container?.imageBuild?.secretTexts
         // A changed context may give the same image.
         if container?.imageId != nil { other.container?.imageBuild = container?.imageBuild }
@@ -141,7 +143,8 @@ extension ComponentSpecification {
         hasVolumes || !fixedPorts.isEmpty || onDisconnect == .stop || update?.order == .stopFirst
     }
 
-    /// The time that a new run has to become healthy. A deadline that no run could meet counts from `ready-after`.
+    /// The time that a new run has to become healthy. If `healthy-within` would expire before `ready-after`, no run could
+    /// meet it, so the two are added.
     public var healthDeadlineMilliseconds: Int64 {
         let written = (update ?? UpdateRule()).healthyWithinMilliseconds
         // A job may complete sooner and a check may pass sooner, so in these cases the user's deadline is used unchanged.

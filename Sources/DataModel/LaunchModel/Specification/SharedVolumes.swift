@@ -27,13 +27,15 @@ extension ComponentSpecification {
             || (volumes ?? []).contains { $0.isReadOnly != true && isMountedWhole($0) }
     }
 
-    /// Whether a new volume gets Docker's mode, 0755. Every service of a compose file inherits from its image.
+    /// Whether a new volume gets Docker's mode, 0755. Named and shared volumes do, and so do all volumes of a compose
+    /// service, which is recognised by `inherits`.
     public func opensToAllUsers(_ volume: VolumeSpecification) -> Bool {
         guard let container else { return false }
         return volume.isNamed == true || volume.isShared || container.inherits != nil
     }
 
-    /// A volume without a path that `mounts` names is seen only there.
+    /// Whether the whole volume is mounted at its own path. If it has no `path` and `mounts` names it, the container sees it
+    /// only at those mounts.
     public func isMountedWhole(_ volume: VolumeSpecification) -> Bool {
         volume.path != nil || container?.mounts?.contains { $0.volume == volume.name } != true
     }
@@ -109,7 +111,7 @@ extension AssemblySpecification {
     /// would replace that instance's run.
     public mutating func keepSharing(of current: AssemblySpecification) {
         for (index, component) in components.enumerated() where component.count <= 1 {
-            // These do not go with a shared volume.
+            // A component with an archive, a primary or a scaling policy cannot have a shared volume, so it is skipped.
             let isScaled = policies?.contains { $0.scale != nil && $0.components.contains(component.name) } == true
             guard component.archive == nil, component.primary == nil, !isScaled else { continue }
             let former = current.component(component.name)?.volumes ?? []

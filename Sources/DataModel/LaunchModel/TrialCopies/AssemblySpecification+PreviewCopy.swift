@@ -8,7 +8,8 @@ package struct PreviewShape: Sendable {
     /// nil for a public preview.
     package var password: RoutePassword?
     package var hasInternet = false
-    /// False if it could find a login of production in its data, and production does not open the store to copies.
+    /// Whether the preview's components may reach the store. False if the preview begins with production's data, which may
+    /// hold a login, unless a component of production already opens the store to its copies.
     package var mayReachStore = true
     /// nil if it may use the organisation's registry logins for every image.
     package var loginScope: LoginScope?
@@ -147,7 +148,7 @@ extension AssemblySpecification {
 }
 
 extension ComponentSpecification {
-    /// Refuses the store and the images that only the word of production's owner may open to a preview.
+    /// Throws if the component would reach the store, or use an image, that production's owner has not opened to previews.
     fileprivate func requireAccess(within shape: PreviewShape) throws(TrialProblem) {
         if reachesStoreInCopies, !shape.mayReachStore {
             throw TrialProblem(
@@ -163,7 +164,8 @@ extension ComponentSpecification {
             .notCopyable, "\(name) cannot have the image \(container.image): \(scope.advice)", component: name)
     }
 
-    /// Whether the engine may have set this variable. Only the components of a copy have the latch.
+    /// Whether this is one of the variables that the engine sets for a preview. That holds only in a trial copy, which is
+    /// recognised by the secret ``TrialContract/latch(of:)``.
     func isVariableOfPreview(_ variable: String) -> Bool {
         guard PreviewContract.variables.contains(variable) else { return false }
         return (secrets ?? []).contains { $0.variable == TrialContract.latchVariable }

@@ -81,7 +81,8 @@ extension AssemblySpecification {
         for secret in components.flatMap({ $0.secrets ?? [] }) where secret.location.hasPrefix(own) {
             let secretName = String(secret.location.dropFirst(own.count))
             guard !withheld.contains(secretName) else { continue }
-            // A binding's password opens production's database, so the copy gets its own in that place too.
+            // A binding's password opens production's database. If `secrets` names that password, point it at the copy's own
+            // password for the binding.
             let binding = bindings.first { $0.description == secretName }
             places[secret.location] = copied + (binding?.secretName(in: id) ?? secretName)
         }
@@ -102,7 +103,7 @@ extension ComponentSpecification {
     /// The name of the volume with the files of such a database.
     package var databaseVolume: String? { DatabaseCopy(for: self)?.source }
 
-    /// A secret without a place becomes an empty variable.
+    /// Points each secret at the copy's key in `places`. A secret without an entry there becomes an empty variable.
     mutating func moveSecrets(to places: [String: String], latch: SecretReference) {
         var moved: [SecretReference] = []
         var emptied: Set<String> = []
@@ -167,7 +168,7 @@ extension ComponentSpecification {
         backup = nil
         declinesBackup = true
         requirements = Requirements(labels: requirements.labels)
-        // All of a trial runs on one node, and a node holds one run of an instance.
+        // An update must stop the old run first: a trial has only one node, and a node cannot hold two runs of an instance.
         if var rule = update {
             rule.maxUnavailable = max(1, rule.maxUnavailable)
             rule.order = .stopFirst

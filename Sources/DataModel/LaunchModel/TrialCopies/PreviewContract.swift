@@ -24,7 +24,8 @@ public enum PreviewContract {
         return "preview-\(key)--\(name)" + (index == 0 ? "" : "--\(index + 1)")
     }
 
-    /// Whether a host has such a label. Its certificate then comes after production's.
+    /// Whether a host's first label has the form of a preview's. The engine orders such a host's certificate after those of
+    /// production, and within lower limits.
     public static func isPreview(host: String) -> Bool {
         let label = String(host.prefix { $0 != "." })
         return label.hasPrefix("preview-") && label.contains("--")

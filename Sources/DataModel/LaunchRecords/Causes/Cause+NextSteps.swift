@@ -13,7 +13,7 @@ extension Cause {
         // The missing node is on its way.
         case .waitsForMachine: []
         case .notListeningYet: []
-        // The run that has failed is gone.
+        // The restore has failed and its run is gone, so advice about that run would be of no use.
         case .returningToData, .returnedToData: []
         // The failed revision is gone, so a start would not try it again.
         case .updateFailed, .lastUpdateFailed, .goingBack, .wentBack:
@@ -94,7 +94,8 @@ extension Cause {
         case .notEnoughMemory: [NextStep(.lowerMemory)]
         case .doorHasPort: [NextStep(.useRoute, port: port)]
         case .portTaken: [NextStep(.useAutomaticPort, port: port)]
-        // A grant would hand out the machine's cloud credentials, and a container on a bridge needs none.
+        // Advise a bridge instead of the permission `metadata`, which would expose the machine's cloud credentials. A
+        // container on a bridge can set `user` without it.
         case .permissionMissing where field == "user" && name == Permission.metadata.rawValue:
             [NextStep(.useBridge, name: component)]
         case .permissionMissing: [NextStep(.grantPermission, name: name, organisation: organisation)]

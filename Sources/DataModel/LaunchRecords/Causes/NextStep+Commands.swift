@@ -18,7 +18,7 @@ extension NextStep {
         case .backUp: [["backups", "run", subject]]
         case .repairBackups: [["backups", "run", subject, "--repair"]]
         case .restoreBackup: [["backups", "restore", subject]]
-        // Without the node, they would take the volume that is in use.
+        // `--node` is needed, or these commands would act on the volume that is in use on another node.
         case .exportVolume:
             [
                 ["volumes", "export", "\(subject):\(name)", "FILE", "--node", node],

@@ -1,4 +1,4 @@
-/// Something that a person can do about a ``Cause``. `megam` prints it as advice, and the page offers a button.
+/// Something that a person can do about a ``Cause``. `megam` prints it as advice, and the web UI offers a button.
 public struct NextStep: Record {
     /// A raw value never changes. Later releases add actions, so a switch over them needs a default.
     public enum Action: String, Codable, Sendable, CaseIterable {

@@ -9,7 +9,8 @@ package enum ReleasedSentences {
         var (event, text) = (event, event.text)
         var cause = Cause(.other, instance: event.instance, node: event.node)
         let subject = "\(event.instance?.description ?? "") on \(event.node ?? "")"
-        // These quote a component, which must not be able to name a person.
+        // The first branches match sentences that quote a component's output. They are not searched for a person's name,
+        // because the component could forge one.
         if text.hasPrefix("\(subject) has ended (") {
             cause.kind = .ended
             cause.lastLines = cut(&text, at: text.range(of: "; its last lines: "))?.components(separatedBy: " | ")

@@ -102,7 +102,8 @@ package enum KeyKind: Int, CaseIterable, Sendable {
         case .plan: Row("/megam/assemblies/NAME/camp", nil, by: .user)
         case .formerSecrets: Row("/megam/assemblies/NAME/former-secrets", "FormerSecrets", by: .user, .engine)
         case .secret: Row("/megam/secrets/NAME/SECRET", "SecretRecord", by: .user, .engine, workers: .ofAssembly)
-        // Workers read this prefix in every release, and no assembly can have that name.
+        // These keys are under `/megam/names/` because workers of every release may read that prefix. No assembly's name
+        // begins with an underscore, so they collide with none.
         case .network: Row("/megam/names/_network", "NetworkSettings", by: .user, workers: .all)
         case .subnet: Row("/megam/names/_subnets/NODE", "ContainerSubnet", by: .engine, workers: .all)
         case .names: Row("/megam/names/NAME", "NameRecord", by: .engine, workers: .all)

@@ -1,4 +1,4 @@
-/// A node's report on the ways that stay broken. It has no time and no count, so a lasting fault is written once.
+/// A node's report on the network paths that stay broken. It has no time and no count, so a lasting fault is written once.
 package struct PathReport: Record {
     /// An obstacle to packets that other nodes send here. It is no fault until one of them fails to get through.
     package struct Barrier: Record {

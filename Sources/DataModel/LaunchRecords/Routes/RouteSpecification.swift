@@ -84,7 +84,8 @@ public struct RouteSpecification: Record {
     public static let maximumRanges = 100
     /// The most routes of an assembly.
     public static let maximumCount = 1_000
-    /// The most ports of one component that have routes. With it, the published addresses fit into one key.
+    /// The most ports of one component that have routes. The limit keeps an assembly's ``PublishedRoutes`` small enough for
+    /// one key.
     public static let maximumPorts = 4
 
     /// Says what is wrong with the route, apart from its relation to the component; nil if it is valid.

@@ -45,7 +45,8 @@ public struct FormerSecrets: Record {
             while list.count > 1, !SecretBudget.holds(list, sharedBy: lists.count) { list.removeLast() }
             return list
         }
-        // A gateway of release 0.4 hides only `values`. At their end these push nothing out, and go first.
+        // A gateway of release 0.4 redacts only `values`, so add the shared secrets there too while they fit. At the end of
+        // the list they displace nothing, and are the first to be dropped.
         for value in needed.values.joined().sorted() where !values.contains(value) {
             guard SecretBudget.holds(values + [value]) else { break }
             if SecretIndex.withParts(value) == [value] { values.append(value) }

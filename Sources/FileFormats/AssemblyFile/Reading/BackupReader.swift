@@ -50,11 +50,13 @@ extension FileReader {
         }
         let schedule = try text(required("schedule", "\"30 2 * * *\""))
         var backup = BackupSpecification(schedule: schedule, to: BackupSpecification.offsite, password: "")
-        // A password shows that another place is meant.
+        // `to` defaults to the cluster's bucket, which needs no password. With a `password`, another destination is meant,
+        // so `to` is required.
         if fields["to"] != nil || fields["password"] != nil {
             backup.to = try text(required("to", "node:NAME or s3:https://HOST/BUCKET"))
         }
-        // If an input chooses the place, the file has a password for the places that need one.
+        // If `to` comes from an input, the file may have a `password` for the input's other values. That password is ignored
+        // when the input chooses the cluster's bucket.
         let isChosen = try fields["to"].map(literalText) != backup.to
         if backup.to == Self.declined { return backup }
         if backup.to == Self.automatic { (backup.to, backup.isOptional) = (BackupSpecification.offsite, true) }

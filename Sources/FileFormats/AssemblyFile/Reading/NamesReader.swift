@@ -20,7 +20,7 @@ extension FileReader {
             for element in try elements(of: field) { aliases.append(try text(element)) }
             component.aliases = aliases.isEmpty ? nil : aliases
         }
-        // An empty list lasts until `share` has told it from a missing one.
+        // Keep an empty list as it is for now, because `share` must distinguish `networks: []` from a missing field.
         if let field = fields["networks"], !field.isNull { component.networks = try textList(field) ?? [] }
         guard let field = fields["expose"] else { return }
         var ports: [NetworkPort] = []

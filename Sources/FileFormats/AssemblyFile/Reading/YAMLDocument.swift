@@ -19,7 +19,8 @@ package struct YAMLDocument {
     /// The lists and mappings whose end has not come yet.
     private var open: [Open] = []
     private var root: YAMLNode?
-    /// It is reported only if the syntax is right, because a broken quote makes much look odd.
+    /// The error about a character that looks like another. It is reported only if the syntax is valid, because an unclosed
+    /// quote causes false findings.
     private var lookAlike: AssemblyFileError?
 
     /// The document's root, which is a mapping or some other value.

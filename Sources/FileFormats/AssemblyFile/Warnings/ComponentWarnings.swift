@@ -83,7 +83,8 @@ struct ComponentWarnings {
         if component.ports == nil, component.hasNames != true, update.lingerMilliseconds > 0 {
             warnIfWritten("update.linger", "has no effect without `ports`; declare them, or remove it")
         }
-        // For a component that is always restarted, the engine counts such a deadline from `ready-after`.
+        // No warning is needed for `restart: always`, because the engine then adds `ready-after` to a deadline that is too
+        // short.
         if component.health == nil, component.ports != nil, component.restart.when != .always,
             update.healthyWithinMilliseconds <= component.readyAfterMilliseconds
         {
@@ -139,7 +140,8 @@ struct ComponentWarnings {
     // MARK: Text that expects a shell
 
     private mutating func checkEnvironment() {
-        // A component that also declares its clients follows the contract for archives, which forbids a saved login.
+        // A component that also declares `TrialContract.clientsVariable` gets no warning. It follows the contract for
+        // archives, which forbids saving a login.
         if component.reachesStoreInCopies, component.environment[TrialContract.clientsVariable] == nil {
             warn(
                 "env.\(TrialContract.sourceVariable)",

@@ -43,7 +43,8 @@ extension FileWriter.File {
             if read.components[index].restart.limit == old.restart.limit {
                 read.components[index].restart.hasOwnLimit = old.restart.hasOwnLimit
             }
-            // An update finds the component under which a shared volume is kept.
+            // A file does not name the holder of a shared volume; an update works it out. So copy it from the original
+            // before comparing.
             for (place, volume) in (old.volumes ?? []).prefix(read.components[index].volumes?.count ?? 0).enumerated()
             where read.components[index].volumes?[place].isShared == true {
                 read.components[index].volumes?[place].holder = volume.holder

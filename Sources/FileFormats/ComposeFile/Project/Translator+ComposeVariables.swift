@@ -20,7 +20,8 @@ extension ComposeFile {
 
 /// Handles the `COMPOSE_…` variables, which steer Compose itself.
 extension Translator {
-    /// A shell's other such variables concern its own use of Compose, and not the project.
+    /// The `COMPOSE_…` variables of the shell that can cause a warning. The others concern the person's own use of Compose,
+    /// and not the project.
     private static let watchedInShell: [String] = ["COMPOSE_FILE", "COMPOSE_ENV_FILES", "COMPOSE_DISABLE_ENV_FILE"]
 
     fileprivate var listedFiles: [String] {
@@ -31,7 +32,8 @@ extension Translator {
         }
     }
 
-    /// Reads the project's `.env`, and returns its lines. As in Compose, that of the folder with the list wins.
+    /// Reads the project's `.env`, and returns its lines. As in Compose, the `.env` of the folder whose `COMPOSE_FILE` has
+    /// chosen the project wins.
     func readDotenv(at place: Place) throws -> [EnvFile.Entry] {
         let outer: [EnvFile.Entry] = try around.listFolder.flatMap { try envFile("\($0)/.env", at: place) } ?? []
         let taken = Set(outer.filter { $0.value != nil }.map(\.name))
@@ -44,7 +46,7 @@ extension Translator {
         return entries
     }
 
-    /// Warns of those that have no effect.
+    /// Warns of the `COMPOSE_…` variables that have no effect.
     ///
     /// - Parameter file: the name of the first compose file.
     func warnOfComposeVariables(in entries: [EnvFile.Entry], of file: String) {
@@ -79,7 +81,7 @@ extension Translator {
 extension ComposeFile {
     /// Returns the command that deploys exactly the listed files.
     package static func command(naming files: [String]) -> String {
-        // Without the folder, its `.env` would not count for a file below it.
+        // If the first file is in a subfolder, name `.` too. Otherwise the `.env` of the current folder would not be read.
         let words: [String] = beginsInSubfolder(files) ? ["."] + files : files
         return "megam deploy " + words.joined(separator: " -f ").prefix(300)
     }

@@ -12,7 +12,8 @@ extension Translator {
             guard aliases[service.name] != nil else { continue }
             let name = "\(project)-\(service.name)-1"
             guard Names.isHostName(name), taken.insert(name.lowercased()).inserted else { continue }
-            // An error about the aliases names the line of the last one, which should be one that the file has.
+            // Insert the name first. An error about the aliases points at the last alias, which should be one that is
+            // written in the file.
             aliases[service.name, default: []].insert((name, service.place), at: 0)
         }
     }

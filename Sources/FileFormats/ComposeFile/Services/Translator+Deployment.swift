@@ -154,7 +154,8 @@ extension Translator {
                 if parts.count == 2 { aliases[parts[0], default: []].append((parts[1], link.place)) }
             }
         }
-        // A lender starts first. Before the third reading only one did whose image fills a volume without a name.
+        // A service depends on those that its `volumes_from` names. For files kept by release 0.4 or older, this holds only
+        // if the named service has an unnamed volume, which its image fills.
         for name in lenderNames(of: service) where around.isThirdReading || ownersOfUnnamed.contains(name) {
             guard name != service.name, services[name] != nil, let list = service.keys["volumes_from"] else { continue }
             // Nothing can wait for a service with a schedule.

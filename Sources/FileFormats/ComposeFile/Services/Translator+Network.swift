@@ -34,7 +34,8 @@ extension Translator {
             if !names.insert(name).inserted { name += "-\(mapping.published ?? 0)" }
             var details = OwnForm()
             var outside = mapping.published.map(String.init) ?? "auto"
-            // One instance does with the first port of a range. Replicas need one each to share a node.
+            // A single instance gets the first port of a published range. Replicas keep the whole range, because each needs
+            // its own port to share a node.
             if let range = mapping.choices, mapping.published != nil, around.isThirdReading,
                 (2...range.count).contains(count)
             {
@@ -154,7 +155,8 @@ extension Translator {
         where origin.path != service.place.path && !known.contains(name.lowercased()) {
             warn(at: origin, "has no effect without names; write `x-megam: {names: true}` at the top to call it so")
         }
-        // A server that listens on its own name would be closed to the callers of its published ports.
+        // Warn if the service's own name occurs as `HOST:PORT`. That name resolves to loopback here, so a server that
+        // listens on it cannot be reached through its published ports.
         if let ports = service.keys["ports"], hostname?.lowercased() != service.component,
             let (host, port) = calledAddresses.first(where: { $0.0.lowercased() == service.component })
         {
@@ -179,7 +181,8 @@ extension Translator {
     /// Without names no service calls an exposed port, but a route that is added later may lead to it.
     private func writePortsForRoutes(of active: [Service]) {
         for service in active where around.isThirdReading {
-            // With routes it has a published port already, and another network may have no exposed ones.
+            // Skip a service with `routes`, which has a published port already, and one with its own `network`, which may
+            // not allow `expose`.
             let own = service.keys["x-megam"]
             guard own?["routes"] == nil, own?["network"] == nil, let origin = service.keys["expose"],
                 let ports = exposed[service.name]
@@ -190,7 +193,8 @@ extension Translator {
         }
     }
 
-    /// Notes each `HOST:PORT` in a value. Nodes that cannot route each other's containers yet carry only the ports that they know.
+    /// Records each `HOST:PORT` in a value, so that the port is exposed on the service of that name. Nodes that cannot route
+    /// to each other's containers yet forward only declared ports.
     func noteAddresses(in text: Text) {
         let words = text.string.unicodeScalars.split { !Template.isInName($0) && !".-:".unicodeScalars.contains($0) }
         for word in words {

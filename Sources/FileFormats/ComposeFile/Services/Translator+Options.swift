@@ -17,7 +17,8 @@ extension Translator {
         if !around.isFirstReading { read("hostname") { try string($0).isEmpty ? nil : .init(try string($0)) } }
         for key in ["init", "read_only", "privileged"] { read(key) { try truth($0) == true ? .text("true") : nil } }
         for key in ["tty", "stdin_open"] where around.isThirdReading {
-            // These were once passed over with any value, and such a file must still launch.
+            // Release 0.4 ignored these keys whatever their value. An invalid value counts as false, so that such a file
+            // still launches.
             read(key) { (try? truth($0)) == true ? .text("true") : nil }
         }
         if around.isThirdReading {

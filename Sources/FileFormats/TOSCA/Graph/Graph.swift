@@ -126,7 +126,8 @@ final class NodeInstance: Instance {
     var links: [String: [Link]] = [:]
     var hostLink: Link?
     var openNeeds: [Need] = []
-    /// The filters that were tried on targets. Trials report nothing, so their operands are checked afterwards.
+    /// The filters that were tried on candidate targets. Errors are muted during matching, so their operands are checked
+    /// afterwards.
     var appliedFilters: [PropertyFilter] = []
     /// The requirements that `substitution_mappings` leave to an outer template.
     var outwardRequirements: Set<String> = []

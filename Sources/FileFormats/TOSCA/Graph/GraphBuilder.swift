@@ -56,8 +56,8 @@ final class GraphBuilder {
         matcher.connectAll()
         for node in graph.nodes {
             substitute(node, trial: matcher.trial)
-            // The author of the main template cannot complete a node within an imported one. If that node is replaced
-            // in turn, its own substitute says which values it needs.
+            // A missing required property is only a warning for a node of an imported template that has a substitute of its
+            // own. The main template's author cannot set it, and that substitute says which values it needs.
             let isError = node.substitute == nil || graph.outer == nil
             guard !node.directives.contains(where: { $0.hasPrefix("select") }), node.fields["node_filter"] == nil else {
                 continue

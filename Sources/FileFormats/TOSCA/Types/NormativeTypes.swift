@@ -19,7 +19,8 @@ enum NormativeTypes {
         uniqueKeysWithValues: TypeKind.allCases.map { kind in
             var names = formerNames.filter { $0.key.hasPrefix(kind.prefix) }
             let written = (root?[kind.section]?.entries ?? []).map(\.key.name)
-            // `BlockStorage` is a short name, but `Application` would hide that a type of the template's own is missing.
+            // The last word of a name is accepted too, as in `BlockStorage`. Container and endpoint types are excepted: a
+            // bare `Application` more likely means a missing type of the template's own, which must be reported.
             let lastWords = written.filter { !$0.hasPrefix("Container.") && !$0.hasPrefix("Endpoint.") }.map {
                 (String($0.split(separator: ".").last ?? ""), $0)
             }

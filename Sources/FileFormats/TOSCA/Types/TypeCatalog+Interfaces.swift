@@ -1,6 +1,6 @@
 /// Reads interfaces, operations and artifacts, which types and templates write alike.
 extension TypeCatalog {
-    /// How an operation is met that the interface does not have yet.
+    /// How to treat an operation that the interface does not have yet.
     enum NewOperations { case declared, tolerated, refused }
 
     func refine(
@@ -52,7 +52,8 @@ extension TypeCatalog {
         refine(parameters: &interface.inputs, by: element["inputs"])
         // Version 1.3 moved the operations under a key of their own, but many of its files keep the older form.
         let direct = report.entries(element).filter { !keys.contains($0.key.name) && !$0.key.isExtension }
-        // A type that adds operations may add similar ones, so only declared names can be misspelt there.
+        // Where new operations are tolerated, look for misspellings only among the interface type's own names. Two added
+        // operations may have similar names on purpose.
         let declared = newOperations == .tolerated ? interface.type?.members.interface : nil
         let known = Array((declared ?? interface).operations.keys)
         for (key, value) in report.unique(direct + report.named(element["operations"], as: .map)) {

@@ -55,7 +55,7 @@ extension TypeCatalog {
         property.element = element
         property.schema = schema(fields, refining: property.schema)
         if let required = fields["required"] { property.isRequired = report.boolean(required) ?? false }
-        // The only value of this type is the same as none.
+        // A property of the type `null` cannot be required, because its only value counts as missing.
         if property.schema.primitive == .null { property.isRequired = false }
         property.value = fields["value"] ?? fields["default"] ?? property.value
         guard element.place.file != NormativeTypes.file else { return property }

@@ -23,7 +23,8 @@ extension Evaluator {
             .string, .integer, .float, .timestamp, .version, .size, .time, .frequency, .bitrate,
         ]
         var bare = Schema(element: schema.element, primitive: schema.primitive, parts: schema.parts)
-        // The constraints of a data type would come back with it, and check their own operands without end.
+        // Keep the data type only if it has no constraints. Otherwise checking an operand would apply them, which checks
+        // their operands again, without end.
         if schema.dataType?.members.schema.clauses.isEmpty == true { bare.dataType = schema.dataType }
         switch clause.kind {
         case .equal: return typed(element, as: bare, in: scope)
