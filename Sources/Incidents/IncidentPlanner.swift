@@ -120,14 +120,15 @@ package struct IncidentPlanner: Sendable {
         for (index, each) in incident.finding.affected.enumerated() {
             incident.finding.affected[index].hasRecovered = !symptom.dependants.contains(each.assembly)
         }
-        // The finding of a loss never changes, and its advice has the incident's number.
+        // Keep the stored finding of lost backups: its facts never change, and its advice already has the incident's number.
         guard symptom.patience <= .slow, symptom.finding.kind != .backupsLost else { return incident }
         let isWorse = symptom.finding.gravity > old.finding.gravity && symptom.patience <= .brief
         if isWorse { incident.told = incident.told.mapValues { _ in Timestamp(milliseconds: 0) } }
         let isReminded =
             !incident.isSilenced(at: now.wall)
             && incident.told.values.contains { incident.needsReminder(after: $0, at: now.wall) }
-        // These causes change only with a new attempt or a moved instance. The others count seconds and restarts.
+        // The causes of these kinds change only with a new attempt or a moved instance, so each change is stored. Other
+        // causes count seconds and restarts, and storing each change would cost constant writes.
         let steady: [Incident.Kind] = [
             .jobFailed, .backupFailed, .drillFailed, .nodeLost, .controllerFailing, .wayBroken, .networkBroken,
             .gitFailed, .pushFailed, .memberSick,
@@ -137,7 +138,8 @@ package struct IncidentPlanner: Sendable {
             let affected = incident.finding.affected
             incident.finding = shown(symptom)
             incident.finding.affected = affected
-            // The lines of a job or a release are looked up only once for each failure.
+            // The last log lines of a failed job or release are looked up only once, so keep them while the cause is the
+            // same.
             if incident.finding.lastLines == nil, incident.finding.cause == old.finding.cause {
                 incident.finding.lastLines = old.finding.lastLines
             }

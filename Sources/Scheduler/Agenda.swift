@@ -41,7 +41,7 @@ struct Agenda: Sendable {
         if forRoom { waitingForCapacity.insert(name) } else { waitingForCapacity.remove(name) }
     }
 
-    /// Records which nodes concern an assembly: those that it names, and all others too unless it is at rest.
+    /// Records the nodes whose changes make an assembly due. An assembly that is not at rest is due at a change of any node.
     mutating func follow(_ nodes: Set<String>, for name: String, isAtRest: Bool) {
         if isAtRest { restless.remove(name) } else { restless.insert(name) }
         let former = followed[name] ?? []

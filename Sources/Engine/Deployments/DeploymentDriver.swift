@@ -76,7 +76,7 @@ actor DeploymentDriver {
         guard let all = entries.map({ Array($0.values) }) else { return .notReady(retryAfter: .seconds(1)) }
         var seen: Set<String> = []
         var withoutTurn: [DeploymentRetention.Entry] = []
-        // Within an assembly, the order of creation is that of the numbers.
+        // Sorting by creation also sorts each assembly's deployments by number, so only its oldest open one starts.
         for entry in all.filter({ !$0.hasEnded }).sorted(by: { $0.created < $1.created }) {
             let assembly = Keys.deployments(of: entry.id.assembly, in: entry.id.organisation)
             guard seen.insert(assembly).inserted, runs[assembly] == nil else { continue }
@@ -126,7 +126,8 @@ actor DeploymentDriver {
     private func endRun(of entry: DeploymentRetention.Entry, assembly: String) {
         runs[assembly] = nil
         heldTurns[assembly] = nil
-        // The watch may not have brought the end yet.
+        // Mark the deployment as ended now. The watch may deliver its last record later, and the next round must not start
+        // it again.
         if entries?[entry.id]?.created == entry.created { entries?[entry.id]?.hasEnded = true }
         wakeup.signal()
     }

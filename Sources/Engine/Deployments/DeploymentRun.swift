@@ -86,7 +86,8 @@ struct DeploymentRun {
         let hasSuccessor = Deployment.all(among: found.kvs).contains { $0.number > id.number && !$0.hasEnded }
 
         var bound = deployment
-        // A launch and its request are created by one transaction, which cannot name its own revision.
+        // A launch is identified by the store's revision that created it, and that transaction could not write this number
+        // into the deployment. It also created the request, so take the number from there.
         if bound.launch == nil, bound.revision == 1 { bound.launch = request?.createRevision }
         let isOwn = assembly.map { ($0.organisation ?? Ownership.standard) == id.organisation } ?? false
         let launch: Int64? = bound.launch ?? (isOwn ? assembly?.launch : nil)

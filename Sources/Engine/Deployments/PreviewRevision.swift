@@ -87,7 +87,8 @@ struct PreviewRevision: Sendable {
         return (rider, warnings)
     }
 
-    /// Whether the copy of an ended preview with this key is still there. That one holds the hosts, and capacity.
+    /// Whether the copy of an ended preview with the same key still exists. Such a copy still holds the host names and the
+    /// capacity that the new copy needs.
     private func hasPredecessor(in view: ClusterView) -> Bool {
         for entry in view.trials.values {
             guard let other = entry.value, other.id != trial.id, other.assembly == trial.assembly,

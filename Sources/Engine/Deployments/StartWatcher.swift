@@ -4,7 +4,8 @@ import Scheduler
 
 /// Looks at the instances during a rollout, because no event reports a pull or a run that does not become ready.
 struct StartWatcher {
-    /// A reason may quote a program's answer, which can differ each time.
+    /// The most messages about slow starts that are logged. A message may quote a program's answer, which can differ each
+    /// time, so dropping duplicates is not enough.
     private static let mostSlowStarts = 20
 
     private var news = PreparationProblems()

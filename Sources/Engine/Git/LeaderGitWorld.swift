@@ -94,7 +94,8 @@ struct LeaderGitWorld: GitWorld {
         }
         switch reading.content {
         case .order(var order):
-            // The name was checked when the source was made. The engine's own write of the branch checks nothing.
+            // The check that no other organisation has data under this name was made when the git source was created, and is
+            // not repeated for a push. So the deployment must look for such data from that revision on.
             order.checkedAt = facts.source.createRevision
             return try await ReadingThreads.acting(for: id.organisation) {
                 try await store.submitDeployment(

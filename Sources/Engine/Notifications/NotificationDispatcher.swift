@@ -78,7 +78,8 @@ actor NotificationDispatcher {
             }
             lines[id] = line
         }
-        // A status that was not written holds no message back, and the next attempt may be minutes away.
+        // Throw only if messages could not be removed from an outbox. A failed write of a channel's status delays no
+        // message, and may not be retried for minutes, so it does not fail the round.
         let stuck = lines.values.filter { $0.revision == nil || !$0.finished.isEmpty }
         if let error = stuck.compactMap(\.storeError).first { throw error }
     }

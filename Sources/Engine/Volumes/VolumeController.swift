@@ -12,7 +12,7 @@ enum VolumeWork: Hashable {
     case resume(InstanceID, MoveOrder.Deferral)
     /// A drain with data deletes a volume whose instance runs on a copy of it.
     case delete(VolumeRecord.ID, on: String)
-    /// The order with this id has failed, and its instance was healthy before.
+    /// The restore or import with this id has failed. Its instance was healthy before, so it returns to its former data.
     case returnToData(InstanceID, after: String)
 
     static func due(in view: ClusterView) -> [VolumeWork] {

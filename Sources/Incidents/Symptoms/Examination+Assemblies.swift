@@ -38,13 +38,14 @@ extension Examination {
 
     /// This many crashes within this many units are a loop, although the instance runs between them.
     private static let loop = (crashes: 3, units: Int64(30))
-    /// Nobody may ever make another revision, so a rollback or a repair is no fault after this time.
+    /// How long a rollback or a password repair counts as a fault. Without a limit the incident would stay open until the
+    /// next revision, which may never come.
     private static let noticeMilliseconds: Int64 = 3_600_000
     /// A backup is overdue this many units after its time.
     static let backupGraceUnits: Int64 = 180
 
     mutating func examineAssembly(_ name: String) {
-        // The fault of a copy is its trial's result, and wakes nobody by itself.
+        // Skip trial copies. Their faults are reported as the result of their trial, and open no incident of their own.
         guard TrialID(ofAssembly: name) == nil else { return }
         guard let assembly = view.checkedAssembly(name), assembly.wanted?.value?.state == .running,
             let record = assembly.currentRecord, let stored = assembly.specification?.value
@@ -104,7 +105,8 @@ extension Examination {
         }.first
         finding.lastLines = report?.lastEnd?.lastLines
         let up = Set(launch.holdings.filter(\.isUp).map(\.instance.component))
-        // If a whole component is lost, the others may fail only because they cannot reach it.
+        // If all instances of a component are on lost nodes, the other components may fail only because they cannot reach
+        // it. The node's incident covers that, so the assembly opens none.
         let isOfLostNode =
             stranded.contains { !up.contains($0.instance.component) }
             || (!stranded.isEmpty && finding.kind != .crashLoop && !launch.holdings.contains { $0.fault != nil })
@@ -196,7 +198,8 @@ extension Examination {
         add(launch.subject("update") + "/\(note.number)", finding, .immediate, assembly: launch.name)
     }
 
-    /// The fault is over, but only the owner can judge what strangers may have done.
+    /// Reports a recent repair of routes' passwords. The routes are protected now, but strangers could have logged in
+    /// before, and only the owner can judge the damage.
     private mutating func examinePasswords(of launch: Launch) {
         let notes = launch.view.history.notes + [launch.specification.revision].compactMap(\.self)
         guard let note = notes.last(where: { $0.passwordRepair != nil }), let repair = note.passwordRepair,
@@ -271,7 +274,8 @@ extension Examination {
                 add(subject, finding, !isAlive(assigned.node) ? .endless : .slow, assembly: launch.name)
             }
         }
-        // A restore or a move gives the volume a new record, without the failure. Only a backup shows that it has ended.
+        // Keep an open incident open until a backup succeeds. A restore or a move gives the volume a new record without the
+        // failure, which does not show that backups work again.
         guard let finding = openFindings[subject], let instance = finding.cause.instance, !proven.contains(instance),
             let component = launch.specification.component(instance.component), component.backup != nil,
             instance.index < component.count
@@ -282,7 +286,7 @@ extension Examination {
     /// A drill that was skipped or found no capacity leaves the last verdict as it is.
     private mutating func examineDrill(of launch: Launch) {
         guard let verdict = launch.view.drill?.value?.verdict, verdict.outcome == .failed else { return }
-        // A person who has switched the drills off since then knows of it, and no drill would come to end it.
+        // Report nothing if a person has switched the drills off since the failure. No later drill would close the incident.
         let changedAt: Timestamp = launch.specification.revision?.time ?? verdict.endedAt
         if launch.specification.settings?.drill?.isEnabled == false, changedAt > verdict.endedAt { return }
         let cause = Cause.drillFailed(of: launch.name, time: verdict.endedAt, detail: verdict.problem?.text)
@@ -302,7 +306,7 @@ extension Examination {
                 let finding = launch.finding(own.fault == nil ? .backupOverdue : .backupFailed, cause)
                 add(subject, finding, .brief, assembly: launch.name)
             } else if own.until == nil, let finding = openFindings[subject] {
-                // A new primary has not looked yet, so nothing shows that the trouble has ended.
+                // A new primary has not reported on its backups yet. Keep the incident open until it has.
                 add(subject, finding, .endless, assembly: launch.name)
             }
         }

@@ -19,7 +19,8 @@ extension Examination {
     }
 
     private mutating func examineNodes() {
-        // A pool may replace a dead machine sooner than any patience ends.
+        // Include the machines that a pool has just recorded as dead. A pool may replace such a machine before the symptom
+        // has lasted long enough to open an incident.
         let deaths = around.clouds.statuses.values.flatMap(\.failures).filter {
             ($0.kind == .died || $0.kind == .lost) && (0..<3 * unit).contains(age(of: $0.time))
         }.map(\.machine)
@@ -60,7 +61,8 @@ extension Examination {
 
     func patience(withLossOf node: String) -> Symptom.Patience {
         let machine = around.clouds.machines[node]
-        // A pool drains a machine that has failed, too.
+        // Check for a failure before the drain. A pool also drains a failed machine, and that loss must not count as
+        // planned.
         if machine?.failure != nil { return .brief }
         if node == maintainedNode { return .planned }
         guard view.drains.contains(node) || machine?.leaving != nil else { return .brief }
@@ -162,7 +164,8 @@ extension Examination {
         }
         let failure = problem?.kind == .certificateFailed ? problem : nil
         guard let served = record.served, served.source == .acme else { return failure.map { ($0, .slow) } }
-        // A renewal has the first third of the time that is left to succeed, without waking anybody.
+        // Report a late renewal only after a third of the time from `renewsAt` to the expiry has passed. Until then a retry
+        // may succeed.
         guard age(of: served.renewsAt) > (served.notAfter.milliseconds - served.renewsAt.milliseconds) / 3 else {
             return nil
         }

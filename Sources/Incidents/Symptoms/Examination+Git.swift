@@ -8,7 +8,8 @@ extension Examination {
             guard let source = stored.value, source.removedAt == nil, let status = view.gitStatuses[id]?.value else {
                 continue
             }
-            // A failed rollout has an incident of its own, and the person who makes the first deployment sees that fail.
+            // Report a failed push only for a launched assembly, because the person who makes the first deployment sees it
+            // fail. A failed rollout has an incident of its own.
             if status.launch != nil, let head = status.head, let failure = head.failure {
                 let cause = Cause.pushFailed(of: id.assembly, detail: "commit \(head.commit.shortID): \(failure)")
                 let finding = Incident.Finding(.pushFailed, id.assembly, cause, organisation: id.organisation)

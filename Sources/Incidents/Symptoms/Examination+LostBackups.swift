@@ -2,7 +2,8 @@ import LaunchModel
 
 /// Lost backups do not come back, so their incident ends when a person has seen it.
 extension Examination {
-    /// A closed incident is deleted in time, and must not open again then.
+    /// An older loss opens no incident. Closed incidents are deleted after a while, and the same loss would then be reported
+    /// again.
     private static let newsMilliseconds: Int64 = 7 * 86_400_000
 
     mutating func add(_ loss: BackupLoss, under topic: String, _ finding: Incident.Finding, assembly: String? = nil) {

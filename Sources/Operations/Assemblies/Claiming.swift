@@ -105,7 +105,8 @@ extension LaunchStore {
                 to: wanted, holder: other)
         }
         let hosts = Set(wanted.addresses.compactMap(RouteClaim.host))
-        // A wildcard meets the reserved names below it, and a name the reserved wildcard over it.
+        // A wildcard conflicts with any reserved name below it, so it needs all records. A plain name conflicts only with
+        // its own reservation and with that of the wildcard that covers it.
         let ranges: [KeyRange] =
             hosts.contains { $0.hasPrefix("*.") }
             ? [.prefix(HostKeys.names)]

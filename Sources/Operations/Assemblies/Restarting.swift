@@ -39,7 +39,8 @@ extension Assembly {
             if let text = objection(to: try steered.requireComponent(wanted)) { throw refusal(text) }
         }
         if isStopped { throw refusal("\(name) is stopped; megam start \(name) starts it") }
-        // The restart would take the update's place, and its sender would never learn how it ended.
+        // Refuse during an update. The restart's revision would supersede it, and the person who sent the update would never
+        // learn its result.
         if let settled = settledRevision, settled < specification.revisionNumber, record?.isRolloutStuck != true {
             throw refusal(
                 "an update of \(name) is under way; restart it afterwards (megam events \(name) -w follows it)")

@@ -26,7 +26,7 @@ struct RevisionDraft {
     var restores: Int?
     /// See ``LaunchModel/RevisionNote/restarts``.
     var restarts: [String]?
-    /// The revision before it has its file.
+    /// The new revision uses the same file as the one before it, so no second copy is stored.
     var keepsFile = false
     var source = RevisionSource()
     var commit: GitCommit?

@@ -33,7 +33,8 @@ extension ComponentFiles {
             return (noting(context, packedAs: try context.pack(source, splitting: splitsContexts)), context.lacksGit)
         }
         guard !tree.contents.isEmpty, let real = tree.resolve(source) else { throw tree.absence(of: path) }
-        // An ignored context is asked for whole, before the look-up of its Dockerfile can fail.
+        // If the context's folder was ignored and not unpacked, ask for it now. The look-up of its Dockerfile below may
+        // throw first.
         tree.omissions?.notePacking(of: real) { _, _ in false }
         let context = try BuildContext(dockerfile: dockerfile, isUpload: true, budget: tree.omissions?.budget) {
             tree.file(at: "\(source)/\($0)")

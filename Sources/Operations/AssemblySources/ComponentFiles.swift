@@ -17,7 +17,8 @@ final class ComponentFiles {
     /// The digests of the bundles from folders that no `.megamignore` above them covers.
     private var unfiltered: Set<String> = []
     private var advice: [String: String?] = [:]
-    /// A build has another ignore file than `files`, and a folder that serves both has one digest.
+    /// The advice on ignore files for build contexts. It is kept apart from `advice`, because a folder that is both a
+    /// context and in `files` may have one digest, but needs a different ignore file for each use.
     private var contextAdvice: [String: String] = [:]
     private var packed: [String: Result<PackedBundle, any Error>] = [:]
 

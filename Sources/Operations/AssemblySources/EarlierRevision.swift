@@ -105,7 +105,8 @@ public struct EarlierRevision: Sendable {
             earlier.givenInputs? += unseen.keys
         }
         guard source.isKept, let file else { return earlier }
-        // An update that changed nothing may have replaced the file, and given an old default as an input.
+        // An input whose value differs from the kept file's default counts as given. An update that made no new revision may
+        // have replaced the file, and passed the old default as an input.
         let defaults = try open(text: file.text).outline().inputs
         let differing = specification.inputs.filter { name, value in
             // The default of a template or of a compose file may be computed from other inputs.

@@ -59,7 +59,8 @@ public struct Excerpt: Codable, Hashable, Sendable {
     /// Whether `COMPOSE_FILE` has chosen a file in a subfolder.
     package var hasListedFolder: Bool { compose?.listFolder != nil }
 
-    /// The excerpt as such a gateway takes it; nil if that gateway could change volumes or ports without a person's word.
+    /// The excerpt without ``newerFields``, for a gateway of release 0.5. It is nil if that gateway would read the project
+    /// differently, and so could change volumes or ports without a person's consent.
     package var withoutNewerFields: Excerpt? {
         guard compose?.fileRule != .listed, compose?.workingFolder == nil, !hasListedFolder, newer == nil else {
             return nil
@@ -166,7 +167,8 @@ extension SourceFile {
         }
         // The receiver reads this excerpt again, and finds the same errors.
         _ = try? read(source, name)
-        // Listed files that cannot be read may be meant for another assembly than the former ones.
+        // Take the assembly's name from the present reading. Even if the files in `COMPOSE_FILE` have errors, they may name
+        // another assembly than the files of the former reading do.
         let assembly: String? = try name ?? composeFile(name: nil, inputs: [:]).outline.name
         var both: Excerpt.Reading = try former.recording(name: assembly, read)
         if omitsPresentReading { return both }

@@ -12,7 +12,7 @@ import SecretRedaction
 /// Only the cluster knows the running revision, so it chooses. A sender adds a former reading to its ``Excerpt`` only
 /// after the present one was not accepted, because that sends more files, such as those of a developer's override.
 enum FormerReading: CaseIterable, Sendable {
-    // They are tried in this order, so that as little as possible waits.
+    // They are tried in this order, so that the chosen one differs as little as possible from the present reading.
     case withoutWorkingFolder, withoutList, withoutBoth
 
     var skipsList: Bool { self != .withoutWorkingFolder }
@@ -168,7 +168,9 @@ extension SourceFile {
         return !file.hasListedFiles && file.composeFiles.allSatisfy(usual.contains)
     }
 
-    /// A missing value is asked for, as Compose does. Files that cannot be read at all may name a running assembly.
+    /// Whether a launch may ignore `COMPOSE_FILE` after these errors in the listed files. It may not if they only lack
+    /// values, which a person should give, as with Compose. Nor may it if they cannot be parsed, because they may name a
+    /// running assembly.
     private func mayLaunchWithoutList(after errors: [Remark]) -> Bool {
         fileRule == .listed && errors.contains { $0.missing == nil }
             && (try? composeFile(name: nil, inputs: [:])) != nil

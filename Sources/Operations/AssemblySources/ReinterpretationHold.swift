@@ -57,7 +57,7 @@ extension LoadedAssembly {
             compose.workingFolder != nil || former.compose?.workingFolder != nil
         else { return nil }
         let hasMoved: Bool = compose.workingFolder != former.compose?.workingFolder
-        // A file that has lost its `${PWD}` by an edit says what a person means.
+        // If a person has edited `${PWD}` out of the file, the new paths are intended and need no hold.
         if compose.workingFolder == nil, file.text != former.text { return nil }
         let changes: [MountChange] = specification.changesOfMounts(from: earlier.specification).filter {
             // A setting or a kept value may hold the path that `${PWD}` had on the author's machine.
@@ -72,7 +72,8 @@ extension LoadedAssembly {
         return !specification.changesOfVolumesAndPorts(from: earlier.specification).isEmpty
     }
 
-    /// Whether a plain `${PWD}` in this former reading leads to another path of the node than the running one has.
+    /// Whether this former reading, in which `${PWD}` is a plain variable, would mount another path of the node than the
+    /// running revision does.
     func movesNodePath(of earlier: EarlierRevision, unlike present: LoadedAssembly) -> Bool {
         let others: [String: MountSource] = present.specification.mountSources
         return specification.changesOfMounts(from: earlier.specification).contains {
@@ -80,7 +81,8 @@ extension LoadedAssembly {
         }
     }
 
-    /// Returns the warning of this former reading; nil if the present one has the same mounts and ports.
+    /// Returns the warning that this former reading is used in place of `present`; nil if both have the same mounts and
+    /// ports.
     func warning(ofWaiting present: LoadedAssembly, skipsList: Bool) -> String? {
         let mounts: [String] = present.specification.changesOfMounts(from: specification).map(\.description)
         guard skipsList else {

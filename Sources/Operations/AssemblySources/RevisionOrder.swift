@@ -77,9 +77,11 @@ public struct RevisionOrder: Record {
             loaded = try await upload.load(
                 resetting: reset, after: earlier, isEdit: excerpt == nil, settings: order, isDeployment: true)
         }
-        // A new password must not ship a tag that has moved.
+        // A change of settings keeps the pinned images. Otherwise a new password would also deploy a newer image if its tag
+        // has moved.
         if changesOnlySettings { loaded.keepsBuilds = true }
-        // A command that comes in between must not be undone by a reading that has not seen it.
+        // Have the update refused if another command writes a revision first. This reading has not seen that change, and
+        // would undo it.
         loaded.basis = revision.revisionNumber
         return loaded
     }

@@ -261,7 +261,8 @@ extension SourceFile {
 
     /// Whether a path holds something that ``init(path:)`` takes. A folder counts only if it is an unpacked CSAR.
     ///
-    /// A compose file does not make it count, because its assembly is named after the folder.
+    /// A folder with a compose file does not count. Its assembly is named after the folder, so the argument may mean that
+    /// assembly.
     public static func exists(at path: String) -> Bool {
         guard Disk.isFolder(path) else { return Disk.files(in: ".").exists(path) }
         let files = Disk.files(in: path)

@@ -241,7 +241,8 @@ public struct Upload: Codable, Sendable {
         let archive = ProjectArchive(bytes: bytes, shownName: fileName ?? "archive", leftOut: leftOut ?? [])
         return try archive.read { tree -> Value in
             let source = try SourceFile(archive: bytes, unpacked: tree, shown: archive.shownName, entry: entry)
-            // A template lists folders, and no ignore file applies to it.
+            // Unpack the whole archive for a template. Ignore files do not apply to it, and its reader lists folders, so it
+            // would overlook the files that were left out.
             if case .template = source.form, let omissions = tree.omissions {
                 omissions.want(Array(omissions.paths.keys))
             }

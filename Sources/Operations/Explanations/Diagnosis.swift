@@ -43,7 +43,7 @@ struct Diagnosis {
     /// - Parameters:
     ///   - remoteNode: the inventory's ``Inventory/firstRemoteNode``, which takes a look at every node.
     ///   - ways: the broken network paths of the whole cluster.
-    ///   - isKept: the findings are shown until a record changes, so no path is excused by a start that grows old.
+    ///   - isKept: the findings are cached until a record changes, so a recent start does not excuse a broken path.
     init(
         _ assembly: Assembly, _ inventory: Inventory, _ dryRun: DryRun, _ forecast: MachineForecast,
         remoteNode: String?,

@@ -61,7 +61,8 @@ struct MachineOutlook {
         return Cause.waitsForMachine(names: Set(machines.map(\.pool)).sorted(), count: machines.count)
     }
 
-    /// Adds the machines and the obstacles to an assembly's findings. A lack of nodes that they end is left out.
+    /// Adds the machines and the obstacles to an assembly's findings. If the machines suffice, it drops the findings about a
+    /// lack of nodes.
     func amend(_ findings: [Explanation.Finding]) -> [Explanation.Finding] {
         let kept = findings.filter { !suffices || $0.topic == .rollout || $0.cause?.isForLackOfNode != true }
         let waiting = wait.map { [Explanation.Finding(.waiting, $0, steps: [NextStep(.wait)])] } ?? []

@@ -100,8 +100,9 @@ private struct ImageSurvey: Sendable {
         }
     }
 
-    /// Returns the nodes that learn nothing new from the login: voters, and workers that are assigned the image. Without
-    /// one that fits, any voter can ask the registry. If no voter has a container engine, a single worker must.
+    /// Returns the nodes that may get the registry login, because they know it anyway: voters, and workers that are assigned
+    /// the image. If none of `fitting` is such a node, it returns the voters. If no voter has a container engine, it returns
+    /// a single worker.
     private func keepers(ofLoginFor use: ImageUse, among fitting: [NodeRecord]) -> [NodeRecord] {
         let assigned = cluster.assignments.filter {
             $0.key.instance.assembly == file.name && ImageUse($0.value.value.component) == use

@@ -35,7 +35,8 @@ extension History {
             if !secrets.isSuperset(of: own) { kept.insert(number) }
             secrets.formUnion(own)
         }
-        // Only the next revision's note says that one has failed.
+        // Also keep the successor of each failed or unfinished revision, because only the successor's note records that
+        // status.
         for number in numbers where kept.contains(number) && ![.current, .replaced].contains(status(of: number)) {
             kept.insert(number + 1)
         }

@@ -23,8 +23,8 @@ struct LogMerge {
     ///
     /// - Parameter addresses: of the nodes' agents.
     func run(_ slots: [Slot], addresses: [String: String]) async throws -> [Slot: End] {
-        // An agent answers so many calls at a time; with more instances than that on a node, the order holds within
-        // each batch.
+        // An agent answers only this many calls at a time. Further instances on its node are read in later batches, and
+        // lines are sorted by time only within a batch.
         let callsOfAnAgent = 32
         var batches: [[Slot]] = [[]]
         var seen: [String: Int] = [:]

@@ -165,7 +165,8 @@ extension LaunchStore {
     ) async throws -> TrackedRequest? {
         let (name, since) = (assembly.name, isGroup ? inventory.revision : nil)
         var wanted = assembly.wanted ?? Wanted(.running)
-        // Orders whose instances have moved mean nothing, and would pile up. Some requests are judged by them to the end.
+        // Drop the orders whose instances have moved, or they would pile up. Keep those of point-in-time restores, of
+        // undoings and with `returnsTo`, because `RequestJudge` reads them until their requests end.
         var moves = (wanted.moves ?? [:]).filter { instance, order in
             let held = InstanceID(instance).map(dryRun.holdings) ?? []
             return order.seed?.replay != nil || order.returnsTo != nil || order.seed?.undoes != nil || held.isEmpty
@@ -343,7 +344,8 @@ private struct Route {
             let cause = refusal.cause.map { if $0.holder?.assembly != instance.assembly { $0.holder = nil } }
             throw OperationError(.refused, cause.sentence)
         }
-        // The engine would move those that fit, and none of them could start.
+        // Refuse unless the whole group fits on the node. Otherwise the engine would move only some members, which cannot
+        // start without the others.
         var trial = placement
         for member in members + followers where members.count + followers.count > 1 && to != from {
             let own = member.component

@@ -66,7 +66,8 @@ extension LaunchStore {
             return replies.sorted { $0.component < $1.component }
         }
         if replies.contains(where: { $0.answer.failure != nil }) || replies.allSatisfy({ $0.answer.imageId != nil }) {
-            // A node would answer the next update with its result, although a base image may be newer by then.
+            // Tell the nodes that their results were collected. Otherwise a node would answer the next update with the same
+            // image, although a base image may be newer by then.
             for reply in replies where reply.order.pullsBases {
                 var receipt = reply.order
                 receipt.isCollected = true

@@ -27,7 +27,7 @@ struct NewSecrets {
     ///
     /// - Parameter isFinal: no later value of the input replaces it.
     fileprivate mutating func keep(_ text: String, as name: String, isFinal: Bool) {
-        // A secret loses its final line end, so it would bring another value back.
+        // A secret is read back without its final newline, so it cannot keep a value that ends with one.
         let fits = text.utf8.count <= SecretRecord.maximumBytes && text.last?.isNewline == false
         guard values[name] == nil, !text.isEmpty, fits || isFinal else { return }
         if let record = present[name], record.isFromInput != true || (record.value == text && !isFinal) { return }

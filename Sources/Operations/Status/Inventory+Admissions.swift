@@ -40,7 +40,7 @@ extension Inventory {
         for (node, directories) in kept {
             for id in directories.keys where !counts(Keys.kept(node, id), about: id.instance, on: node) {
                 checked.foreignKeys.insert(Keys.kept(node, id))
-                // Nobody reads the logs of a directory without this time.
+                // Clearing `until` keeps log readers from asking the node for this directory's logs.
                 checked.kept[node]?[id]?.until = nil
             }
         }
@@ -78,7 +78,8 @@ extension LaunchStore {
         guard admissions.isEnforced, !inventory.createRevisions.isEmpty else {
             return inventory.checked(by: admissions)
         }
-        // An assignment is replaced by its note in one transaction, so this later read has one of the two.
+        // It is safe to read these later than the inventory. One transaction replaces an assignment by its
+        // `FormerAssignment`, so this read finds one or the other.
         var keysOnly = GetOptions()
         keysOnly.keysOnly = true
         let read = try await client.commit(

@@ -11,7 +11,8 @@ extension Inventory {
         }
     }
 
-    /// Returns true unless the newest backup is a command's copy or of one moment, and nil for false.
+    /// Returns true if the newest backup may be inconsistent: no command `before` has prepared it, and its files are not
+    /// known to be from a single point in time. Otherwise it returns nil.
     package func mayBeInconsistent(_ instance: InstanceID, _ component: ComponentSpecification, on node: String)
         -> Bool?
     {
@@ -20,7 +21,8 @@ extension Inventory {
         return component.backup?.before == nil && isUnproven ? true : nil
     }
 
-    /// Says for each volume whose newest backup is not of one moment which files are not.
+    /// Returns a sentence for each volume whose newest backup is not from a single point in time. It says which files are
+    /// affected.
     func caveats(about instance: InstanceID, _ component: ComponentSpecification, on node: String) -> [String] {
         backupStatuses(of: instance, component, on: node).sorted { $0.key < $1.key }.compactMap { id, status in
             status.newestMeasure?.caveat.map { "the newest backup of \(id) is not of one moment: \($0)" }
@@ -55,9 +57,10 @@ extension Inventory {
         return own
     }
 
-    /// Returns the volumes in use that are in no backup. A copy on another node is none.
+    /// Returns the volumes in use that are in no backup. A copy on another node does not count as a backup.
     ///
-    /// - Parameter counts: chooses the backups that count. An archive does unless an instance serves and knows no time.
+    /// - Parameter counts: chooses the backups that count. An archive counts unless an instance serves and reports no
+    /// restorable time.
     package func unsavedVolumes(counting counts: (BackupSpecification) -> Bool = { _ in true }) -> [VolumeRecord.ID] {
         var (used, saved) = (Set<VolumeRecord.ID>(), Set<VolumeRecord.ID>())
         let own = ownBackups

@@ -19,7 +19,7 @@ extension LaunchStore {
         var contents: [String: FileBundle?] = [:]
         for component in current?.components ?? [] {
             for volume in component.volumes ?? [] {
-                // A component that goes on with its own volume comes before one that is gone.
+                // Prefer a component that still mounts the volume in the new file to one that does not.
                 let staysUser = file.component(component.name)?.volumes?.contains { $0.name == volume.name } == true
                 holders[volume.name, default: []].insert(
                     volume.holder ?? component.name, at: staysUser ? 0 : holders[volume.name]?.count ?? 0)

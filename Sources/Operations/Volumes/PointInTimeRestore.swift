@@ -122,7 +122,8 @@ extension Inventory {
 }
 
 extension OwnBackups {
-    /// A running component is ended only for a restore that its own report promises.
+    /// Throws if the component's report shows that its archive cannot be restored to `limit`. A running component must not
+    /// be stopped for a restore that will fail.
     fileprivate func require(reaching limit: Timestamp?, of title: String) throws(OperationError) {
         if isSilent == true { return }
         let anyway = "to try all the same, run megam stop \(instance.assembly) first"

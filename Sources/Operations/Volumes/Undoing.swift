@@ -153,7 +153,8 @@ extension Inventory {
             else { continue }
             firstToken = min(firstToken, filling.token)
             if filling.undoes == nil { time = present.record.since }
-            // An undoing has left another node only if it has taken back a restore there.
+            // Copies on other nodes may hold the former data. If the last order was itself an undoing, only a copy that was
+            // filled by the restore which it took back counts.
             former += usable(id).dropFirst().filter {
                 filling.undoes == nil || $0.record.filling?.order == filling.undoes
             }

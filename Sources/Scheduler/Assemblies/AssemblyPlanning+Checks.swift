@@ -1,11 +1,13 @@
 import LaunchModel
 
 extension AssemblyPlanning {
-    /// Has the new runs of an update prove their routes' ports, since a health check may pass without them.
+    /// Sets `provesRoutes` on the new runs of an update, so that each port with a route must accept a connection. A health
+    /// check alone may pass while such a port is closed.
     mutating func passOnRouteProofs() {
         func wanted(for assigned: AssignedInstance) -> Bool? {
             let component = assigned.component
-            // Without a check the agent does that anyway. A replica need not listen where its primary does.
+            // Without a health check the agent tests the ports anyway. Components with a primary are exempt, because a
+            // replica need not listen on the primary's ports.
             let applies =
                 component.routes != nil && component.primary == nil
                 && (component.health != nil || component.container != nil)
@@ -18,7 +20,8 @@ extension AssemblyPlanning {
         }
     }
 
-    /// Tells the agents whose image's check may be meant for another component. An agent sees only its own component.
+    /// Sets `doubtsImageCheck` on the assignments whose image's `HEALTHCHECK` may be meant for another component. An agent
+    /// cannot find that out, because it sees only its own component.
     mutating func passOnDoubtedChecks() {
         let doubted = goal.specification.componentsWithBorrowedChecks
         func wanted(for assigned: AssignedInstance) -> Bool? {

@@ -1,7 +1,7 @@
 import LaunchModel
 
-/// Has a restore's backups fetched while the runs go on. A fetch that keeps failing blocks the request. The order ends
-/// with that, so no run is touched.
+/// Fetches a restore's backups while the old runs still serve. If a fetch keeps failing, the request is blocked and finally
+/// given up. Its order ends with it, so no run is stopped.
 extension AssemblyPlanning {
     private typealias Fetch = (holding: AssignedInstance, order: Preflight)
 
@@ -28,7 +28,8 @@ extension AssemblyPlanning {
         return isDone
     }
 
-    /// Returns a sharer whose fetch has not passed yet. An instance that got its seed now would keep it if that fails.
+    /// Returns an instance of the same restore whose backup is not fetched yet. Until then no instance may get its seed,
+    /// because it would keep the restored data even if that fetch fails.
     func sharerThatFetches(beside instance: InstanceID) -> InstanceID? {
         fetches(before: instance).first { $0.order.result?.hasPassed != true }?.holding.instance
     }

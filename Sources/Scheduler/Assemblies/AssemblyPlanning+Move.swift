@@ -139,7 +139,8 @@ extension AssemblyPlanning {
         }
     }
 
-    /// An assignment that this round removes counts too, because the placement has it until the next round.
+    /// Whether another instance is moving. A move that ends in this round counts too, because the placement includes its old
+    /// assignment until the next round.
     private func isAnotherOnItsWay(than instance: InstanceID) -> Bool {
         roster.holdings.contains { other, held in
             other != instance
@@ -208,7 +209,7 @@ func volumesStay(of instance: InstanceID, on node: String) -> Cause {
 }
 
 extension ComponentSpecification {
-    /// Whether it is meant to serve, and so is no job although it may never be restarted.
+    /// Whether the component has routes or is updated start-first. It then counts as a service, even with `restart: never`.
     var isService: Bool { routes != nil || update?.order == .startFirst }
 
     /// Whether it is a service of Compose with a port or a health check. There, `restart: no` is the default and no choice.

@@ -2,8 +2,9 @@ import LaunchModel
 
 /// Keeps the instances that share a network on one node.
 ///
-/// Data leads: an instance with volumes goes where they are, an owner follows such a sharer, and the sharers follow their
-/// owner. The node's agent starts a sharer after its owner, and again for each new run of that.
+/// The owner is the component whose network the others, its sharers, join. Volumes decide first: an instance with volumes
+/// goes to their node, and the owner follows such a sharer. The other sharers follow the owner. The node's agent starts a
+/// sharer after its owner, and restarts it for each new run of the owner.
 extension AssemblyPlanning {
     /// Returns the group of each component that owns or shares a network. The owner is its first member.
     func findNetworkGroups() -> [String: [ComponentSpecification]] {

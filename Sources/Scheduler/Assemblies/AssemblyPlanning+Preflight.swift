@@ -27,8 +27,9 @@ extension AssemblyPlanning {
         return verdict == .passed
     }
 
-    /// A run that is out of service for a moment is protected too. If the update itself has brought the run, it must have
-    /// been healthy at its last report, which an order to restart does not change.
+    /// Whether a preflight must pass before this run is replaced. Any live run needs one, even if it is unhealthy for a
+    /// moment. A run on probation needs one only if its last report says that it is running; an order to restart does not
+    /// change that.
     private func needsPreflight(_ old: AssignedInstance) -> Bool {
         guard goal.wanted.state == .running else { return false }
         guard old.assignment.run, let state = old.latest?.state, state.isLive else { return false }
@@ -41,7 +42,8 @@ extension AssemblyPlanning {
         -> Verdict
     {
         let instance = old.instance
-        // Passes on other nodes are kept, so that a choice that wavers between two nodes comes to an end.
+        // Keep the preflights that have passed on other nodes. If placement alternates between two nodes, each change would
+        // otherwise start a new preflight, and the update would never go on.
         var orders = (view.preflights[instance] ?? [:]).compactMapValues(\.value).filter {
             $0.value.replaces == old.token && $0.value.seed == nil && $0.value.component.runsLike(component)
                 && $0.value.permissions == allowance.permissions

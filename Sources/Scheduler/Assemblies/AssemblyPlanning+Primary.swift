@@ -13,7 +13,8 @@ extension AssemblyPlanning {
 
     /// Whether a component has instances, and none of them is the primary that it needs.
     func lacksPrimary(_ component: ComponentSpecification) -> Bool {
-        // The runs of a revision without the check serve alike.
+        // No primary is missing while a run of an earlier revision without the check `primary` serves, because such runs
+        // need none.
         component.primary != nil && component.count > 0 && roster.primary(of: component.name) == nil
             && !roster.runs(of: component.name).contains { $0.isServing && $0.component.primary == nil }
     }
@@ -63,7 +64,7 @@ extension AssemblyPlanning {
         }
     }
 
-    /// Has a primary hand over. Returns false while another instance may still become the primary by that.
+    /// Orders a primary to hand its role to another instance. Returns false while the caller must wait for that.
     mutating func handOver(_ assigned: AssignedInstance) -> Bool {
         guard let rule = assigned.component.primary, rule.handOver != nil, assigned.isServing,
             assigned.claimsPrimary || assigned.wasHandingOver, !awaitsReplay(assigned)
@@ -112,7 +113,8 @@ extension AssemblyPlanning {
         return !handOver(assigned)
     }
 
-    /// Notes that a new assignment leaves its volumes behind. The step holds only while the primary's report does.
+    /// Marks a new assignment to start with empty volumes, which it fills from the primary. The step fails if the primary's
+    /// report has changed meanwhile.
     mutating func startEmpty(_ new: AssignedInstance, from node: String?, after primary: AssignedInstance) {
         roster.change(new) { $0.notes.startsEmpty = true }
         roster.attach(to: new.instance) {

@@ -67,7 +67,8 @@ extension AssemblyPlanning {
 
     /// Returns the time that a run has to become healthy, or a job to complete.
     func deadlineMilliseconds(of assigned: AssignedInstance, _ turn: Turn) -> Int64 {
-        // Going back stops the job, and the default for a service would cut many a migration short.
+        // A job gets a longer default than a service. A missed deadline rolls the update back and stops the job, which would
+        // interrupt many migrations.
         assigned.isJob && turn.component.update == nil
             ? UpdateRule.defaultJobMilliseconds : turn.rule.healthyWithinMilliseconds
     }

@@ -98,7 +98,8 @@ extension AssemblyPlanning {
     func doors(behind assigned: AssignedInstance) -> [String] {
         guard let routes = view.routes else { return [] }
         if let component = goal.components[assigned.instance.component], component.routes == nil { return [] }
-        // The run left the routes no later than either key was written. The lower revision spares it later changes.
+        // The run was out of the routes when the routes were last written, and also when its assignment was. An ingress node
+        // that serves the lower of these revisions has dropped it, and need not catch up with later changes.
         let needed = min(routes.modRevision, assigned.modRevision)
         return nodes.doors.filter { $0.value < needed }.keys.sorted()
     }

@@ -180,7 +180,8 @@ extension AssemblyPlanning {
         if decidesUpdate(assigned) { progress.isTimed = true }
         let hasFailed = assigned.report?.state == .failed || isHopeless(assigned, turn)
         guard !assigned.isUp, isLate || hasFailed else { return assigned.fault != nil }
-        // Without a failure, the last end is that of the run that was replaced.
+        // Quote `lastEnd` only if the report counts a failure. Otherwise it describes the exit of the old run that this one
+        // replaced.
         let detail = assigned.report.flatMap {
             $0.unhealthy ?? $0.reason ?? ($0.failures ?? 0 > 0 ? $0.lastEnd?.text : nil)
         }

@@ -73,7 +73,8 @@ extension AssemblyPlanning {
             return book.end(.running, as: .stopped)
         }
         if let report = assigned.latest, report.state == .completed || report.state == .failed {
-            // An agent refuses to start the assignment of a snapshot, and reports that as a failure without an end.
+            // After the store is restored from a snapshot, an agent refuses to start a scheduled run from that snapshot. It
+            // reports a failure without `lastEnd`. The job may have run before the restore, so its result is unknown.
             let isRefused = report.lastEnd == nil && assigned.assignment.scheduled?.store != book.record.store
             let result: ScheduleRecord.State = report.state == .completed ? .succeeded : isRefused ? .unknown : .failed
             endRun(of: instance, as: result, &book, report)

@@ -11,7 +11,8 @@ extension AssemblyPlanning {
     /// places the instance again.
     mutating func makeWayForSeed(_ old: AssignedInstance, because reason: Cause) {
         guard letGo(old) else { return }
-        // A run sends its last files to the archive while it ends, and only an assignment gives it the right to.
+        // Stop the run first, and remove its assignment only after it has exited. It uploads its last files to the archive
+        // while it shuts down, and has access only while it is assigned.
         if awaitsReplay(old), old.assignment.run || old.latest?.state.isLive == true {
             return roster.change(old) { $0.assignment.run = false }
         }
@@ -38,7 +39,8 @@ extension AssemblyPlanning {
         return nil
     }
 
-    /// Notes the first health on new data at once, because the request may be judged much later.
+    /// Records in the assignment that the instance has served on its restored data. The request may be judged much later,
+    /// when the report does not show that any more.
     mutating func noteRestoreServing(_ assigned: AssignedInstance) {
         guard let moves = goal.wanted.moves, assigned.servesRestore,
             let order = moves["\(assigned.component.hasArchive ? assigned.instance.first : assigned.instance)"],

@@ -1,6 +1,6 @@
 import LaunchModel
 
-/// Copies revisions, decisions, health and ends to the events, each once.
+/// Writes one event for each new revision, policy decision, failed health check and exit of a run.
 extension AssemblyPlanning {
     mutating func emitRevisions() {
         for note in goal.notes where note.number > draft.record.revision ?? 1 {
@@ -46,7 +46,8 @@ extension AssemblyPlanning {
                 // The state's own event has the cause of the first instance that is stuck.
                 if outcome.reason?.first(cause.kind) == cause { told[key] = time }
                 if kind == .failure {
-                    // The state only counts the others. Instances of a component mostly fail alike, so one stands for all.
+                    // The state's event names only the first stuck instance, so the others need events. Instances of a
+                    // component mostly fail alike, so write one for each component.
                     let isFirst = failedComponents.insert(assigned.instance.component).inserted
                     guard isFirst, outcome.reason?.first(.severalStuck) != nil else { continue }
                 }

@@ -68,7 +68,7 @@ extension AssemblyPlanning {
         if let moving { return Cause.waitsForVolume(instance: instance, holder: moving) }
         guard let home = home(of: instance, component) else { return nil }
         let isApart = component.volumeIDs(of: instance).map(view.places).contains { places in
-            // A copy that a move has left there is not the data.
+            // Only the node with the newest token counts. A move may have left an outdated copy on another node.
             places.max { $0 < $1 }.map { $0.node != home } ?? false
         }
         return isApart ? Cause.volumesApart(instance: instance, node: home) : nil
@@ -84,7 +84,8 @@ extension AssemblyPlanning {
         {
             return Departure.ordered(order).reason(leaving: assigned.node)
         }
-        // A move was given up before all had left.
+        // A move was given up before all members had left. This one has not started on its new node, so it returns to the
+        // others.
         guard group.pendingOrders.isEmpty, !assigned.assignment.run, assigned.latest?.startedAt == nil,
             let home = group.newest?.node, let other = sharer(apartFrom: assigned, in: group), other.node == home
         else { return nil }

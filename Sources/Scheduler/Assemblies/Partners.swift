@@ -7,7 +7,8 @@ struct Partners {
     struct Client {
         var assembly: String
         var organisation: String
-        /// Its name at the provider. It has the organisation if that is another, which may later get the assembly's name.
+        /// The name by which the provider knows the client. For a client of another organisation it includes that
+        /// organisation, because a different one may later launch an assembly of the same name.
         var name: String
         /// nil if its secret is missing or unusable.
         var password: String?

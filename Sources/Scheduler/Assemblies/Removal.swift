@@ -38,7 +38,8 @@ struct Removal {
         }
     }
 
-    /// A run sends its last files to the archive while it ends, and only an assignment gives it the right to.
+    /// Returns the assignment if its component has an archive and its run has not exited yet. The assignment must stay until
+    /// then: the run uploads its last files while it shuts down, and has access only while it is assigned.
     private func archivingRun(of instance: InstanceID, key: String) -> (StoreEntry<Assignment>, AssignedInstance)? {
         guard let assigned = view.holdings(of: instance).first(where: { Keys.assignment($0.node, instance) == key }),
             assigned.component.hasArchive, nodes.alive.contains(assigned.node),

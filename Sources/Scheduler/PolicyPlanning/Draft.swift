@@ -11,7 +11,8 @@ enum Blocker: String {
 /// A policy's view of its components after a round.
 enum Verdict {
     case content
-    /// It has acted, or must watch for longer. A stored blocker stays, so that a new leader does not tell it again.
+    /// The policy has just acted, or needs more feedback. A stored blocker is kept, so that a new leader does not report it
+    /// again.
     case undecided
     case blocked(Blocker, String)
 }

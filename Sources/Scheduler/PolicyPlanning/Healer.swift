@@ -13,7 +13,8 @@ struct Healer: Sendable {
         self.components = Dictionary(components.map { ($0.name, $0) }) { first, _ in first }
     }
 
-    /// Health is lasting after this time, and the search for another node ends after it.
+    /// An instance counts as healed after it has been healthy for this long. A replacement that finds no node is given up
+    /// after the same time.
     private var longMilliseconds: Int64 { max(60_000, 6 * rule.afterMilliseconds) }
 
     mutating func decide(_ situation: Situation, _ draft: inout Draft) -> Verdict {
@@ -30,7 +31,8 @@ struct Healer: Sendable {
             discharge(placed, patient, &draft)
             let steps = draft.steering.healings?[instance.description]
             guard patient.failingSince != nil || (steps != nil && patient.wellSince == nil) else { continue }
-            // An instance that was given up is old news, and must not hold the brake for the others.
+            // An instance that the policy has given up does not count as failing. Otherwise it could keep the brake on, and
+            // no other instance would be healed.
             guard steps?.hasGivenUp != true else {
                 abandoned.append(instance.shortName)
                 continue

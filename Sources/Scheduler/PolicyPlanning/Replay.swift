@@ -103,7 +103,8 @@ public struct Replay {
         }
         var metrics = [Metric.healthy.rawValue: isComplete ? 1.0 : 0]
         if !settled.isEmpty {
-            // An instance in its grace carries load too, but more than the others' mean is the cost of its start.
+            // An instance in its grace period counts with at most the mean of the others. Any load above that is taken as
+            // the cost of its start.
             let sum = settled.reduce(0, +)
             metrics[interest.metric] =
                 young.reduce(sum) { $0 + min($1, sum / Double(settled.count)) } / Double(starts.count)

@@ -4,7 +4,7 @@ import LaunchModel
 struct Scaler: Sendable {
     /// The mean must pass the target by this factor. The gap to the threshold for scaling down prevents flapping.
     private static let tolerance = 1.1
-    /// Missing feedback is told when it takes this much longer than a start explains.
+    /// Missing feedback is reported once it has lasted for the rule's grace and window, plus this time.
     private static let patienceMilliseconds: Int64 = 15_000
 
     /// The facts of one round.

@@ -34,7 +34,7 @@ struct DrainJudge {
                     // It leaves when its partner does, and that one decides the verdict.
                     tied.append(blocker)
                 } else if assigned.component.hasVolumes, assigned.assignment.run, view.drainsWithData.contains(node) {
-                    // The engine's carrier is about to order the move, unless no node fits.
+                    // `VolumeController` is about to order the move, so it counts as under way unless no node fits.
                     if blocker.isForLackOfNode {
                         blocked.append(Cause.blocked(instance: instance, because: blocker))
                     } else {

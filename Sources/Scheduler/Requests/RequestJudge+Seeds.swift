@@ -36,7 +36,8 @@ extension RequestJudge {
         }
     }
 
-    /// Returns the verdict while an instance that shares the order has yet to start on its content; nil if none has.
+    /// Returns a `blocked` or `working` verdict while any instance of the same group order has not started on its new volume
+    /// data yet. The request must not end before they all have. Returns nil if no such instance is left.
     func verdict(onSharersOf order: MoveOrder?, _ goal: Goal) -> RequestQueue.Verdict? {
         guard let since = order?.groupSince else { return nil }
         let sharers = (goal.wanted.moves ?? [:]).filter { $0.value.groupSince == since }.keys.compactMap {
@@ -49,7 +50,8 @@ extension RequestJudge {
         }
     }
 
-    /// After a return, the writes that it has acknowledged on the new data would leave the data in use.
+    /// Whether the instance has served on the new data. It must not return to its former data then, because that lacks the
+    /// writes which it has acknowledged since.
     private func hasServed(_ instance: InstanceID, after order: MoveOrder) -> Bool {
         let restored = view.assignments.keys.filter {
             order.seed?.replay == nil ? $0 == instance : $0.first == instance
@@ -63,12 +65,13 @@ extension RequestJudge {
         guard order.returnsTo != nil, !hasServed(instance, after: order) else { return false }
         let assignedInstances: [AssignedInstance] = view.holdings(of: instance)
         if let since = order.groupSince {
-            // No sharer is touched until each fetch has passed.
+            // No instance of the group is stopped until all backups are fetched, so before that there is nothing to undo.
             return !view.preflights.values.joined().compactMap(\.value.value).contains {
                 $0.seed?.groupSince == since && $0.result?.hasPassed != true
             }
         }
-        // A return needs the same node that has not taken the instance, and the order lapses with its request.
+        // An unassigned instance needs no return if the order is for its former node: a return would wait for that same
+        // node, and the order ends with its request anyway.
         if assignedInstances.isEmpty { return order.node != order.returnsTo }
         return !assignedInstances.contains { $0.token == order.token }
     }

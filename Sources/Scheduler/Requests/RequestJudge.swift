@@ -46,7 +46,8 @@ struct RequestJudge {
         }
     }
 
-    /// A later change of counts or policies carries a revision on, and any other replaces it.
+    /// Returns `superseded` if a later revision has replaced this one before it settled. A revision that changes only counts
+    /// or policies does not replace it.
     private func supersession(of number: Int, _ goal: Goal) -> RequestQueue.Verdict? {
         guard goal.settled != number, let later = goal.notes.first(where: { $0.number > number && $0.changesRuns })
         else { return nil }
@@ -73,7 +74,8 @@ struct RequestJudge {
         return .working(outcome.rollout.map(context))
     }
 
-    /// A restore from an archive concerns all instances. Only their health shows that it has reached its moment.
+    /// Judges a point-in-time restore, which replaces all instances of a component. It is done when they are all healthy,
+    /// because nothing else shows that the data has reached the requested time.
     private func replay(in component: String, since: Int64, _ goal: Goal, _ outcome: Outcome) -> RequestQueue.Verdict {
         if outcome.state == .stopped { return .ended(.done, Cause.stopped) }
         let instances = goal.components[component]?.instances(of: goal.specification.name) ?? []
@@ -85,7 +87,8 @@ struct RequestJudge {
         {
             return .ended(.done, Cause.arrived(of: new.primary ?? first))
         }
-        // A blocked request is given up after some attempts, and this order goes on regardless.
+        // Report obstacles as `working`. A `blocked` request would be given up after some attempts, while the restore itself
+        // goes on.
         return .working((instances.compactMap { outcome.blockers[$0] } + faults).first)
     }
 

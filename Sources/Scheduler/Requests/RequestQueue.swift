@@ -27,8 +27,9 @@ struct RequestQueue {
     /// A machine needs minutes to join, so a lack of nodes uses up no attempt meanwhile.
     var awaitsMachines = false
 
-    /// Returns the edits for the first request that goes on, and for all before it. A restore waits for its turn only
-    /// to end, because its instance returns to its data when the request has seen the failure.
+    /// Returns the edits for the requests in their order, up to the first one that stays open. A restore behind that one is
+    /// advanced too, though it may not end yet: its instance returns to its former data only once the request has recorded
+    /// the failure.
     func edits(
         for requests: [String: StoreEntry<Request>], _ clocks: inout Clocks, judge: (Request, _ place: Int64) -> Verdict
     )

@@ -9,7 +9,8 @@ public struct AssemblyView: Sendable, Hashable {
     package var ownership: StoreEntry<Ownership>?
     package var routes: StoreEntry<PublishedRoutes>?
     package var drill: StoreEntry<DrillStatus>?
-    /// For a trial copy, the newest event that has an instance's last lines. A rollback replaces the report with them.
+    /// For a trial copy, each instance's last log lines from its newest event that has any. The report has them too, but a
+    /// rollback replaces the report.
     var loggedEnds: [InstanceID: LoggedEnd] = [:]
     /// Sequence numbers of the events that are kept.
     public var events: Set<Int> = []

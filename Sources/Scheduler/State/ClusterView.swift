@@ -276,8 +276,8 @@ public struct ClusterView: Sendable {
         assemblies[name]?.loggedEnds[instance] = LoggedEnd(sequence: sequence, time: event.time, lines: lines)
     }
 
-    /// Only an assembly whose routes the ingress node did not serve, before or after, can be waiting for it, or one whose
-    /// run has finished its requests.
+    /// Stores an ingress node's report, and marks only the assemblies that may be waiting for it. Either their routes are
+    /// newer than the node's old or new report, or the node has just finished its requests to one of their runs.
     private mutating func changeIngressNode(_ node: String, to status: StoreEntry<IngressStatus>?) {
         let lowest = min(doors[node]?.value?.revision ?? 0, status?.value?.revision ?? 0)
         let finished = Set(doors[node]?.value?.busyTokens ?? []).subtracting(status?.value?.busyTokens ?? [])

@@ -69,7 +69,8 @@ struct RestorePlan {
 
     private static func seed(_ sources: [VolumeSeed.Source], backup: BackupSpecification?, bytes: Int64) -> VolumeSeed {
         var seed = VolumeSeed(sources, backup: backup)
-        // Every token is later, so an agent fills only a volume that does not exist.
+        // A volume whose token is above `groupSince` counts as filled. With 0 every existing volume does, so an agent fills
+        // only new ones.
         seed.groupSince = 0
         seed.neededBytes = bytes
         return seed

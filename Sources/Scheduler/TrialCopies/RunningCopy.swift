@@ -173,10 +173,12 @@ struct RunningCopy {
         } else if let end = report.lastEnd, report.failures ?? 0 >= Self.mostFailures,
             !hasDataCome(after: end.time, beside: assigned)
         {
-            // Failed preparations are among the failures too, and have no end.
+            // `failures` also counts failed preparations, which have no `lastEnd`. So this is a crash loop only if a run has
+            // exited.
             text = "keeps crashing: \(end.text)"
         } else if let answer = report.unhealthy {
-            // A large restore outlasts the check's grace, and one that fails ends its run.
+            // Ignore failed checks of a component with an archive. A large restore takes longer than the check's grace, and
+            // a failed restore shows anyway because the run exits.
             if assigned.component.hasArchive { return nil }
             text = "is unhealthy: \(answer)"
             // A slow starter gets the time that an update of production would give it.

@@ -102,7 +102,8 @@ struct TrialCapacity {
     private func place(_ trial: Trial, _ demand: Demand, beside others: [Trial]) -> Answer {
         let copies = demand.copies
         if let lack = lackOfQuota(for: copies, of: trial.organisation, beside: others) { return .refused(lack) }
-        // `Needs` adds the components' resources up, and a copy has none. So one of them stands for all.
+        // A copy's components declare no resources, and `Needs` only adds them up. So put the whole trial's resources on the
+        // first component.
         var components = demand.components
         if !components.isEmpty { components[0].requirements.resources = Self.sum(copies).asResources }
         let needs = Needs(components, isOfCopy: true)

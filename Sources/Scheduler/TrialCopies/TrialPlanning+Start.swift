@@ -11,7 +11,8 @@ extension TrialPlanning {
     }
 
     static let steadyMilliseconds: Int64 = 10_000
-    /// The count of a restore is written apart from the report, and may come later.
+    /// How long running copies wait for the sizes of their restored volumes. The agent writes these apart from its report,
+    /// so they may come later.
     private static let countMilliseconds: Int64 = 60_000
     private static let mostLines = 20
 

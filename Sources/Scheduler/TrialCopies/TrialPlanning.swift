@@ -4,7 +4,7 @@ import LaunchModel
 struct TrialPlanning {
     typealias Action = TrialPlanner.Action
 
-    /// An agent's restart is over sooner.
+    /// A trial ends when its node has been absent for this long. An agent's restart takes less time.
     private static let absenceMilliseconds: Int64 = 30_000
     private static let mostNotes = 20
 
@@ -89,7 +89,8 @@ struct TrialPlanning {
 
     /// Ends a preview at its time, and notes the absence of its node.
     private mutating func watchPreview() -> Step? {
-        // The clock distrusts a beginning in the future, so the wait is counted from the earliest possible one.
+        // `hasPassed` takes a start in the future for a wrong clock, so it cannot be given the expiry itself. Count the
+        // longest lifetime from a start that lies this far before the expiry.
         let longest = Int64(PreviewLimits.lifetimeSeconds.upperBound) * 1_000
         let expiry: Timestamp = trial.preview?.expiresAt ?? trial.time
         if clock.hasPassed(longest, since: Timestamp(milliseconds: expiry.milliseconds - longest)) {
@@ -133,7 +134,8 @@ struct TrialPlanning {
 
     private mutating func admit(in room: TrialCapacity, mayAdmit: inout Bool) -> Step? {
         let others = view.readableTrials.filter { $0.id != trial.id && $0.result == nil && $0.purpose != .preview }
-        // An order whose answer was lost may be executed after the next one.
+        // Cancel a duplicate weekly drill. A transaction that ordered one and got no answer may still commit after its
+        // retry.
         if trial.isWeekly, others.contains(where: { $0.isWorking && $0.isWeekly && $0.assembly == trial.assembly }) {
             return end(with: TrialProblem(.cancelled, "another drill of \(trial.assembly) is under way"))
         }
@@ -154,7 +156,8 @@ struct TrialPlanning {
                 record.startedAt = time
                 record.copies = scope.parts.map(\.record)
             }
-            // An admission whose answer was lost must not take the same capacity later.
+            // Compare the records of the other queued trials. An earlier step that admitted one of them may have got no
+            // answer and still commit, and both trials would then take the same capacity.
             for other in others.filter({ $0.node == nil }).prefix(Step.maximumOperations - 10) {
                 step.compares.append(
                     Step.Compare(key: other.id.key, modRevision: view.trials[other.id]?.modRevision ?? 0))

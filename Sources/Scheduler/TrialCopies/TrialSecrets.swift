@@ -86,7 +86,8 @@ package struct TrialSecrets: Sendable {
             else { continue }
             items.append(Item(source: nil, target: target, organisation: copy.organisation))
         }
-        // One revision may name a secret that is a password of production only in the other.
+        // Never copy production's passwords of bindings and backups. Collect their names from both revisions, because one
+        // may use as an ordinary secret a name that is such a password in the other.
         seen.formUnion(bindings.map(\.description))
         for revision in revisions { seen.formUnion(revision.backupSecrets) }
         let components = revisions.flatMap { $0.trialCopy(in: id, archive: .none).components }

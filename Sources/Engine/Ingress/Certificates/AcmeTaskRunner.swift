@@ -12,7 +12,7 @@ struct AcmeTaskRunner: Sendable {
         var certificate: IngressCertificate?
     }
 
-    /// A service that answers byte by byte must not keep one of the few turns for good.
+    /// The time limit of one task. Only a few tasks run at once, so a very slow ACME service must not hold one for ever.
     private static let deadline = Duration.seconds(600)
 
     let settings: AcmeSettings

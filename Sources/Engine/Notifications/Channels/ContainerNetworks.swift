@@ -13,7 +13,8 @@ enum ContainerNetworks {
         }
     }
 
-    /// Whether an interface is a bridge of containers. The machine's own network may be on a bridge too, with its card.
+    /// Whether an interface is a bridge for containers: it has a container engine's name, or only `veth` ports. Other
+    /// bridges do not count, because they may hold the machine's own network card.
     static func isBridge(_ name: String, ports: [String]) -> Bool {
         ["docker", "podman", "cni-", ContainerSubnet.bridgePrefix].contains { name.hasPrefix($0) }
             || (!ports.isEmpty && ports.allSatisfy { $0.hasPrefix("veth") })

@@ -40,7 +40,7 @@ struct MailCall {
             ("upload-file", path), ("mail-from", mail.from), ("dump-header", "-"),
         ]
         options += mail.to.map { ("mail-rcpt", $0) }
-        // Of these two variables curl would heed only one, and OpenSSL heeds both.
+        // Pass both variables as options. From the environment curl would use only one of them, while OpenSSL uses both.
         if let file = environment["SSL_CERT_FILE"] { options.append(("cacert", file)) }
         if let folder = environment["SSL_CERT_DIR"] { options.append(("capath", folder)) }
         if let login = mail.login { options.append(("user", "\(login):\(channel.secret ?? "")")) }

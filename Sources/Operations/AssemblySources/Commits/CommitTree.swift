@@ -8,7 +8,8 @@ import LaunchModel
 struct CommitTree {
     private static let mostPasses = 8
     private static let mostIgnoreSteps = 500_000_000
-    /// The limits of the files that are loaded only for their names, one by one and together.
+    /// The size limits, for one file and for all together, of the files that are loaded in advance because their names
+    /// suggest that a reading needs them.
     private static let likelyFileBytes = 4 << 20
     private static let likelyBytes = 16 << 20
 
@@ -57,7 +58,8 @@ struct CommitTree {
         var chosen: [PackedFile] = Self.fitsInMemory(below) ? below : []
         let named = all.filter { $0.size <= Self.likelyFileBytes && ArchiveSelection.isOftenRead($0.path) }
             .sorted { $0.path < $1.path }
-        // The search for the project's file lists its folder, and a listing reports no missing file.
+        // Load the files of the project's folder first. The search for the project's file only lists that folder, so it
+        // would overlook an unloaded file instead of asking for it.
         let beside = named.filter { ArchiveSelection.parent(of: $0.path) == focus }
         var bytesLeft = Self.likelyBytes
         for file in beside + named where file.size <= bytesLeft {

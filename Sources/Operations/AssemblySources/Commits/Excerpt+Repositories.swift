@@ -34,7 +34,8 @@ extension Excerpt {
         let git = GitClient(client, organisation: organisation)
         var excerpt = self
         if let other = newer?.excerpt {
-            // The former reading is the one that counts now, so a context of the other must not stop it.
+            // The deployment uses the former reading for now. So if the contexts of the newer reading are too many or cannot
+            // be fetched, drop that reading instead of failing.
             let count: Int = try Set(other.wantedContexts().map(\.source)).count + groups.count
             excerpt.newer = nil
             do {

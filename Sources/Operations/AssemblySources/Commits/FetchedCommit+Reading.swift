@@ -42,7 +42,8 @@ extension SourceFile {
         }
         let prefix: String = real.isEmpty ? "" : real + "/"
         let source = try project(below: prefix, file: file, in: tree, buildsFromRoot: folder == ".")
-        // A template lists folders, and a listing reports no missing file.
+        // Ask for all files below a template's root. Its reader lists folders, and would overlook unloaded files instead of
+        // asking for them.
         if case .template(_, let root, _) = source.form, let omissions = tree.omissions {
             omissions.want(omissions.paths.keys.filter { $0.utf8.starts(with: root.utf8) })
         }

@@ -16,7 +16,8 @@ extension LoadedAssembly {
                 }
                 guard build.args?[name] == nil || passed.contains(name),
                     let setting = narrowest(of: byName[name] ?? [], for: component.name),
-                    // The reading has filled `${NAME}`, and a given input wins there.
+                    // Do not overwrite an argument with a setting of the whole assembly. The reading has used that setting
+                    // for `${NAME}` already, unless a given input took precedence.
                     build.args?[name] == nil || !setting.isOfAssembly
                 else { continue }
                 if let obstacle = obstacle(toArgument: setting, isNamedInFile: passed.contains(name)) {

@@ -44,7 +44,8 @@ extension LoadedAssembly {
         for path in outside.inUse.missingFiles {
             let components = outside.lackingComponents[path]?.sorted() ?? []
             let verb = components.count == 1 ? "gets" : "get"
-            // That is the ordinary case for a repository.
+            // Say nothing if settings were made for this very file. That is usual for a repository, which does not hold such
+            // files.
             if specification.settings?.variables?.contains(where: { $0.file == path }) == true { continue }
             var effect = "\(components.joined(separator: ", ")) \(verb) the settings instead"
             if components.isEmpty { effect = "the values on the cluster are used instead" }

@@ -16,7 +16,8 @@ struct SettingValues: Sendable {
     /// The inputs in the order in which they were set. It decides between imports that turn out to share a scope.
     private var positions: [String: Int] = [:]
     private var settingCount = 0
-    /// Release 0.5 has stored some for a launch, which then had them stand in for every missing `env_file`.
+    /// Whether the settings replace every missing `env_file`. It is true if release 0.5 has stored some of the variables
+    /// that wait for the launch, because that release used them so.
     private(set) var fillEveryFile = false
 
     init() {}

@@ -46,10 +46,11 @@ public struct Activity: Codable, Hashable, Sendable {
 }
 
 extension Deployment {
-    /// A launch that has crashed for lack of a variable runs once that is set, and a slow one may still become healthy.
+    /// Whether the files of this failed deployment have run since. For example, a launch that crashed for lack of a variable
+    /// runs once that is set, and a slow one may become healthy late.
     fileprivate func hasRunSince(as assembly: Assembly, in inventory: Inventory) -> Bool {
         guard let revision, let live = assembly.liveRevision, live >= revision else { return false }
-        // Its revision ran already when the visitors' network path was found broken.
+        // A deployment that failed as unreachable had a running revision already, so only a later revision shows a recovery.
         if reason?.kind == .unreachable, live == revision { return false }
         let history = inventory.history(of: assembly)
         return history.release(of: live).revision == history.release(of: revision).revision

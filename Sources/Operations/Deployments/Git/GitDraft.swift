@@ -68,7 +68,8 @@ struct GitDraft: Sendable {
                 cause: RefusalCause(.beingDestroyed, .repository, id.assembly))
         }
         let isOnSameHost: Bool = GitURL(stored.url)?.origin == url.origin
-        // An order to deploy may mean another repository that only has the same name.
+        // Another path on the same host counts as a moved repository, unless the change also orders a deployment. Then it
+        // may be a different project whose assembly has the same name, so refuse it.
         guard GitURL(stored.url) == url || (isOnSameHost && change.deploys != true) else {
             let advice =
                 isOnSameHost

@@ -207,7 +207,8 @@ extension GitPlanner {
         } else if let listing, isGone, unreadHead(of: pull, in: listing) != nil {
             lines = ["The preview waits for a free place."]
         } else if pull.unrelatedCommit != nil {
-            // Each assembly of a repository would comment on each request.
+            // Only edit an existing comment. Otherwise every assembly of a repository would comment on every unrelated pull
+            // request.
             guard pull.commentID != nil else { return nil }
             lines = ["This changes no file of \(source.assembly), so it gets no preview."]
         } else if listing != nil, isGone, pull.attempt != nil {

@@ -165,7 +165,7 @@ extension GitRounds {
             ids += comments.filter { $0.body?.hasPrefix(marker) == true }.map { $0.id }
             if !forge.pagesComments || comments.count < ForgeAPI.commentsPerPage { break }
         }
-        // A later one may be somebody's copy of ours.
+        // Take the oldest comment with the marker. Anybody can copy the marker into a later comment.
         return ids.min()
     }
 }

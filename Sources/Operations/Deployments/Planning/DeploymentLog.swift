@@ -84,7 +84,7 @@ package struct DeploymentLog: Sendable {
         guard !unwritten.isEmpty || dropped != nil else { return nil }
         let pieces = unwritten.map { part -> DeploymentLogPiece in
             var piece = DeploymentLogPiece(offset: part.offset, lines: part.lines)
-            // The marks are true only of the log's end.
+            // The build offsets and event numbers describe the end of the log, so only the last piece gets them.
             guard part.offset == parts.last?.offset else { return piece }
             piece.buildOffsets = buildOffsets.isEmpty ? nil : buildOffsets
             piece.lastEvent = lastEvent

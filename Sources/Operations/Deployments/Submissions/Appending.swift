@@ -33,7 +33,8 @@ extension LaunchStore {
             if let known = stored.first(where: { $0.assembly == new.assembly && $0.token == new.token }) {
                 return known
             }
-            // The token comes first, because a write whose answer was lost may itself have broken the compares.
+            // Check the compares only after the search for the token. Our own write may have succeeded without an answer,
+            // and made them fail.
             if mayBeOutdated { try await requireHolding(guards, for: new.assembly) }
             if case .order = content { try DeploymentLimits.requireRoom(for: new.assembly, among: stored) }
             // The keys count, so that a record which cannot be read is not overwritten.

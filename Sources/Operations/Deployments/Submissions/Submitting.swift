@@ -58,7 +58,8 @@ extension LaunchStore {
         let values: [SettingChanges.Value] = try changes.resolved().set ?? []
         let status: GitStatus? = try await gitRecords(source)?.status
         let waiting: GitCommit? = status?.head?.waitsForValues == true ? status?.head?.commit : nil
-        // An import is matched against the file that runs, and the failed push may name further files.
+        // Refuse an imported file while a failed push waits for values. The file's path would be matched against the
+        // `env_file` entries of the running revision, and the push may have others.
         if waiting != nil, status?.launch != nil, values.contains(where: { $0.importedFrom != nil }) {
             throw OperationError.field(
                 "file",

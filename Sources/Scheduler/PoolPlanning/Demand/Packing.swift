@@ -14,7 +14,8 @@ struct Packing {
     /// The machines of each reservation, and whether their nodes are up.
     private var reserved: [Reservation: [(name: String, isAlive: Bool)]] = [:]
 
-    /// The planner spreads a launch over all nodes, so it may need a machine more than filling them in turn does.
+    /// The most times that a launch is placed again until it needs no further machine. The planner spreads instances over
+    /// all nodes, which may take more machines than filling one node after the other.
     private static let mostPasses = 6
 
     init(_ dryRun: DryRun, _ clouds: CloudView) {

@@ -102,7 +102,8 @@ extension Round {
             return enter(.booting, &machine)
         }
         if machine.isUnverified == true {
-            // It may have been made and deleted since the snapshot, and a name is never used again.
+            // The record comes from a restored snapshot, and its machine may have been created and deleted since. A name is
+            // never used twice, so do not create the machine; give it up if the cloud does not have it.
             if survey.isGone { leave(&machine, .surplus) }
             return
         }
@@ -129,7 +130,8 @@ extension Round {
         known.wasTried = known.wasTried || known.isCalling
     }
 
-    /// A machine that may exist is always completed, since that is quicker than proving its absence.
+    /// Whether to go on creating a requested machine. If an earlier call may have created it, a pause or a drop in demand
+    /// does not stop that, because finishing is quicker than proving that the machine does not exist.
     private func isStillWanted(_ machine: PoolMachine, _ known: MachineMemory, _ draft: Draft) -> Bool {
         guard let pool = draft.pool, draft.status.brakedAt != pool.generation else { return false }
         guard known.createdBy == nil, let refusals = memory.pools[draft.name] else { return true }

@@ -44,7 +44,8 @@ extension Round {
         var replaced: Set<String> = []
         for (index, machine) in draft.machines.enumerated() where machine.counts && machine.isOutdated(in: pool) {
             if let hasJoined = hasJoined[machine.name], canHandOver(machine, in: pool) {
-                // The flag stays if the successor is away for a moment, because a copy may be under way.
+                // Do not clear `isHandingOver` when the successor is unreachable for a moment, because volumes may be being
+                // copied to it.
                 if hasJoined { draft.machines[index].isHandingOver = true }
                 draft.machines[index].reason = hold(on: machine).flatMap { $0.kind == .volumes ? $0 : nil }
                 replaced.insert(machine.name)
@@ -176,7 +177,8 @@ extension Round {
             let old = failed.last?.reservation == nil ? failed.popLast() : nil
             wanted.append((old.map { .init(.replacement, $0.name) } ?? .init(.minimum), nil, nil))
         }
-        // Demand shows neither a voter's place in the store, nor the instances that the engine's brake keeps on a dead node.
+        // Replace a failed machine here if it is a member of the store, or if the engine's brake keeps instances on it. The
+        // forecast of demand sees neither case.
         for old in failed {
             let isStranded = cluster.isBraked && old.isLeaving && cluster[old.name].instance != nil
             guard isStranded || seats?.members.contains(old.name) == true else { continue }

@@ -79,7 +79,8 @@ extension Round {
         guard let pool = draft.pool, var known = memory.pools[draft.name] else { return }
         if let forecast, known.problem != nil, !draft.machines.contains(where: { $0.state == .requested }) {
             let isAsked = forecast.assemblies.values.contains { $0.machines.contains { $0.pool == pool.name } }
-            // The forecast takes a machine that this round has given up for one under way.
+            // A machine that this round has given up still shows a need, because the forecast is older and counts it as
+            // coming.
             let isWanted = isAsked || draft.machines.contains { !$0.counts && awaited.contains($0.name) }
             let counted = draft.machines.filter(\.counts)
             let isShort = counted.count { $0.reservation == nil } < pool.minimum

@@ -128,7 +128,8 @@ struct Round {
         var isRestored = false
         for (index, var machine) in machines.enumerated() {
             if machine.store != memory.store {
-                // The next round acts on the machine, when the store has this.
+                // The record comes from another store, as after a restore. Only mark it now; the next round acts on it, once
+                // the mark is stored.
                 isRestored = true
                 stamp(&machine, &draft)
             } else {
@@ -143,7 +144,8 @@ struct Round {
         write(draft)
     }
 
-    /// Marks a record as one of this store. An order that came back with a snapshot is nobody's word today.
+    /// Writes this store's id into a machine's record. A restored record becomes unverified, and an order about its machine
+    /// is dropped, because an order from a snapshot may be out of date.
     private func stamp(_ machine: inout PoolMachine, _ draft: inout Draft) {
         if machine.store != nil || machine.state == .unclaimed {
             machine.isUnverified = true

@@ -21,7 +21,8 @@ extension Attempts {
             next.settings = current.agreedAt
             next.pausedUntil = nil
         }
-        // A clock that was far ahead must not block the name until its times come true.
+        // Drop the times that were recorded while the clock was far ahead. They would block the host name until that future
+        // date.
         let future = now.adding(seconds: Self.hour)
         if (begun + succeeded).contains(where: { $0 > future }) {
             next.begun.removeAll { $0 > future }

@@ -61,7 +61,8 @@ struct OrderBudget {
     func endOfWait(for host: String, _ record: HostRecord) -> Timestamp? {
         if let end = endOfPreviewsWait(for: host, record) { return end }
         let owner = Self.holder(of: host, record)
-        // Only a renewal that is due, and has not failed, may use what the new names leave.
+        // Only a renewal that is due and has not failed gets the higher limit. One that a person has asked for, or that has
+        // failed, counts like a new name.
         let isRenewal = record.acme != nil && record.isRenewalWanted != true && record.attempts?.failures ?? 0 == 0
         let capacity = isRenewal ? Self.mostRenewals : Self.mostNewNames
         if orders.isFull(for: owner, capacity: capacity, isShared: isShared && !isRenewal) { return orders.nextChange }
