@@ -153,7 +153,8 @@ package struct Progress: Sendable {
     /// Whether telling `commit` can raise the follower's commit index beyond what was last told.
     func canRaise(commit: LogIndex) -> Bool { commit > sentCommit && sentCommit < next.previous }
 
-    /// The follower may have missed what was told about entries past `next`.
+    /// Lowers `sentCommit` to the entry before `next`, so that a higher commit index is sent again. The follower may have
+    /// missed it.
     private mutating func forgetCommit() { sentCommit = min(sentCommit, next.previous) }
 
     /// Notes an acknowledgement up to `index`; false when it says nothing new.
@@ -170,8 +171,8 @@ package struct Progress: Sendable {
     /// Notes that the append after `rejected` was refused and that the logs may agree at `hint`;
     /// false when the refusal is an old one.
     mutating func rejected(at rejected: LogIndex, hint: LogIndex) -> Bool {
-        // Acknowledged entries match the leader's log. Only a late answer says otherwise, or a follower that lost what
-        // it had: asked again at once, that one would refuse again at once.
+        // Acknowledged entries match the leader's log, so ignore a rejection of one. It is either stale, or comes from a
+        // follower that has lost entries, where an immediate retry would only be rejected again in a tight loop.
         guard rejected > match else { return false }
         if state == .replicate {
             next = match.next

@@ -119,8 +119,9 @@ extension RaftNode {
     // MARK: Votes
 
     mutating func answerVote(_ request: Message) {
-        // One vote a term (figure 3.1, RequestVote 2): one once given is repeated, a new one is only given while no leader
-        // is known in this term. A pre-vote for a later term binds nobody. (9.6)
+        // A member votes once in a term (figure 3.1, RequestVote 2). It repeats its vote to the same candidate, and gives a
+        // new vote only while it knows no leader of this term. A pre-vote for a later term is not binding, so it is always
+        // allowed. (9.6)
         let mayVote =
             vote == request.from || (vote == .none && leader == .none)
             || (request.kind == .preVote && request.term > term)
@@ -160,9 +161,9 @@ extension RaftNode {
         case .lost: becomeFollower(term, leader: .none)
         case .won where role == .preCandidate: run(.election)
         case .won:
-            // Not before its own vote, and with it the term, is durable, even if the others suffice. A leader that
-            // forgot its term in a crash could be elected in it once more, by the same votes, and would put other
-            // entries where its first ones are. (3.8: the term is durable before anything is done in it.)
+            // Become leader only when this member's own vote, and so its term, is durable, even if the other votes suffice.
+            // A leader that lost its term in a crash could win the same term again with the same votes, and write different
+            // entries at the same indexes. (3.8: the term is durable before anything is done in it.)
             if votes.contains(where: { $0.member == id }) { becomeLeader() }
         }
     }
@@ -188,7 +189,8 @@ extension RaftNode {
             log.term(at: entry.index) == entry.term
         else { return }
         log.commit(to: entry.index)
-        // The majority that it campaigns for may not be the one that counts.
+        // A membership change has turned out to be committed, so this candidate may be counting the votes of an outdated
+        // configuration. Stop the campaign.
         if role != .follower, log.hasUnappliedConfChange { becomeFollower(term, leader: .none) }
     }
 

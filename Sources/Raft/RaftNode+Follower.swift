@@ -28,7 +28,8 @@ extension RaftNode {
 
     private mutating func commit(to index: LogIndex, toldBy message: Message) throws(RaftError) {
         guard index <= log.lastIndex else {
-            // The leader tells no more than this member acknowledged as durable: it lost what it had.
+            // A leader never sends a commit index beyond the entries that this member has acknowledged as durable. So this
+            // member has lost entries.
             throw .invalidMessage(
                 message.kind, from: message.from,
                 reason: "commit index \(index) is past this log's end \(log.lastIndex); entries were lost here")
@@ -42,8 +43,8 @@ extension RaftNode {
             return send(Message(kind: .appendResponse, to: message.from, index: log.commit))
         }
         // No entry names the members that founded the cluster. A member that does not know them cannot apply the log's
-        // membership changes, so it rejects even the log's start to get a snapshot. Else the logs agree up to there, if
-        // they agree there. (3.5: log matching; figure 3.1, AppendEntries 2)
+        // membership changes, so it rejects even the log's start to get a snapshot. Otherwise, equal terms at
+        // `message.index` prove that the logs agree up to that index. (3.5: log matching; figure 3.1, AppendEntries 2)
         let knowsMembers = !membership.configuration.voters.incoming.voters.isEmpty
         guard knowsMembers, log.term(at: message.index) == message.logTerm else { return rejectAppend(message) }
         guard log.reconcile(with: message.entries) else {

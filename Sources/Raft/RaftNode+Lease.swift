@@ -19,7 +19,7 @@
 ///
 /// Without a lease a read takes a round like any other.
 extension RaftNode {
-    /// Whether this member must not help another leader into office, as it hears one.
+    /// Whether this member must ignore vote requests, because it has heard from a leader within the election timeout.
     var keepsToLeader: Bool {
         // (4.2.3: without this a member that was removed would disturb the cluster.)
         hasPromisedLease

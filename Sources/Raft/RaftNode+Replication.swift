@@ -69,7 +69,7 @@ extension RaftNode {
         }
     }
 
-    /// Sends the next entries, or none, to bring the commit index.
+    /// Sends a follower its next entries. If there are none, it sends an empty append, which carries the commit index.
     mutating func sendAppend(_ position: Int) { sendAppend(position, evenIfEmpty: true) }
 
     /// - Returns: whether a message was sent.
@@ -108,7 +108,8 @@ extension RaftNode {
     }
 
     private mutating func sendSnapshot(_ position: Int) -> Bool {
-        // Snapshots are costly, so not into the void: the next heartbeat's answer brings us back here.
+        // Snapshots are costly, so send none to a follower that has been silent. Its next answer to a heartbeat triggers
+        // another attempt.
         guard membership.progress.rows[position].isRecentlyActive else { return false }
         membership.progress.rows[position].becomeSnapshot(snapshot.index)
         send(Message(kind: .snapshot, to: membership.progress.rows[position].id, snapshot: snapshot))
@@ -177,8 +178,8 @@ extension RaftNode {
             if row.match == .zero, row.state != .snapshot { _ = sendSnapshot(position) }
             return
         }
-        // The follower named the last place where its term is not above ours; ours may in turn be
-        // above its term there. Between the two, nothing can agree.
+        // The follower's hint is the last index at which its term is not above ours. Our term at that index may in turn be
+        // above the follower's, so skip back over those entries too: none of them can match.
         var hint = message.rejectHint
         if message.logTerm > .zero { hint = log.agreement(from: hint, term: message.logTerm).0 }
         guard membership.progress.rows[position].rejected(at: message.index, hint: hint) else { return }

@@ -39,8 +39,9 @@ extension RaftNode {
             case .preVoteResponse where !message.reject: break  // Carries the term it is a promise for.
             case .append, .heartbeat, .snapshot: becomeFollower(message.term, leader: message.from)
             case .vote where role != .leader:
-                // Only a vote that is granted puts off this member's own campaign. (Figure 3.1, rules for followers.) Else a
-                // member with a slow clock would never come to it, though its log may be the only one that can win.
+                // Keep the election timer running: only a granted vote resets it. (Figure 3.1, rules for followers.)
+                // Otherwise a member with a slow clock might never campaign, although its log may be the only one that can
+                // win.
                 let ticks = ticksSinceContact
                 becomeFollower(message.term, leader: .none)
                 ticksSinceContact = ticks
@@ -83,8 +84,9 @@ extension RaftNode {
             // Without an answer, members with differing terms could go on asking forever.
             send(Message(kind: .preVoteResponse, to: message.from, term: term, reject: true))
         case .vote where configuration.sharesCommitInElections:
-            // A candidate that this member does not know of yet, and so never asks, could lag behind its term forever, though
-            // no other can win. (Figure 3.1: a refusal carries the term, for the candidate to update itself.)
+            // Reject the stale request, so that the candidate learns the newer term (figure 3.1). If this member's
+            // configuration lacks the candidate, it sends it nothing else. The candidate could then stay behind in term
+            // forever, although it may be the only one that can win.
             send(Message(kind: .voteResponse, to: message.from, term: term, reject: true))
         default: break
         }
@@ -124,7 +126,7 @@ extension RaftNode {
         try require(message.to == id, "it is addressed to \(message.to), this is \(id)")
         try require(message.from != .none, "it has no sender")
         try require(message.from != id || message.kind.canBeOwn, "a member does not send this to itself")
-        // Below a power of two are those whose union of bits is.
+        // `largestNumber` is a power of two, so all numbers are below it exactly if their bitwise OR is.
         let numbers = message.term.rawValue | message.logTerm.rawValue | message.index.rawValue
         try require(
             numbers | message.commit.rawValue | message.rejectHint.rawValue < Self.largestNumber,

@@ -14,7 +14,8 @@ public struct RaftNode: Sendable {
     var leader = MemberID.none
     var membership: Membership
     var ticksSinceContact = 0
-    /// Since a leader was last heard, whatever this member has become since: the promise that leases rest on.
+    /// The ticks since this member last heard from a leader. A change of role does not reset it, because the leader's lease
+    /// relies on this member not voting for an election timeout.
     var ticksSinceLeaderHeard: Int
     /// Ticks so far; what leases are measured in.
     var now = 0
@@ -35,7 +36,8 @@ public struct RaftNode: Sendable {
 
     // The leader's state.
     var transferee = MemberID.none
-    /// A transferee was asked to campaign in this term. That message may arrive whenever it likes.
+    /// Whether this leader has asked a member to campaign in this term. That message may arrive arbitrarily late, so the
+    /// leader cannot trust its lease for the rest of the term.
     var hasAskedForElection = false
     /// No membership change may be proposed until the entry here is applied. (Dissertation, 4.1: one
     /// change at a time.)

@@ -30,11 +30,12 @@ package enum TrustJSON {
 
 /// How long certificates last. Each is renewed after a third of that.
 package enum Lifetimes {
-    /// Of machines and their programs.
+    /// The lifetime of the certificates of a machine and of the programs on it: three days.
     package static let machine: TimeInterval = 3 * 86_400
-    /// Many programs read their certificate only once. It ends with the assignment anyway.
+    /// The lifetime of a component's certificate. It is long because many programs read their certificate only once. That is
+    /// safe, because the certificate's rights end with the instance's assignment.
     package static let component: TimeInterval = 365 * 86_400
-    /// The default for a person.
+    /// The default lifetime of a person's certificate.
     package static let person: TimeInterval = 90 * 86_400
     package static let longestOfPerson: TimeInterval = 10 * 365 * 86_400
 }

@@ -28,7 +28,7 @@ struct CrowdedLoad {
         func put() {
             var request: [UInt8] = []
             count += 1
-            // Beside what is read.
+            // Write keys after the range that is read, so that the puts do not change the large answers.
             Puts.write(keys.count + count % small.count, small, into: &request)
             ask(.put, request, tag: putTag)
         }

@@ -109,8 +109,8 @@ extension TestCluster {
         try grantModestLease(port: port)
         var alone = try measureModestClients(port: port, load)
         let runs = try GreedyClient.allCases.map { greed in
-            // The disk often stalls for a while after a start, and a baseline with a stall in it would hide any growth.
-            // So the lowest of several counts, spread over the whole time.
+            // The disk often stalls for a while after a start, and a baseline with a stall in it would hide any growth. So
+            // measure the baseline again before each greedy client, and keep the lowest p99.
             alone.merge(try measureModestClients(port: port, load), uniquingKeysWith: min)
             // A real client has a machine of its own, so this one must not take the CPU from the others.
             let greedy = BackgroundLoad(niceness: 19) { try greed.run(port: port, load) }

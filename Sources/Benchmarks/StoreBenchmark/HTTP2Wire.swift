@@ -30,8 +30,8 @@ extension [UInt8] {
     }
 }
 
-/// Encodes the heads of one connection's requests. Each field is sent in full once and by its place in the server's table from then
-/// on, as gRPC's clients do. (HPACK, RFC 7541.)
+/// Encodes the headers of one connection's requests. As gRPC's clients do, it sends each field in full once, and afterwards
+/// only its index in the server's dynamic table. (HPACK, RFC 7541.)
 struct RequestHeadEncoder {
     private let endpoint: Endpoint
     private var entries = 0
@@ -48,7 +48,7 @@ struct RequestHeadEncoder {
         if let path = paths[method.rawValue] {
             appendEntry(path, to: &bytes)
         } else {
-            // Before the others go by their places, which this one moves.
+            // Insert the path before the other fields are sent by index, because an insertion shifts their indexes.
             paths[method.rawValue] = insert(name: 4, method.path, into: &bytes)
         }
         if common.isEmpty {
@@ -64,7 +64,7 @@ struct RequestHeadEncoder {
     }
 
     private func appendEntry(_ entry: Int, to bytes: inout [UInt8]) {
-        // The newest has place 62; there are never so many that a second byte is needed.
+        // The newest entry of HPACK's dynamic table has index 62. The table stays so small that an index fits into one byte.
         bytes.append(0x80 | UInt8(62 + entries - 1 - entry))
     }
 

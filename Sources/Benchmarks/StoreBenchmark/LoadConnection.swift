@@ -20,7 +20,7 @@ final class LoadConnection {
     struct Call {
         var stream: Int32 = 0
         var isOpen = false
-        /// For the caller: what was asked, and when it was to be.
+        /// The caller's own data: `tag` identifies the request, and `startedAt` is the time from which its latency counts.
         var tag = 0
         var startedAt: Int64 = 0
         var isStreaming = false
@@ -33,7 +33,7 @@ final class LoadConnection {
     private static let inputBytes = 1 << 17
 
     let descriptor: Int32
-    /// A stream's place among them comes from its number.
+    /// A fixed table of calls. A call's index, called its place, is computed from its stream id.
     private(set) var calls: [Call]
     private(set) var openCalls = 0
     private var tls: SecureSocket?
@@ -46,7 +46,8 @@ final class LoadConnection {
     private var sendWindow = 65_535
     private var streamWindow = 65_535
     private var receivedBytes = 0
-    /// The buffers of ended calls. One for each place would be out of the CPU's cache by its next turn.
+    /// The buffers of finished calls, reused newest first. With a fixed buffer for each slot of `calls`, a buffer would have
+    /// left the CPU's cache before its next use.
     private var spareBuffers: [[UInt8]] = []
     /// Bodies that the server's windows hold back.
     private var waiting: [(place: Int, bytes: ArraySlice<UInt8>, ends: Bool)] = []
@@ -72,7 +73,7 @@ final class LoadConnection {
         }
         head = RequestHeadEncoder(for: endpoint)
         guard connected == 0 else {
-            // (What was made is given back by `deinit`.)
+            // No cleanup is needed here: all properties are set, so `deinit` runs.
             throw BenchError("connecting to 127.0.0.1:\(port): \(String(cString: strerror(errno)))")
         }
         var one: Int32 = 1

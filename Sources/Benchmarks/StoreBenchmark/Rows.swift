@@ -169,7 +169,8 @@ extension Stage {
             },
             single(row("put-open", "Put at the rate that saturates etcd: p99", "ms")) { bench, cluster in
                 if cluster.contestant == .etcd {
-                    // It is at that rate with as much in flight as it can serve; asked for it at fixed times it refuses many.
+                    // etcd is measured in a closed loop, which runs at its saturation rate. In an open loop at that rate it
+                    // refuses many requests.
                     let result = try cluster.measure(Puts(small), bench.load(), changes: true)
                     bench.saturation = result.0.rate
                     return Figures(result, percentile: 99)
@@ -229,12 +230,12 @@ extension Stage {
         let start = now()
         try cluster.fill(keys)
         let fill = Figures(value: Double(keys.count) * 1e9 / Double(now() - start))
-        // Both give memory back when they have a moment.
+        // gulpd and etcd both release memory when they are idle, so wait before measuring it.
         sleep(4)
         let memory = cluster.residentMebibytes
         let disk = cluster.diskMebibytes
         let range = try cluster.measure(Reads(keys), bench.load(perConnection: 8))
-        // etcd takes seconds for one.
+        // etcd takes seconds to answer one page, so measure for at least eight seconds.
         var pages = bench.load(perConnection: 1)
         pages.seconds = max(pages.seconds, 8)
         let page = try cluster.measure(Reads(keys, count: 500, .page), pages)

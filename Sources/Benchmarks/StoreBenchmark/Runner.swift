@@ -66,7 +66,7 @@ public struct Runner {
         for round in 1...bench.settings.rounds {
             var first = 0
             for stage in stages {
-                // They take turns in being first, but for the row that needs etcd's figure.
+                // Alternate which program goes first from round to round, so that the order favours neither.
                 for contestant in round % 2 == 1 ? contestants : contestants.reversed() {
                     measure(stage, contestant, round, first, &report)
                 }

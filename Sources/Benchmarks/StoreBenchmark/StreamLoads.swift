@@ -14,7 +14,7 @@ struct WatchLoad {
     var target: Target
     private static let connections = 16
 
-    /// - Returns: as of a load whose answers are the events; a latency is that of a put's last event.
+    /// - Returns: a measurement that counts each watch event as an answer. A latency runs from a put to its last event.
     func run(endpoints: [Endpoint], _ load: Load) throws -> Measurement {
         // One more connection writes.
         let set = try ConnectionSet(endpoints: endpoints, count: min(Self.connections, watchers) + 1)
@@ -82,7 +82,7 @@ struct WatchLoad {
             return time >= until && acknowledged == startedAt.count && count >= startedAt.count * perPut
         }
         result.made = startedAt.count
-        // One too many is as wrong as one too few.
+        // Count surplus events as errors, like missing ones.
         result.wrong += abs(events() - startedAt.count * perPut)
         result.rate = Double(result.answers) / load.seconds
         return result

@@ -26,13 +26,13 @@ public enum RunningServers {
     static func began(_ process: pid_t) { _ = processes.withLock { $0.insert(process) } }
     static func ended(_ process: pid_t) { _ = processes.withLock { $0.remove(process) } }
 
-    /// Ends them, and this process, when it is told to end.
+    /// Installs handlers for SIGINT, SIGTERM and SIGHUP that kill the running servers and then exit.
     public static func endWithThisProcess() {
         for number in [SIGINT, SIGTERM, SIGHUP] {
             signal(number, SIG_IGN)
             let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
             source.setEventHandler {
-                // (Held by its own handler, and so for as long as the process runs.)
+                // This reference makes the handler retain `source`, which keeps the source alive until the process exits.
                 defer { source.cancel() }
                 processes.withLock { for process in $0 { kill(process, SIGKILL) } }
                 _exit(128 + number)

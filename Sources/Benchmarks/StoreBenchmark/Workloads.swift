@@ -113,7 +113,7 @@ struct Reads: RequestSource {
     }
 
     mutating func next(into message: inout [UInt8]) -> (method: Method, tag: Int) {
-        // The lower half, so that a page leaves much behind it.
+        // A page starts in the lower half of the keys, so that its range has many more keys than the limit returns.
         let first = random.next(below: extent == .page ? keys.count / 2 : keys.count - count + 1)
         request(first, into: &message)
         return (.range, first)

@@ -1,8 +1,8 @@
 import NIOConcurrencyHelpers
 import NIOCore
 
-/// A large message, written on any thread. Its call sends it without another copy; what only the call's event loop knows goes in
-/// front of it then.
+/// A large message that can be encoded on any thread, and is sent without another copy. It reserves space in front for the
+/// bytes that only the call's event loop can supply.
 public final class BulkMessage: Sendable {
     /// How many bytes can go in front.
     public static let headroom = 128
@@ -22,7 +22,8 @@ public final class BulkMessage: Sendable {
         self.buffer = NIOLockedValueBox(buffer)
     }
 
-    /// The message as it goes out: prefix, head, and what was written. It is gone from here then.
+    /// Returns the message ready to send: gRPC's prefix, `head`, and the written bytes. The buffer moves to the caller, so
+    /// call this only once.
     func removeFramed(after head: ByteBuffer) -> ByteBuffer {
         precondition(
             head.readableBytes <= Self.headroom, "\(head.readableBytes) bytes do not fit in front of a message")

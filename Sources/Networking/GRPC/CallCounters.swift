@@ -32,7 +32,7 @@ public final class CallCounters: @unchecked Sendable {
     private var versions: [[UInt8]] = [[]]
     private let versionTexts = Mutex([""])
     let versionField: StaticString
-    /// Clients choose what they say: there must be an end to what is kept of it.
+    /// A client can report any text as its version, so the number and the length of the stored versions are limited.
     private static let maxVersions = 16
     private static let maxVersionBytes = 32
 
@@ -63,7 +63,8 @@ public final class CallCounters: @unchecked Sendable {
     /// - Parameter version: the client's, as ``number(ofVersion:)`` has it.
     func noteStart(_ method: Int, version: Int) { add(1, at: startedIndex(method, version)) }
 
-    /// 0, as for a client that tells none, is also for what no version looks like and for all after the first few.
+    /// Returns the index under which a client version is counted. Index 0 is for clients that report none. It also takes
+    /// texts that do not look like a version, and new versions once `maxVersions` are known.
     func number(ofVersion version: UnsafeRawBufferPointer) -> Int {
         guard let bytes = version.baseAddress, version.count <= CallCounters.maxVersionBytes else { return 0 }
         let known = versions.indices.first {

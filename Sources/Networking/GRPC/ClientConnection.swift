@@ -23,17 +23,18 @@ final class ClientStream: HTTP2Stream {
 final class ClientConnection: HTTP2Connection, CallCarrier {
     private let options: RPCClientOptions
     private let target: String
-    /// Kept until it is told: its future holds the connection.
+    /// Completed when the connection is usable or has failed. It is set to nil then, because its future retains this
+    /// connection.
     private var ready: EventLoopPromise<NIOLoopBound<any CallCarrier>>?
     private var calls: [ObjectIdentifier: ClientStream] = [:]
     private var goneAway = false
     private var drainIsScheduled = false
 
-    // How the server's life is watched over. Only while calls are open: an idle connection wakes nobody.
+    // The timer of the next liveness check. It runs only while calls are open, so an idle connection causes no wakeups.
     private var lookout: (at: NIODeadline, task: Scheduled<Void>)?
     /// When a call was opened on the idle connection.
     private var busySince = NIODeadline.now()
-    /// The first moment since bytes last came at which something was asked.
+    /// When the client first sent a request after the last bytes from the server. The server has owed an answer since then.
     private var askedAt: NIODeadline?
     private var lastPingAt: NIODeadline?
     private var awaitsPing = false
@@ -56,7 +57,7 @@ final class ClientConnection: HTTP2Connection, CallCarrier {
         super.init(role: .client, limits: limits, eventLoop: eventLoop, output: OutputBuffer())
     }
 
-    /// Something was asked, or a call was opened: the next look may have to come sooner.
+    /// Records that the client has sent a request or opened a call, and moves the next liveness check forward if necessary.
     private func noteAsked(opensCall: Bool) {
         guard let interval = keepaliveInterval else { return }
         let now = NIODeadline.now()

@@ -68,7 +68,7 @@ enum PercentEncoding {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(min(text.utf8.count, maxBytes))
         for byte in text.utf8 {
-            // Not within a character: bytes that go on with one begin with 10.
+            // Cut the text only between characters. UTF-8 continuation bytes begin with the bits 10.
             if bytes.count >= maxBytes, byte & 0xc0 != 0x80 { break }
             if byte >= 0x20 && byte <= 0x7e && byte != UInt8(ascii: "%") {
                 bytes.append(byte)

@@ -40,7 +40,8 @@ final class HTTP1Connection: ChannelDuplexHandler {
 
     /// The most bytes that a client may send ahead of the answer that it waits for.
     private static let maxBytesAhead = 64 << 10
-    /// How long an answer may take to whom has said that it sends nothing more: it may also have gone, which looks the same.
+    /// How long the service may take to answer a client that has half-closed. The wait is limited because a client that has
+    /// disconnected looks the same.
     private static let halfClosedPatience = TimeAmount.seconds(5)
 
     init(loop: RPCLoop, peer: Peer) {
@@ -104,7 +105,8 @@ final class HTTP1Connection: ChannelDuplexHandler {
         }
     }
 
-    /// A stream's client that sends nothing more is taken for gone; one that is still sent its last answer is not.
+    /// Handles the end of the client's input. If a finished answer is still being sent, the connection closes after it.
+    /// Otherwise the client counts as disconnected, also during a streamed answer.
     private func abortUnlessAnswering() {
         if farewell == nil, exchange == nil, !isWithinRequest, unsentBytes > 0 { sayFarewell() } else { abort() }
     }
@@ -209,7 +211,7 @@ final class HTTP1Connection: ChannelDuplexHandler {
         idleTimer = context.eventLoop.assumeIsolated().scheduleTask(in: loop.options.httpIdleTimeout) { [weak self] in
             guard let self else { return }
             let rest = self.unsentBytes
-            // A long answer may take as long as it goes on.
+            // Restart the timer while the client keeps reading a long answer.
             if rest > 0 && rest < unsentBytes { startIdleTimer(unsentBytes: rest) } else { abort() }
         }
     }
@@ -329,7 +331,7 @@ extension HTTP1Connection {
         webSocket = nil
         context?.writeAndFlush(wrapOutboundOut(WebSocketFrame.close(code: code)), promise: nil)
         sayFarewell()
-        // Nothing if the exchange has ended itself.
+        // This does nothing if the service has ended the exchange itself, because `exchange` is nil then.
         exchange.take()?.clientIsGone()
     }
 }

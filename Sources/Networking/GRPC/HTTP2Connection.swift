@@ -54,7 +54,7 @@ class HTTP2Connection: ChannelInboundHandler {
     /// The streams that nghttp2 knows, in no order: what keeps them alive.
     @exclusivity(unchecked) final private(set) var streams: [HTTP2Stream] = []
 
-    /// Whether bytes came since somebody looked.
+    /// Whether bytes have arrived since the last liveness check.
     final var hasRead = false
     /// When bytes last came, on a client's side.
     final private(set) var lastReadAt = NIODeadline.now()
@@ -193,7 +193,8 @@ class HTTP2Connection: ChannelInboundHandler {
             try feed(session)
             readEnded()
         } catch {
-            // Bytes that break nghttp2's bounds. It says nothing of that itself.
+            // nghttp2 has rejected the input, for example for exceeding one of its limits. It sends no GOAWAY by itself
+            // then, so send one here.
             session.terminate(code: HTTP2Session.enhanceYourCalm, reason: "too much of something")
             drain()
             hangUp()
@@ -219,7 +220,8 @@ class HTTP2Connection: ChannelInboundHandler {
     }
 
     final func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        // A connection that broke is no news to anyone but its own streams, which `end` tells.
+        // A broken connection concerns only its own streams, and `end` notifies them. So close it without passing the error
+        // on.
         context.close(promise: nil)
     }
 
@@ -259,8 +261,8 @@ class HTTP2Connection: ChannelInboundHandler {
         }
     }
 
-    /// Ends the connection, but for what the peer did wrong only once it had time to read that: closing a socket with
-    /// unread bytes makes the other side lose what was sent to it.
+    /// Closes the connection. After a GOAWAY with an error, a server first gives the client time to read it: closing a
+    /// socket that has unread input resets the connection, and the client would lose the GOAWAY.
     private func hangUp() {
         guard !isHangingUp else { return }
         guard role == .server, hasSentError else {
@@ -329,7 +331,8 @@ class HTTP2Connection: ChannelInboundHandler {
     }
 
     private func feed(_ session: HTTP2Session) throws(HTTP2Session.Failure) {
-        // A local copy: an access to the property would stay open, and be looked at by every access within.
+        // Use a local copy. An access to the property would stay open during `receive`, and Swift's exclusivity checks would
+        // compare every nested access with it.
         let input = input
         let result = input.withUnsafeReadableBytes { bytes -> Result<Void, HTTP2Session.Failure> in
             inputBase = bytes.baseAddress

@@ -6,7 +6,7 @@ import NIOCore
 /// client's system forget what it has received, so that the reason is never read. Therefore only the output is closed, after its last
 /// byte, and what still comes is thrown away until the client closes, too, or nothing goes on any more.
 final class LingeringClose {
-    /// Whether something came from the client since somebody looked.
+    /// Whether the client has sent bytes since the timer's last check.
     var hasHeard = false
     /// nil after ``cancel()``. The context holds the connection, which holds this object, so keeping it would leak all three.
     private var context: ChannelHandlerContext?
@@ -14,11 +14,11 @@ final class LingeringClose {
     private let patience: TimeAmount
     private var unsentBytes = Int.max
     private var silence = TimeAmount.zero
-    /// How long one may go on sending that has taken everything.
+    /// The time left for a client that keeps sending after the socket has taken all output.
     private var rest = TimeAmount.seconds(30)
     private var timer: Scheduled<Void>?
 
-    /// How often one looks whether something goes on.
+    /// The interval between two checks of whether the client still reads or sends.
     private let pause: TimeAmount
 
     init(_ context: ChannelHandlerContext, patience: TimeAmount, pause: TimeAmount = .seconds(5)) {

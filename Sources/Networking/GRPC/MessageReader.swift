@@ -112,7 +112,8 @@ struct MessageReader {
         switch flags {
         case 0: break
         case 1 where isGzip: break
-        // Encodings that are not known here are refused with the headers, so this one lies.
+        // A request with an unknown encoding is refused at its headers. So this message claims a compression that the
+        // headers did not declare.
         case 1: return GRPCStatus(.internal, "grpc: compressed flag set with identity or empty encoding")
         default: return GRPCStatus(.internal, "grpc: received unexpected payload format \(flags)")
         }

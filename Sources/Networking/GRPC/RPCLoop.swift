@@ -131,7 +131,7 @@ final class RPCLoop {
         }
         // The answers of `handle` are drained in this tick; later events go in the next.
         tickIsScheduled = false
-        // A connection that ended while `handle` flushed it.
+        // `handle` may have caused new events, as when a connection ends during a flush. They need another tick.
         if !events.isEmpty { scheduleTick() }
         swap(&dirty, &spareDirty)
         for connection in spareDirty { connection.drainAtEndOfTick() }

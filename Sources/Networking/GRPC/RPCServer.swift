@@ -25,9 +25,11 @@ public struct RPCServerOptions: Sendable {
     /// Streams of one connection that may end by a reset within a second; past it the connection ends
     /// with ENHANCE_YOUR_CALM ("rapid reset", CVE-2023-44487).
     public var maxResetsPerSecond = 5000
-    /// Changes of a connection's settings within a second, each of which costs a look at all its streams; the same end.
+    /// The most SETTINGS frames that a connection may send in a second, because each one costs a pass over all its streams.
+    /// Past it the connection ends with ENHANCE_YOUR_CALM.
     public var maxSettingsPerSecond = 50
-    /// PINGs within a second that answer to nothing the client was sent; the same end.
+    /// The most PINGs that a connection may send in a second, apart from those that follow data from the server. Past it the
+    /// connection ends with ENHANCE_YOUR_CALM.
     public var maxPingsPerSecond = 100
     /// The longest HTTP/1.1 body, in bytes.
     public var maxHTTPBodyBytes = 2 << 20
@@ -35,7 +37,7 @@ public struct RPCServerOptions: Sendable {
     public var detectionTimeout = TimeAmount.seconds(10)
     /// How long an HTTP/1.1 client may take to send a whole request, and to take its answer.
     public var httpIdleTimeout = TimeAmount.minutes(5)
-    /// How long an HTTP/1.1 client may be silent that has its last answer, before its connection ends.
+    /// How long an HTTP/1.1 connection stays open after its last answer if the client sends nothing more.
     public var farewellPause = TimeAmount.seconds(5)
     /// Connections served at once; more are closed as they come. The default follows from the limit of open files, so
     /// that connections cannot use up the descriptors that the rest of the process needs.

@@ -6,7 +6,7 @@ import NIOCore
 final class RequestHead {
     enum Verdict: Equatable {
         case call(method: Int, timeout: TimeAmount?)
-        /// It is no call of gRPC, but for what HTTP/1.1 serves, too: see `takePlainRequest`.
+        /// The request is plain HTTP and not a gRPC call, so it is served like one over HTTP/1.1. See `takePlainRequest`.
         case plain
         /// The call is refused with this HTTP status and these trailers.
         case refused(httpStatus: Int, GRPCStatus)
@@ -35,7 +35,7 @@ final class RequestHead {
     private var unknownEncoding: GRPCStatus?
     /// Whether the request's messages may be compressed by gzip; its answers may be then.
     private(set) var isGzip = false
-    /// As the counters number it.
+    /// The client's version, as the index that `CallCounters.number(ofVersion:)` gives it; 0 if unknown.
     private(set) var clientVersion = 0
     private var isMalformed = false
     private var hasRegularFields = false
@@ -51,7 +51,8 @@ final class RequestHead {
         self.maxListBytes = maxListBytes
     }
 
-    /// Forgets the request before.
+    /// Clears the fields of the previous request. Call it when a new request's header block begins, because one instance
+    /// parses all requests of a connection.
     func begin() {
         metadata.removeAll()
         listBytes = 0
@@ -159,7 +160,7 @@ final class RequestHead {
     private func refuse(_ code: GRPCStatus.Code, _ message: String) { refuse(GRPCStatus(code, message)) }
 
     private func refuse(_ status: GRPCStatus) {
-        // The first complaint stands.
+        // Keep the first refusal if the head has several faults.
         if refusal == nil { refusal = status }
     }
 

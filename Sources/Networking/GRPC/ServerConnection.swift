@@ -34,7 +34,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     private var receiving: Int32 = 0
     private var pingAllowance: PingAllowance
     private var silence = SilenceWatch()
-    /// How often the client was asked whether it lives, and up to which time something has come since.
+    /// The number of liveness PINGs sent, and the number of the last one after which any bytes have arrived.
     private var pingsSent = 0
     private var pingsHeard = 0
     private var shutdown = Shutdown.none
@@ -84,7 +84,8 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     }
 
     override func headerReceived(_ id: Int32, name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer) {
-        // Of trailers nothing is taken either: there is no `heading`, and the next request begins again.
+        // Trailer fields reach `head` too, but have no effect: `heading` is nil for them, and the next request resets
+        // `head`.
         head.add(name: name, value: value)
     }
 
@@ -176,7 +177,8 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         share.readEnded()
         guard let session else { return }
         if receiving != 0, let stream = stream(receiving) { keepMessage(of: stream) }
-        // Each stream waits to send a few frames at most; more are answers to what came without one.
+        // Each stream has only a few frames queued. Many more are replies to frames outside any open stream, from a client
+        // that floods the server and does not read.
         if session.queuedFrames > 4 * streams.count + 2000 { expel("too many frames wait to be read") }
         noteHeldBytes()
     }
@@ -377,7 +379,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
 
     func flush() {
         eventLoop.preconditionInEventLoop()
-        // It stays dirty: draining again costs little, and does what is to be done at the end.
+        // Leave `isDirty` set, so that `drainAtEndOfTick` still does its bookkeeping. The second drain costs little.
         if isDirty { drain() }
     }
 
@@ -414,7 +416,8 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
     }
 
     override func resetReceived(code: UInt32) {
-        // With any other code `streamClosed` counts it, as it does what the client made us reset.
+        // Count only a reset with NO_ERROR here. `streamClosed` counts all other codes, including the resets that the client
+        // has provoked from this side.
         if code == HTTP2Session.noError { countReset() }
     }
 
@@ -445,7 +448,7 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
         isDeaf = true
         session?.terminate(code: HTTP2Session.enhanceYourCalm, reason: reason)
         loop.markDirty(self)
-        // It may not be reading.
+        // The client may never read the GOAWAY, so close the connection after a timeout in any case.
         closeSoon()
     }
 
@@ -487,8 +490,8 @@ final class ServerConnection: HTTP2Connection, @unchecked Sendable {
 // MARK: Shutdown
 
 extension ServerConnection: ServedConnection {
-    /// GOAWAY in two steps, so that a request the client sent before it heard of the first is still
-    /// served (RFC 9113, 6.8): the PING's answer proves that it has.
+    /// Sends GOAWAY in two steps, so that requests already in flight are still served (RFC 9113, 6.8). The first is only a
+    /// notice. The answer to the PING proves that the client has seen it, and then the final GOAWAY follows.
     func beginShutdown() {
         guard shutdown == .none, let session else { return }
         shutdown = .announced
@@ -510,7 +513,8 @@ extension ServerConnection: ServedConnection {
         pingsSent += 1
         loop.markDirty(self)
         eventLoop.assumeIsolated().scheduleTask(in: loop.options.pingTimeout) { [weak self, ping = pingsSent] in
-            // Anything that came is as good as the answer. (A later PING may be on its way, and says nothing.)
+            // Any bytes since this PING count as its answer. Compare with this PING's own number, because a later one may
+            // still be unanswered.
             if let self, pingsHeard < ping, !hasRead { abort() }
         }
     }

@@ -13,7 +13,7 @@ final class ContextSource: Sendable {
         var keyPair: LoadedKeyPair?
         var authorities: Certificates?
         var revocations = Result<Revocations, TLSError>.success(Revocations())
-        /// Nil while no context has been made of the above.
+        /// The context built from the key pair, the authorities and the revocations; nil until it is built.
         var context: TLSContext?
     }
 

@@ -86,7 +86,7 @@ extension WebClient {
                 try await receive(piece)
             }
         } catch {
-            // A write that meets the closed connection knows less than the handshake.
+            // Prefer the TLS handshake's error, which says why the connection was closed. The failed write does not.
             throw rejection.withLockedValue { $0 } ?? error
         }
     }

@@ -42,7 +42,7 @@ public struct Explanation: Sendable, CustomStringConvertible {
             lines.append("also under way, and of no help (\(others.count)):")
             lines += others.suffix(8).map(line)
         }
-        // Types' names say nothing here.
+        // Remove the model's type name from the printed values, because it only adds noise.
         description = lines.joined(separator: "\n").split(separator: "\(Model.self).").joined()
     }
 }

@@ -84,7 +84,8 @@ extension KeyValueModel {
             }
         }
 
-        /// One for each record, the first of each life among them.
+        /// Returns one observation for each mod revision, in order: the one that was seen last. It adds the write that
+        /// created the key, which each record's create revision implies.
         private func merged(_ observations: [Observation]) -> [Observation] {
             var all = observations
             for observation in observations where observation.createRevision < observation.modRevision {

@@ -86,7 +86,8 @@ extension KeyValueModel {
             case .read(let query, let page):
                 return after.page(query) == page
             case .record(let found):
-                // Not the state's: a transaction may delete what it has put.
+                // Look for the record in the changes and not in the resulting state, because a transaction may delete a key
+                // that it has put.
                 return changes.contains { change in
                     guard var written = change.found else { return false }
                     if found.value == nil { written.value = nil }

@@ -69,7 +69,7 @@ public struct KeyValueModel: SequentialModel, Sendable {
         case nil:
             guard mayBe(call, at: state.revision + 1) else { return nil }
             var work = Work(state)
-            // An unanswered command that would have been refused is one that need not be used.
+            // An unanswered command that would be refused here leaves the state unchanged, as if it had never run.
             guard case .success = work.perform(call) else { return state }
             if work.changes.contains(where: { ledger.isClosed($0.key, at: state.revision + 1) }) { return nil }
             return finished(work, state)
@@ -81,7 +81,8 @@ public struct KeyValueModel: SequentialModel, Sendable {
             case .reached(let seen):
                 return seen <= state.revision ? state : nil
             case .query(let query) where query.revision > 0 && query.revision < state.revision:
-                // The past is a witness's business, but for the very first state.
+                // Reads of past revisions are checked as witnesses of the change that made the revision. No change makes the
+                // initial state, so check a read of that state here.
                 if query.revision <= initialState.revision, outcome != .page(initialState.page(query)) { return nil }
                 return revision == state.revision ? state : nil
             default:

@@ -11,7 +11,8 @@ struct Search<Model: SequentialModel> {
     private struct Step {
         var operation: Int
         var before: Model.State
-        /// The alternatives for this step: `choices[nextChoice...]` up to the next step's. nil: nothing else need be.
+        /// The index in `choices` at which this step's alternatives begin; the untried ones begin at `nextChoice`. nil if
+        /// the step needs no alternatives, as for a read.
         var firstChoice: Int?
         var nextChoice = 0
     }
@@ -122,7 +123,8 @@ struct Search<Model: SequentialModel> {
     private mutating func advance() -> Bool {
         let firstChoice = choices.count
         var place = Int(next[0])
-        // First rule: an order is dead once its state is past what an answer that is left could have been given in.
+        // First rule: abandon this order if the state's position is above the lowest ceiling of the remaining operations.
+        // Positions never fall, so that operation could not get its answer any more.
         let ceiling = lowest < byCeiling.count ? byCeiling[lowest].ceiling : .max
         let position = model.position(of: state)
         guard position <= ceiling else {

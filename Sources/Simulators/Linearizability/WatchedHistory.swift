@@ -19,7 +19,8 @@ struct WatchedHistory {
     private let first: Int64
     /// The answered operations whose answers name each revision, from the first on.
     private var answered: [[Int]]
-    /// By when each revision was there at the latest: somebody who had seen it, or a later one, was answered then.
+    /// For each revision, the time by which it must have existed: the earliest answer that showed this revision or a later
+    /// one.
     private var latest: [Int64]
     /// In the order of their calls.
     private var unanswered: [Int] = []
@@ -37,7 +38,8 @@ struct WatchedHistory {
         self.history = history
         self.model = model
         first = model.initialState.revision
-        // (Each of them is watched at most once, and none that is not there.)
+        // This check needs the changes of every revision. Counting suffices, because each revision is recorded at most once,
+        // and none after `newest`.
         guard Int64(model.witnesses.wholeCount) == newest - first else { return nil }
         answered = Array(repeating: [], count: Int(newest - first) + 1)
         latest = Array(repeating: .max, count: answered.count)
@@ -112,8 +114,9 @@ struct WatchedHistory {
             }
             return .success((maker, after))
         }
-        // The end of a lease does not say whether there were keys to go with it. If somebody had seen them gone before it was
-        // asked for, they went with an earlier lease of that id.
+        // The answer to a lease's revocation does not say whether it deleted keys, so try each revocation as this revision's
+        // maker. Skip any that was called after the revision had been seen: the keys then went with an earlier lease of that
+        // id.
         for operation in operations where history.operations[operation].calledAt <= latest[position] {
             guard case .revoke = history.operations[operation].call, let after = made(by: operation) else { continue }
             return .success((operation, after))
@@ -180,7 +183,8 @@ struct WatchedHistory {
         return nil
     }
 
-    /// The unanswered calls that came early enough.
+    /// Returns the unanswered calls that could have made the revision `unclaimed[position]`: those that began no later than
+    /// the time by which that revision is known to have existed (`latest`).
     private func calls(for position: Int) -> ArraySlice<Int> {
         let deadline = latest[Int(unclaimed[position].revision - first)]
         var (low, high) = (0, unanswered.count)

@@ -60,7 +60,7 @@ extension InteractionScenario {
             case "lease-based": configuration.readOnlyOption = .leaseBased
             case let other: throw .refusal("invalid read-only option \"\(other)\"")
             }
-        // Ours.
+        // The following options are gulp's additions to the scenario format.
         case "max-size-per-msg": configuration.maxBytesPerMessage = try bytes()
         case "max-inflight-bytes": configuration.maxInflightBytes = try bytes()
         case "max-uncommitted-size": configuration.maxUncommittedBytes = try bytes()

@@ -10,7 +10,7 @@ struct Circumstances {
         /// Grants whose outcome is known.
         var answers = 0
         var seconds: Int64 = 0
-        /// Times: it lived from then on; nobody may let it run out before; it was gone from then on.
+        /// The lease existed by `grantedBy`, must not expire before `livesUntil`, and was gone by `goneBy`.
         var grantedBy = Int64.max
         var livesUntil: Int64 = 0
         var goneBy = Int64.max
@@ -76,7 +76,7 @@ struct Circumstances {
         leases[lease]?.livesUntil = max(former, time)
     }
 
-    /// Leases may end sooner by that.
+    /// Shortens the guaranteed life of all leases, because a clock that jumps ahead may expire them earlier by `length`.
     mutating func clockLeapt(by length: Int64) { for id in leases.keys { leases[id]?.livesUntil -= length } }
 
     // MARK: Answers to commands
@@ -133,7 +133,8 @@ struct Circumstances {
             guard case .leaseGrant(let grant) = command, let lease = leases[grant.id] else { return false }
             return lease.grants > 1 && !(lease.grants == lease.answers + 1 && lease.goneBy <= start)
         case .compacted:
-            // (This one is among those whose outcome is unknown.)
+            // `compactions` still includes the compaction that is being judged, so another one exists only if the count is
+            // above 1.
             if case .compact(let compact) = command {
                 return compact.revision <= compacted || compactions.count { $0 >= compact.revision } > 1
             }
@@ -221,7 +222,7 @@ struct Circumstances {
             if lease.isAlive(since: start, until: now), told.ttl < least {
                 throw Violation("lease \(id) has \(told.ttl) s left, and must have \(least) s at least")
             }
-            // A new leader lets each run again, and for an election timeout longer.
+            // A new leader restarts each lease with its full TTL plus an election timeout, so allow that much.
             if told.ttl > told.grantedTTL + electionTimeout / 1_000_000 + 1 {
                 throw Violation("lease \(id) of \(told.grantedTTL) s has \(told.ttl) s left")
             }
@@ -233,7 +234,7 @@ struct Circumstances {
         switch renewal {
         case .failure(.leaseNotFound) where !lease.isAlive(since: start, until: now): return
         case .success(let seconds) where !lease.isGone(since: start):
-            // (If it was granted twice, for other times, nobody can tell which it was.)
+            // While another grant of this id has an unknown outcome, the lease may have that grant's TTL, so accept any.
             if lease.seconds == 0 || lease.seconds == seconds || lease.grants > lease.answers { return }
         default: break
         }

@@ -38,7 +38,8 @@ struct ClientHistory {
         guard case .write(let command) = request else { return nil }
         circumstances.sent(command)
         if case .leaseGrant(let grant) = command {
-            // It may run out at any time after it is granted; when it may is checked elsewhere.
+            // The lease may expire at any time after its grant, so record an unanswered revocation. The oracle checks that
+            // it does not expire early.
             _ = history.call(.revoke(lease: grant.id), by: Self.members, at: time)
         }
         return terms.call(command).map { history.call($0, by: client, at: time) }
@@ -161,7 +162,7 @@ struct ClientHistory {
             let changes = rest.prefix { $0.revision == revision }
             rest = rest.dropFirst(changes.count)
             while isWatched.count <= Int(revision) { isWatched.append(false) }
-            // The others were shown the same: that is checked of every watch.
+            // Record each revision only once. Every watch is checked separately against the same events.
             if isWatched[Int(revision)] { continue }
             isWatched[Int(revision)] = true
             history.witness(

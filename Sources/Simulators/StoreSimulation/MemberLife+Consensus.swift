@@ -39,7 +39,7 @@ extension MemberLife: EffectPerformer {
                 repeatsProposalsSince = min(repeatsProposalsSince, cluster.now)
             }
         case .snapshotReceived(let message, let state):
-            // Apart from what came before, so that the effects say whether Raft wants this very one.
+            // Perform the earlier effects first, so that the next effects show whether Raft has accepted this snapshot.
             performEffects()
             receive([message])
             performEffects(snapshot: state)
@@ -79,7 +79,8 @@ extension MemberLife: EffectPerformer {
 
     private func performEffects(snapshot: StateImage? = nil) {
         order.perform(consensus.takeEffects(), snapshot: snapshot, by: self)
-        // Not in the midst of the effects that brought the leader: those are carried out in order.
+        // Retry the parked reads only now. Effects must be performed in order, so the reads cannot start while the effects
+        // that announced the leader are running.
         let retried = retriedReads
         retriedReads = []
         for token in retried { consensus.read(token, onLeader: true) }
@@ -136,7 +137,8 @@ extension MemberLife: EffectPerformer {
     private func announce(_ leadership: LeaderView, _ appended: [Entry]) {
         cluster.trace.add(leadership.term.rawValue, leadership.leader.rawValue, id.rawValue)
         if leadership.isLeader {
-            // An election comes with entries of its term, which are none of what the voters judged.
+            // A new leader appends entries of its own term at once. Leave them out, because the oracle checks the log that
+            // the voters saw.
             let own = appended.first { $0.term == leadership.term }
             cluster.noteLeader(
                 id, leadership.term, lastIndex: own?.index.previous ?? consensus.status.lastIndex)

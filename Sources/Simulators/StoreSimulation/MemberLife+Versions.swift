@@ -1,4 +1,4 @@
-/// How members come to agree on what they speak, as `MemberRuntime` has them do it.
+/// Makes the members agree on a protocol version, as `MemberRuntime` does.
 extension MemberLife {
     func agreeOnVersion() {
         if let version = apply.versionToRaise {

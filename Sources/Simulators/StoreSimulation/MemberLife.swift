@@ -53,7 +53,8 @@ final class MemberLife {
     let id: MemberID
     unowned let cluster: SimulatedCluster
     let startedAt: Int64
-    /// From then on its consensus thread makes proposals again that a leader may have lost.
+    /// The time from which the consensus thread resends proposals that a leader may have lost. It starts when the cluster's
+    /// version has sessions.
     var repeatsProposalsSince = Int64.max
     /// The protocol version of its program.
     let version: ProtocolVersion
@@ -67,12 +68,13 @@ final class MemberLife {
     var stalledUntil: Int64 = 0
     /// The clock at the last tick.
     var lastTick: Int64?
-    /// Begins where no earlier run has been: an answer to that must not pass for one to this.
+    /// The counter for read tokens. Each life of a member has its own range, so that a late answer to an earlier life
+    /// matches no read of this one.
     var nextToken: UInt64
     var waitingReads: [UInt64: WaitingRead] = [:]
     /// Until a leader is known.
     var parked: [ReadToken] = []
-    /// Parked until a moment ago.
+    /// Reads that were parked until a leader became known. They are retried after the current effects.
     var retriedReads: [ReadToken] = []
     var askedOfLeader: [UInt64: WaitingRead] = [:]
     /// The commit index last told.
@@ -111,7 +113,7 @@ final class MemberLife {
     var leavesAt: Int64?
     /// When this member proposed to raise the alarm for space.
     var alarmRaisedAt: Int64?
-    /// When it last said what it speaks.
+    /// When this member last published its attributes, such as its protocol version.
     var publishedAt: Int64?
     var guardedWatches: [GuardedWatch] = []
     var nextLoginTurn: Int64 = 0

@@ -97,7 +97,7 @@ struct ModelTerms {
     private func bounds(_ least: Int64, _ most: Int64) -> ClosedRange<Int64>? {
         if least == 0, most == 0 { return nil }
         let most = most == 0 ? .max : most
-        // No record is of the last revision there could be.
+        // A `ClosedRange` cannot be empty, so contradictory bounds become a range that matches no record.
         return least <= most ? least...most : .max ... .max
     }
 

@@ -76,7 +76,7 @@ struct Oracle {
     private var membershipRequests: Set<RequestID> = []
     private var sessions = ExpectedSessions()
     private(set) var access = AccessLedger()
-    /// Proposals that are left out although none like them was applied.
+    /// Proposals that the session rules have skipped, although no copy of them was applied before.
     private var leftOut: [Proposal] = []
     /// The protocol version that the members have agreed on.
     private(set) var clusterVersion = ProtocolVersion.first
@@ -86,7 +86,8 @@ struct Oracle {
     /// By the revision and the compaction that they are of.
     private var hashes: [[Int64]: UInt32] = [:]
     private var refusedRequests: Set<UInt64> = []
-    /// By term: who led it, where its log ended when it was elected, and what had been applied when it was first seen to.
+    /// For each term: its leader, the end of that leader's log at its election, and the last applied index when the oracle
+    /// first saw it lead.
     private var leaders: [UInt64: (member: MemberID, lastIndex: LogIndex, applied: LogIndex)] = [:]
     private var votes: [UInt64: [MemberID: MemberID]] = [:]
     /// By index: the entries of each term that were ever appended there.
@@ -237,7 +238,8 @@ struct Oracle {
     }
 
     private mutating func changeMembers(_ entry: Entry) throws {
-        // The members' own machine wants every index.
+        // `ApplyMachine` needs consecutive indexes, so the entries between two membership changes are passed to it as empty
+        // ones.
         let proposal = try ConfChangeV2(entry).flatMap { try $0.context.isEmpty ? nil : Proposal(decoding: $0.context) }
         if let proposal, !sessions.admit(proposal, members: members) { return }
         let skipped = (membership.applied.rawValue + 1)..<entry.index.rawValue
@@ -250,7 +252,8 @@ struct Oracle {
     /// second is noticed, and given back to the leases.
     mutating func clockLeapt(by length: Int64, at time: Int64) { leaps.append((time, min(length, 1_000_000))) }
 
-    /// When a lease may end that was promised until then.
+    /// Returns the earliest time at which a lease that was promised until `promised` may expire, allowing for recent clock
+    /// jumps.
     func earliestEnd(_ promised: Int64) -> Int64 {
         leaps.reduce(promised) { $1.time > promised - 20_000_000 ? $0 - $1.length : $0 }
     }
@@ -294,7 +297,8 @@ struct Oracle {
                 throw Violation("revision \(event.revision.main) follows \(last)")
             }
             last = event.revision.main
-            // One transaction may change a key twice; what was before is before both.
+            // One transaction may change a key twice. Both events then show the record from before the transaction as the
+            // previous one.
             let former = eventsOfKey[event.key]?.last { events[$0].revision < event.revision.main }.map { events[$0] }
             eventsOfKey[event.key, default: []].append(events.count)
             let record =
@@ -386,7 +390,8 @@ struct Oracle {
                 result.revision == revision
             else { throw Violation("a read at revision \(revision) does not show what was written: \(query)") }
         case (.hashKV, .hashKV(.success(let result))):
-            // Where nothing lives, etcd's hash is also of what compaction has yet to remove.
+            // If no key exists at the revision, etcd's hash also covers records that compaction has not removed yet. Members
+            // may differ then, so skip the comparison.
             let living = RangeQuery(key: [0], rangeEnd: [0], revision: result.hashRevision, countOnly: true)
             guard case .success(let found) = try reference.range(living), found.count > 0 else { return }
             let state = [result.hashRevision, result.compactedRevision]

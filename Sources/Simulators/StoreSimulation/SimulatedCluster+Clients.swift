@@ -64,7 +64,8 @@ extension SimulatedCluster {
         agenda.schedule(.clientTimer(address), at: now + (patience ?? swarm.patience + random.below(swarm.patience)))
     }
 
-    /// Nobody forgets what the first client has not seen: it writes the history by which all are judged.
+    /// The limit for compactions. They must not remove events that the first client's watch has not seen, because the
+    /// history check uses that watch.
     var compactable: Int64 { clients[0].watch.next }
 
     func request(_ address: ClientAddress, at place: Int) {
@@ -121,7 +122,8 @@ extension SimulatedCluster {
         try check(reply, to: pending, of: number)
         try recordInTrial(reply, to: pending.request, of: number)
         if isCalm { clients[number].servedInCalm += 1 }
-        // All clients together come to the rate that is wanted: who was held up for a while makes up for it.
+        // Pace the clients so that together they reach `operationsPerSecond`. A delayed client catches up on at most three
+        // seconds.
         let interval = 1_000_000 * Int64(clients.count) / Int64(swarm.operationsPerSecond)
         let due = max(clients[number].dueAt + random.below(2 * interval), now - 3_000_000)
         clients[number].dueAt = due

@@ -116,7 +116,8 @@ extension SimulatedCluster {
     // MARK: The network
 
     private func disturbNetwork(at place: Int, _ kind: FaultKind, _ random: inout SimulationRandom) {
-        // Long enough, now and then, for others to be elected and for that to be forgotten again.
+        // Some faults last for several election timeouts, so that another leader can be elected, and replaced again, before
+        // they end.
         let end = now + 1 + random.below(max(3 * swarm.faultInterval, 8 * swarm.electionTimeout))
         switch kind {
         case .partition:
@@ -184,7 +185,7 @@ extension SimulatedCluster {
         while mayHaveQuorum(without: lost), !voters.isEmpty {
             lost.append(voters.remove(at: random.below(voters.count)))
         }
-        // Members that are about to join could make up for them.
+        // Skip the fault if members that are about to join could still form a quorum without the damaged voters.
         guard !mayHaveQuorum(without: lost) else { return }
         let places = lost.compactMap(place)
         for place in places { crash(place, &random) }

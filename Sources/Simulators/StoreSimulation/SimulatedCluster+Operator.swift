@@ -91,7 +91,8 @@ extension SimulatedCluster {
         guard let refusal else { return }
         census.count(.membershipChangesRefused)
         if refusal.isTransient { return }
-        // It may have been made when it was asked for before.
+        // An earlier request for this step may have succeeded and caused the refusal. So give up only if the step is not
+        // done.
         if let step = admin.steps.first, !isDone(step) { admin.giveUp() }
     }
 
@@ -230,9 +231,9 @@ extension SimulatedCluster {
             // A member that is about to join knows no configuration.
             if known > .zero, !found.contains(configuration) { found.append(configuration) }
         }
-        // Twice, since one may have to wait for another.
+        // Go through the open changes twice, because a change may fit only after a later one in the list.
         for (change, _) in admin.open + admin.open {
-            // Nobody comes back.
+            // Skip a change that adds a removed member, because the cluster refuses to use an id again.
             if change.changes.contains(where: { $0.kind != .remove && oracle.removedMembers.contains($0.member) }) {
                 continue
             }

@@ -55,7 +55,8 @@ extension SimulatedCluster {
     private func serveAll() {
         // Wait for late messages, and for members that are still down or wait for their disk.
         let leftovers = swarm.straggleDelay + swarm.longestDown + 2 * swarm.slowSyncTime + 2_000_000
-        // Without pre-vote a slow clock may be long in coming first, and its log be the only one that can win.
+        // Allow many election timeouts. Without pre-vote, the only member whose log can win may have a slow clock, and
+        // seldom campaigns first.
         let elections = (swarm.isTurmoil ? 400 : 20) * swarm.electionTimeout
         advance(until: now + leftovers + elections) { leader != nil }
         guard failure == nil else { return }
@@ -119,7 +120,8 @@ extension SimulatedCluster {
             && oracle.leases.isEmpty
     }
 
-    /// With a majority damaged nobody may be served: what is left does not know what it has forgotten.
+    /// Checks that a cluster with a damaged majority commits no writes. The remaining members cannot know which committed
+    /// entries were lost.
     private func standStill() {
         for place in ids.indices { start(place) }
         // Entries that the others had committed may still become known.

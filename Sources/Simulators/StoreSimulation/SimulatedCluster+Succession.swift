@@ -25,7 +25,8 @@ extension SimulatedCluster {
         start(leader.place)
     }
 
-    /// It went with the entries that a snapshot stands for. The client does not know what became of its request, and goes on.
+    /// Handles a request whose answer is lost, because its member got a snapshot instead of the request's entry. The client
+    /// goes on without knowing the outcome.
     func loseAnswer(_ request: RequestID) {
         guard let address = ClientAddress(request) else { return }
         if address.client == Self.outsideClient { return reply(ClientReply(content: .lost), to: address) }

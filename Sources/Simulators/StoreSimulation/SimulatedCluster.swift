@@ -195,7 +195,8 @@ final class SimulatedCluster {
         }
     }
 
-    /// A second in which this much happens is not one of work: members answer each other in circles.
+    /// Fails the run at more than 100,000 events in one virtual second. So many mean that members answer each other in an
+    /// endless loop.
     private func countEvent() {
         if now / 1_000_000 != second {
             second = now / 1_000_000
@@ -347,7 +348,8 @@ final class SimulatedCluster {
 
     private func checkCampaign(of place: Int, _ term: Term) {
         oracle.checkCampaign(of: ids[place], term)
-        // By now it may have given up, and know more.
+        // Check only a member that is still a candidate. Since it queued the request, it may have learnt of a committed
+        // change and stepped down.
         if let status = lives[place]?.consensus.status, status.role == .candidate, status.hasUnappliedConfChange {
             fail("member \(ids[place]) campaigns in term \(term) and has a change of the members to apply")
         }

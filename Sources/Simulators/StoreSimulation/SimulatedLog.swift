@@ -64,7 +64,8 @@ struct SimulatedLog {
     /// Looks at all records, before anything is read.
     /// - Returns: whether a torn write was dropped.
     mutating func open() throws(MemberStop) -> Bool {
-        // A witness knows what was synced, so that damage to the last record does not pass for a torn write.
+        // The real log has a witness file that records how far it was synced. So damage is always detected, and is never
+        // mistaken for a torn write, even in the last record.
         guard damagedAt == nil else { throw .damaged }
         defer { torn = nil }
         return torn != nil

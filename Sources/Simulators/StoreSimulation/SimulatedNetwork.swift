@@ -102,8 +102,8 @@ struct SimulatedNetwork {
 
     mutating func losesSnapshot() -> Bool { !isCalm && snapshotLoss.strikes() }
 
-    /// Proposals are duplicated only if they are still applied once. Others are not made twice either, and a
-    /// connection delivers what it is given once or not at all.
+    /// Decides whether a parcel is delivered twice. A proposal is duplicated only if members apply it once anyway
+    /// (`mayBeRepeated`). Production never resends other proposals, and a TCP connection does not duplicate them.
     mutating func duplicates(_ messages: [Message]) -> Bool {
         !isCalm && duplication.strikes()
             && !messages.contains { $0.kind == .propose && !$0.entries.allSatisfy(\.mayBeRepeated) }

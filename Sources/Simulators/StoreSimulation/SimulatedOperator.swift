@@ -5,7 +5,7 @@ struct SimulatedOperator {
     var steps: [[MemberListChange]] = []
     var askAgainAt: Int64 = 0
     private(set) var timesAsked = 0
-    /// Asked for the removal of who led then.
+    /// Whether the current step removes the member that was the leader when the step was requested.
     var removesLeader = false
     /// Where the last answer is awaited.
     var awaited: (place: Int, request: RequestID)?
@@ -15,7 +15,7 @@ struct SimulatedOperator {
     var departures: [(place: Int, time: Int64)] = []
     /// The successors of members with damaged disks.
     var replacements: [MemberID] = []
-    /// How many were active at the last look.
+    /// The number of alarms that were active at the operator's last check.
     var alarms = 0
     var random: SimulationRandom
     private var lastMember: UInt64

@@ -51,7 +51,8 @@ package final class ControllerBoard: Sendable {
             case .starting: entry = .starting(controller)
             case .fine: entry = nil
             case .failing(let error):
-                // The report could be written only when the outage is over, and then by the whole fleet at once.
+                // Only engines report an outage of the store. Other programs could write the report only after the outage,
+                // and the whole fleet would then write at once.
                 if controller.program != .engine, (error as? EtcdError)?.isOutage == true { return }
                 entry = .failing(ControllerFailure(controller, reason: Self.reasonWithoutSecrets(error)))
             }

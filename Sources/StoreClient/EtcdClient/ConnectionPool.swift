@@ -117,7 +117,8 @@ actor ConnectionPool {
     private func refusalByTLS(_ candidates: [EtcdEndpoint]) -> EtcdError? {
         let failed = candidates.compactMap { states[$0] }.filter { !$0.isConnecting && $0.tlsFailure != nil }
         guard failed.count == candidates.count else { return nil }
-        // Callers repeat a call that ends as unavailable at once, because that usually comes after its whole timeout.
+        // Use `unauthenticated` and not `unavailable`. Callers retry an unavailable call without a pause, because it has
+        // usually waited for its whole timeout. This error comes at once, so they would spin.
         var error = EtcdError(local: .unauthenticated, failed.map(\.failure).joined(separator: "; "))
         error.tlsFailure = failed.first?.tlsFailure
         return error

@@ -76,7 +76,8 @@ extension EtcdClient {
         let urls = members.filter { !$0.isLearner }.flatMap(\.clientURLs)
         let announced = Self.usable(urls, given: givenEndpoints, hasTLSSettings: options.tls != nil)
         guard options.keepsGivenEndpoints else { return await pool.setEndpoints(announced) }
-        // A member that announces no address but its own machine's is not found there from another one; somebody else may be.
+        // Skip announced loopback addresses unless this client was given one. From another machine such an address does not
+        // reach the member, and may reach another server.
         let isLocal = givenEndpoints.contains(where: \.isLoopback)
         let others = announced.filter { !givenEndpoints.contains($0) && (isLocal || !$0.isLoopback) }
         await pool.setEndpoints(givenEndpoints + others)

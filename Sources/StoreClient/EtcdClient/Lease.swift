@@ -55,8 +55,8 @@ extension EtcdClient {
                 id: LeaseID(rawValue: response.id), timeToLive: granted, certainUntil: begun + granted,
                 clusterID: response.header.clusterID)
         } catch let error as EtcdError where id == nil && error.reason == .leaseExists {
-            // Nobody else can have drawn this number: an earlier attempt was executed and its answer lost.
-            // It may have been raised to the server's minimum; at least it lives as long as asked.
+            // The id was drawn at random, so the existing lease is ours: an earlier attempt succeeded, and its answer was
+            // lost. The server may have raised the TTL to its minimum, so the requested TTL is a safe lower bound.
             let granted = Duration.seconds(request.ttl)
             return Lease(
                 id: number, timeToLive: granted, certainUntil: begun + granted, clusterID: identity.clusterID ?? 0)

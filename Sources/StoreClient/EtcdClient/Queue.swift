@@ -60,7 +60,7 @@ struct Queue: Sendable {
         options.maxCreateRevision = place.revision - 1
         options.keysOnly = true
         let reading = Transaction.if(place.condition).then(.get(.prefix(prefix), options: options))
-        // However long it takes: the caller waits no longer than the lease lives.
+        // Retry without a time limit. `takeTurn` cancels the wait when the lease is lost.
         let read = try await client.untilAnswered { try await client.commit(reading) }
         guard read.succeeded else { throw place.lost }
         return read.get(0)?.first.map { ($0.key, read.header.revision) }
@@ -81,8 +81,8 @@ struct Queue: Sendable {
                 try await group.next()
             }
         } catch {
-            // In a task of its own: this one may be cancelled, and the place would block those behind it. Not for long:
-            // if the cluster is unreachable, the lease's end takes the place away.
+            // Delete the key, or it would block the contenders behind it. That needs its own task, because this one may be
+            // cancelled. The timeout is short: if the cluster is unreachable, the key goes when the lease expires.
             if keeper.loss == nil { await Task { try? await place.leave(timeout: .seconds(2)) }.value }
             throw error
         }
@@ -93,7 +93,7 @@ struct Queue: Sendable {
 struct QueuePlace: Sendable, Hashable {
     let client: EtcdClient
     let key: [UInt8]
-    /// That created the key.
+    /// The revision that created the key.
     let revision: Int64
     let lease: LeaseID
     let value: [UInt8]

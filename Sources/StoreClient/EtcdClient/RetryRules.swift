@@ -57,7 +57,8 @@ struct EndpointPause: Sendable {
 
     func isDue(_ now: ContinuousClock.Instant) -> Bool { notBefore.map { $0 <= now } ?? true }
 
-    /// Counts once for all calls that fail together: those that come while it is being left alone were begun before.
+    /// Records a failure and starts a pause. Failures during the pause are ignored, because their calls began before it. So
+    /// calls that fail together count once.
     mutating func failed(_ now: ContinuousClock.Instant, limits: ClosedRange<Duration>) {
         guard isDue(now) else { return }
         failures += 1

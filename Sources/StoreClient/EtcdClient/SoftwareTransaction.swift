@@ -15,13 +15,14 @@
 public struct SoftwareTransaction: Sendable {
     /// The concurrent changes that are allowed without running the body again.
     public enum Isolation: Sendable, Hashable {
-        /// Nothing to the keys that were read, nor to those that are written. All reads see one revision.
+        /// The body runs again if a key that it has read or written has changed. All reads see one revision.
         case serializableSnapshot
-        /// Nothing to the keys that were read. All reads see one revision.
+        /// The body runs again if a key that it has read has changed. All reads see one revision.
         case serializable
-        /// Nothing to the keys that were read. Each is read as it stands when it is first asked for.
+        /// The body runs again if a key that it has read has changed. Each key is read at the newest revision when it is
+        /// first asked for.
         case repeatableReads
-        /// Everything: the last writer wins.
+        /// The body never runs again for a concurrent change: the last writer wins.
         case readCommitted
 
         fileprivate var readsOneRevision: Bool { self == .serializableSnapshot || self == .serializable }
@@ -91,7 +92,8 @@ public struct SoftwareTransaction: Sendable {
             return kv
         }
         var options = GetOptions()
-        // Not from whichever member happens to be asked: it may not have come to this revision yet.
+        // The read stays linearizable although it names a revision. A serializable read could reach a member that does not
+        // have this revision yet.
         if isolation.readsOneRevision { options.revision = revision }
         let response: GetResponse
         do { response = try await client.get(.key(key), options: options, timeout: timeout) } catch let error

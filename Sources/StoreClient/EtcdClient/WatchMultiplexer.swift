@@ -45,7 +45,8 @@ actor WatchMultiplexer {
     private var lastWireID: Int64 = 0
     /// Asked for and not confirmed: the server answers in order.
     private var unconfirmed: [Int64] = []
-    /// For each progress request under way: only watches confirmed with a lesser id are meant by its answer.
+    /// A bound for each unanswered progress request, oldest first. Its answer applies only to watches with a lower wire id,
+    /// which were confirmed before the request.
     private var progressBounds: [Int64] = []
     /// Set when the stream's token was refused: the pause before the next stream.
     private var renewalPause: Duration?
@@ -62,7 +63,7 @@ actor WatchMultiplexer {
     nonisolated func takeNumber() -> UInt64 { numbers.wrappingAdd(1, ordering: .relaxed).newValue }
 
     func add(_ number: UInt64, _ request: Etcdserverpb_WatchCreateRequest, _ feed: WatchFeed, clusterID: UInt64?) {
-        // It may have been abandoned already: both are told by tasks of their own.
+        // The watch may have been cancelled already, because adding and cancelling run in separate tasks, in either order.
         guard !feed.hasEnded else { return }
         guard !isClosed else {
             feed.end(EtcdError.clientClosed)
@@ -195,7 +196,7 @@ actor WatchMultiplexer {
     private func dropFromServer(_ entry: Entry) {
         guard let id = entry.wireID else { return }
         numberOfWireID[id] = nil
-        // A server may not know a watch that it has not confirmed: that one is cancelled when it is.
+        // The server may not know an unconfirmed watch yet. Such a watch is cancelled when its confirmation arrives.
         if !unconfirmed.contains(id) { cancelOnServer(id) }
     }
 
@@ -267,13 +268,15 @@ actor WatchMultiplexer {
         guard login.isRenewable,
             let pause = entries[number]?.loginRetries.pause(after: error, doubtsDenial: doubtsDenial)
         else { return finish(number, nil, error) }
-        // A watch that is accepted and then ended each time starts its count again, so it needs a least pause.
+        // Each accepted creation resets the retry count. So a running watch always gets a minimum pause, or one that is
+        // accepted and then ended each time would spin.
         renewalPause = max(renewalPause ?? .zero, pause, isAtCreation ? .zero : options.backOff.lowerBound)
     }
 
     private func deliver(_ response: Etcdserverpb_WatchResponse, to number: UInt64, _ entry: Entry) {
         guard !response.events.isEmpty || !entry.unfinished.isEmpty else {
-            // The server tells it in order with the watch's events.
+            // An answer without events is a progress notification. It comes in order with the watch's events, so the watch
+            // can safely resume after its revision.
             entries[number]?.request.startRevision = max(entry.request.startRevision, response.header.revision + 1)
             return hand(.progress(response.header.revision), to: number)
         }
@@ -290,8 +293,8 @@ actor WatchMultiplexer {
         hand(.events(fresh.map(WatchEvent.init)), to: number)
     }
 
-    /// An answer to a progress request. It does not move on where a watch would be resumed: etcd before 3.5.8
-    /// could give it before the last events.
+    /// Handles the answer to a progress request. It does not advance the revision from which a watch resumes, because etcd
+    /// before 3.5.8 could send this answer before the last events.
     private func progressed(_ response: Etcdserverpb_WatchResponse) {
         guard !progressBounds.isEmpty else { return }
         let bound = progressBounds.removeFirst()

@@ -110,7 +110,8 @@ public struct EventStream: Sendable {
             let names = trimmed.prefix(5).joined(separator: ", ") + (trimmed.count > 5 ? " and others" : "")
             if !trimmed.isEmpty { page.gap = "the oldest events of \(names) were trimmed" }
         } else if assembly.flatMap({ oldest[$0] }).map({ $0 > position }) ?? true {
-            // Only an event from before the position proves that nothing later was trimmed or destroyed.
+            // Report a possible gap unless the assembly still has an event at or before the position. Only that proves that
+            // no later event was trimmed or destroyed.
             page.gap =
                 "the history after position \(position) is compacted; events that were trimmed or destroyed since are missing"
         }

@@ -165,7 +165,8 @@ package struct RoleChanges: Sendable {
             do {
                 members = try await client.promoteMember(member.id)
             } catch let error as EtcdError where [.failedPrecondition, .unavailable].contains(error.code) {
-                // It is behind, a leader is being elected, or self-repair has promoted it.
+                // The learner is behind, a leader is being elected, or self-repair has promoted the learner already. Wait,
+                // and read the members again.
                 try await Task.sleep(for: Self.pollInterval)
                 members = try await client.members()
             }
@@ -175,7 +176,8 @@ package struct RoleChanges: Sendable {
             member = present
             guard member.isLearner, ContinuousClock.now >= deadline else { continue }
             guard member.name.isEmpty else { throw Failure.notCaughtUp(name) }
-            // A learner that never comes would keep the learners of self-repair out.
+            // Remove the learner that never started. The number of learners is limited, so it would block self-repair from
+            // adding its own.
             try await dismiss(member, among: members)
             throw Failure.neverStarted(name, peerURLs: peerURLs)
         }

@@ -58,7 +58,7 @@ extension StoreSearch {
                 // A running program never goes back to plain connections, whatever happens to the files.
                 let found = try await choose()
                 guard let stage = found.stage, found.isLocal || !held.isLocal else { continue }
-                // The last stage changes nothing for programs.
+                // The step from `closed` to `secure` changes nothing for programs, so it causes no restart.
                 let hasAdvanced = held.stage.map { $0 < min(stage, .closed) } ?? true
                 if hasAdvanced || found.isLocal != held.isLocal || found.endpoints != held.endpoints { return true }
             } catch {

@@ -149,7 +149,8 @@ package struct Envelope: Hashable, Sendable, Codable {
     let sealed: Data
 }
 
-/// The start keeps these signatures apart from those in certificates and handshakes, which the same keys make.
+/// Prefixes a message with its purpose. The same keys sign certificates and TLS handshakes, and the prefix keeps these
+/// signatures from being valid there.
 private func signedBytes(_ message: [UInt8], _ purpose: String) -> [UInt8] {
     Array("gulp \(purpose)".utf8) + [0] + message
 }

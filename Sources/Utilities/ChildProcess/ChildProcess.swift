@@ -72,7 +72,8 @@ package struct ChildProcess: Sendable {
 
     private func runBlocking(isCancelled: () -> Bool) -> Outcome {
         guard let path else { return Outcome(ending: .notStarted(ENOENT)) }
-        // The program may end without reading its input. The signal of that write ends with this thread.
+        // The program may exit without reading its input, and the write to it then raises SIGPIPE. Block that signal on this
+        // thread; it is discarded when the thread exits.
         var signals = sigset_t()
         sigaddset(&signals, SIGPIPE)
         pthread_sigmask(SIG_BLOCK, &signals, nil)
@@ -132,7 +133,8 @@ package struct ChildProcess: Sendable {
         var hasEnded = false
         while !hasEnded {
             poll(&pipes, nfds_t(pipes.count), pipes[1].fd < 0 && (streams.isEmpty || pipes.last?.fd == -1) ? 5 : 100)
-            // One more read follows the end, and the buffer is as large as a pipe can be.
+            // Check for the exit before reading, so that one more read follows it. That read gets all remaining output,
+            // because the buffer is as large as a pipe can be.
             hasEnded = waitpid(pid, &status, WNOHANG) != 0
             for stream in pipes.indices where pipes[stream].fd >= 0 {
                 let end = pipes[stream].fd

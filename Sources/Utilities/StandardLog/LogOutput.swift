@@ -115,7 +115,7 @@ private struct LineWriter {
     /// Lines that were lost and that the log does not tell of yet.
     private(set) var lost = 0
     private var reason = ""
-    /// A line was begun that has no end: there was space for a part of it.
+    /// Whether the last line was written only in part, as on a full disk. The next write then begins with a newline.
     private var isCut = false
 
     init(descriptor: Int32) { self.descriptor = descriptor }
@@ -154,7 +154,7 @@ private struct LineWriter {
             if count > 0 {
                 written += count
             } else if count < 0, errno == EAGAIN {
-                // Somebody who shares the descriptor made it one that does not wait.
+                // Another process that shares the descriptor has made it non-blocking, so wait until it is writable.
                 var ready = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
                 poll(&ready, 1, -1)
             } else if count == 0 || errno != EINTR {

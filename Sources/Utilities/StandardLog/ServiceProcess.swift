@@ -4,7 +4,8 @@
 
 /// Sets up a long-running program, however it was started.
 public enum ServiceProcess {
-    /// Keeps away what would end or damage the process although nothing is wrong with it. Call it before anything else.
+    /// Ignores the signals that would kill a healthy process, and opens closed standard descriptors on /dev/null. Call it
+    /// before anything else.
     public static func prepare() {
         // If a standard descriptor is closed, the next file that is opened gets its number, and the log is written into it.
         var descriptor: Int32
@@ -20,7 +21,8 @@ public enum ServiceProcess {
             SIGUSR1, SIGUSR2,
         ]
         for number in harmless { signal(number, SIG_IGN) }
-        // Swift's handler for crashes takes Ctrl-\ for one, and may ask a question.
+        // Swift's crash handler treats SIGQUIT (Ctrl-\) as a crash, and may prompt on the terminal. So restore the default
+        // action.
         signal(SIGQUIT, SIG_DFL)
     }
 

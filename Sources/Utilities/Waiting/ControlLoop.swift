@@ -40,7 +40,8 @@ package struct ControlLoop: Sendable {
         var warning: (reason: String, at: ContinuousClock.Instant)?
     }
 
-    /// An election or a member's restart is over sooner.
+    /// A streak of failures that lasts this long gets a warning. An election or a member's restart is over sooner, and needs
+    /// none.
     private static let quietTime = Duration.seconds(10)
     private static let reminderInterval = Duration.seconds(600)
 
@@ -115,7 +116,7 @@ package struct ControlLoop: Sendable {
             level: warns ? .warning : .debug, "cannot \(task); trying again",
             metadata: ["reason": "\(reason)", "failures": "\(streak.count)"])
         if warns { streak.warning = (reason, .now) }
-        // Nobody is called before a second attempt has failed too.
+        // Report the loop as failing only from the second failure in a row, so that a single error alerts nobody.
         if lasts, streak.count > 1 { report(.failing(error)) }
         return streak
     }

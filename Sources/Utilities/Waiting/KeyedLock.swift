@@ -38,7 +38,8 @@ package final class KeyedLock<Key: Hashable & Sendable>: Sendable {
         try await withTaskCancellationHandler {
             try await withCheckedThrowingContinuation { (waiter: Continuation) in
                 let isQueued = change { claims in
-                    // The handler of an earlier cancellation has found no claim.
+                    // If the task was cancelled before this point, `onCancel` has found no claim to remove. So do not queue
+                    // one.
                     if Task.isCancelled { return false }
                     claims.append(Claim(ticket: ticket, keys: keys, waiter: waiter))
                     return true

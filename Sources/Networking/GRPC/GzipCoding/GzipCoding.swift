@@ -7,7 +7,7 @@ import NIOCore
 package enum Gzip {
     package enum Failure: Error, Equatable {
         case malformed
-        /// The text is longer than it may be; how much longer nobody has looked.
+        /// The decompressed message exceeds the limit. Decompression stops there, so its full size is unknown.
         case tooLong
     }
 
@@ -36,7 +36,7 @@ package enum Gzip {
                 case _ where output.readableBytes > maxBytes: return .failure(.tooLong)
                 case Z_OK: continue
                 case Z_STREAM_END where stream.avail_in == 0: return .success(output)
-                // Several in a row stand for their texts in a row. (RFC 1952, 2.2)
+                // The input may hold several gzip members, whose contents are concatenated. (RFC 1952, 2.2)
                 case Z_STREAM_END where inflateReset(&stream) == Z_OK: continue
                 default: return .failure(.malformed)
                 }

@@ -117,7 +117,7 @@ package struct HTTPRequestReader {
             guard line.isEmpty else { throw isLonger }
             state = .chunkSize
         case .trailers:
-            // They carry nothing for us.
+            // Trailer fields are checked for their syntax and then dropped, because no service uses them.
             guard let line = try headLine(&bytes, tooLong: Self.headTooLong) else { return .needsMore }
             if line.isEmpty { return end() }
             _ = try Self.field(line)
@@ -147,7 +147,8 @@ package struct HTTPRequestReader {
     private mutating func line(_ bytes: inout ByteBuffer, limit: Int, tooLong: Refusal) throws(Refusal) -> [UInt8]? {
         let view = bytes.readableBytesView
         guard let feed = view.dropFirst(searchedBytes).firstIndex(of: 0x0a) else {
-            // Such as of TLS, whose client would wait for long if its line were awaited.
+            // Refuse binary input, such as a TLS handshake, at once. It may never contain a line feed, and its client would
+            // wait for a timeout.
             guard view.dropFirst(searchedBytes).allSatisfy({ Self.isText($0) || $0 == 0x0d }) else {
                 throw Self.controlCharacter
             }

@@ -88,7 +88,8 @@ package struct WebSocketReader {
                 size += 2
             case 127:
                 guard let long = bytes.getInteger(at: start + 2, as: UInt64.self) else { return nil }
-                // Half of what an Int holds, so that sums of it do, too; it is refused as too long.
+                // Clamp the length to half of `Int.max`, so that later sums cannot overflow. Such a frame is refused as too
+                // long anyway.
                 length = Int(clamping: min(long, UInt64(Int.max / 2)))
                 size += 8
             case let short: length = Int(short)

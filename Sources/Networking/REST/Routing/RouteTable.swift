@@ -68,7 +68,8 @@ public struct RouteTable: Sendable {
         var allowed: Set<String> = []
         for route in routes {
             guard let captures = route.pattern.match(segments) else { continue }
-            // A route for all other paths must not turn a 405 into a 404, nor a 404 into a 405.
+            // Skip a catch-all route (`{name*}`) if its method differs, or if a more specific route has matched the path.
+            // Otherwise it would turn a 404 into a 405, or a 405 into a 404.
             if route.pattern.kinds.last == .rest, route.method != method || !allowed.isEmpty { continue }
             if route.method == method {
                 let run: @Sendable () async -> Reply = {

@@ -40,7 +40,7 @@ extension RefusalCause.Subject: CustomSchema {
     public static var placeholder: Self { .other }
 }
 
-/// The same for the types of the standard library, which should not get public members from this module.
+/// Like ``CustomSchema``, but internal, so that the standard library's types get no public members from this module.
 protocol StandardSchema {
     static var traced: SchemaTracer.Traced { get }
 }

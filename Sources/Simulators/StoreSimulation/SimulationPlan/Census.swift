@@ -40,8 +40,8 @@ public struct Census: Sendable {
             return title
         }
 
-        /// Whether it should happen in so many seeds of so many members: that it does not is less likely than one in a
-        /// million, so that seeds nobody has seen can be held to it.
+        /// Whether this event must occur at least once in this many seeds. The chance of missing it is below one in a
+        /// million, so the check also holds for seeds that were never run.
         /// - Parameter faults: what was allowed to go wrong; nil for everything.
         public func isExpected(seeds: Int, members: Int, faults: [FaultKind]?, logins: Bool) -> Bool {
             guard seeds >= (isRare ? 500 : 100) else { return false }
@@ -76,7 +76,8 @@ public struct Census: Sendable {
             }
         }
 
-        /// The faults without any of which it does not happen, or not for certain; nil: it needs none.
+        /// The faults that can cause this event. It is expected only if at least one of them is allowed; nil if it needs no
+        /// fault.
         private var causes: [FaultKind]? {
             let crashes: [FaultKind] = [.crash, .crashMost, .crashAll]
             return switch self {

@@ -12,7 +12,8 @@ public struct SimulationOptions: Sendable {
     public var members: Int
     /// The kinds of faults that may happen; nil: about half of them, drawn by the seed.
     public var faults: [FaultKind]?
-    /// If set, only these of all the faults that the other options come to: what is left changes nothing in them.
+    /// If set, only these faults of the schedule happen. Leaving out the others does not change them, so a failure can be
+    /// narrowed down.
     public var onlyFaults: Set<FaultReference>?
     /// Users and roles change meanwhile, and requests have callers. A seed gives another run with this than without.
     public var logins: Bool

@@ -55,7 +55,8 @@ package struct Swarm {
     package let patience: Int64
     package let compaction: Bool
     package let largeValues: Bool
-    /// Watches that lack more have the history read for them elsewhere, which takes up to `readTime`.
+    /// A watch that is behind by more revisions than this gets its history from another thread, which takes up to
+    /// `readTime`.
     package let nearWatchRevisions: Int64
     package let readTime: Int64
     /// Nanoseconds.
@@ -90,7 +91,7 @@ extension Swarm {
         largeValues = random.chance(perMille: 200)
         maxUncommittedBytes = random.chance(perMille: 150) ? (largeValues ? 2_500 : 150) : 64 << 20
         maxCommittedBytes = draw([200, 16 << 20, 16 << 20])
-        // Room for what lives, and some of what is past.
+        // The quota fits the live keys and some of their history.
         quota = rate(.smallQuota, [1, 2]) * (largeValues ? 80_000 : 6_000)
         drift = rate(.clockDrift, [5, 50, 200])
         wakeDelay = draw([0, 50, 2_000])

@@ -78,7 +78,7 @@ package struct Workload {
             return .write(.deleteRange(delete()))
         case .leaseGrant:
             census.count(.leaseGrants)
-            // Some want one that there is already.
+            // Sometimes ask for an id that was granted before, to provoke `leaseExists`.
             let known = random.chance(perMille: 50) ? client.leases.last : nil
             return .write(.leaseGrant(LeaseGrantCommand(id: known ?? client.newLease(), ttl: random.between(1, 8))))
         case .leaseRenewal:
@@ -115,7 +115,8 @@ package struct Workload {
     }
 
     private mutating func compaction(_ situation: Situation) -> Int64 {
-        // A future one is refused, and so is one that is done.
+        // Sometimes pick a future revision, which the store must refuse. The ordinary pick may be compacted already, and is
+        // then refused too.
         if random.chance(perMille: 50) { return situation.revision + 1_000 }
         let latest = max(1, min(situation.revision, situation.compactable))
         return random.between(latest / 2, latest)
@@ -192,9 +193,9 @@ package struct Workload {
 
     // MARK: Transactions
 
-    /// The keys that a transaction writes, as bits: no key may be written twice. As in etcd's check, the deletion of
-    /// all that follows a key meets no put, and one of two nested transactions may delete what the other before it has
-    /// put.
+    /// The keys that a transaction writes, as bit sets, because no key may be written twice. The two exceptions of etcd's
+    /// check apply: an open-ended deletion (range end `[0]`) conflicts with no put, and a nested transaction may delete a
+    /// key that an earlier nested one has put.
     private struct Writes {
         var puts: UInt32 = 0
         var deletions: UInt32 = 0

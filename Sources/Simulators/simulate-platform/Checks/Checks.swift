@@ -52,7 +52,8 @@ final class Checks {
     /// Requires that an application has the same runs now and after the duration.
     func watch(_ application: Application, for duration: Microseconds) {
         let before = world.liveRuns.filter { $0.application == application }
-        // Another promise, so that a scenario does not shrink to this step alone.
+        // Report this as `.rest` and not as `.undisturbed`. Otherwise shrinking could drop the launch, and take this step
+        // alone for the same failure.
         if before.isEmpty { return world.fail(.rest, "\(application) has no run to watch") }
         world.scheduler.schedule(after: duration) { [world] in
             for run in before {

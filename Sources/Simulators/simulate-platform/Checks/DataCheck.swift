@@ -43,7 +43,7 @@ final class DataCheck {
         everRestored.insert(content)
     }
 
-    /// An undoing may bring back only what a volume has had.
+    /// Allows the undoing of a restore to bring back any content that was restored or replaced earlier, and nothing else.
     func allowReturn() { restored.formUnion(everRestored.union(replacedRows.map(\.content))) }
 
     func willStart(_ run: ScriptedRun) {

@@ -32,7 +32,8 @@ final class People: SingleThreaded, @unchecked Sendable {
             try await call(step, store)
         } then: { [self] isAnswered in
             guard step.duration > 0 else { return }
-            // The command must not take effect after its own end.
+            // An unanswered command may still commit. Delay its undoing until that is impossible, or the command could take
+            // effect after it.
             let earliest = isAnswered ? 0 : Self.longestCommit
             openCommands += 1
             world.scheduler.schedule(after: max(earliest, end - world.now)) { [self] in

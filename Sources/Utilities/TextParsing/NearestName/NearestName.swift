@@ -2,7 +2,7 @@
 public enum Spelling {
     /// The one of `known` that `text` is most likely a misspelling of; nil when none is near.
     public static func nearest(to text: String, among known: some Sequence<String>) -> String? {
-        // Longer than any name; comparing costs the product of the lengths.
+        // No name is longer than 100 bytes. Skip longer texts, because a comparison costs the product of the two lengths.
         guard text.utf8.count <= 100 else { return nil }
         let plain = text.lowercased()
         var best: (name: String, distance: Int)?

@@ -3,8 +3,8 @@
 /// JSON is nearly YAML. Within a string some of it is not: a character beyond U+FFFF is written as two escapes, which YAML refuses,
 /// and a few characters that YAML takes for line ends may stand as they are.
 public enum JSONText {
-    /// The same values, as YAML 1.1 has them. A text that is not JSON comes back as it is, and so do places of what follows in it,
-    /// but for rare characters in the same line.
+    /// Rewrites JSON so that a YAML 1.1 parser reads the same values; returns any other text unchanged. Lines and columns
+    /// stay the same for error messages, except after a rare character that must be escaped, within its line.
     public static func asYAML(_ text: String) -> String {
         var reader = Reader(text)
         return reader.rewrite() ?? text
@@ -48,7 +48,8 @@ public enum JSONText {
 
         /// Copies a string with its quotes; false if it does not end.
         private mutating func copyString() -> Bool {
-            // After the string, so that places of what follows in the line stay what they are.
+            // A rewritten surrogate pair is two bytes shorter. Spaces after the string make up for that, so that later
+            // columns in the line stay the same.
             var padding = 0
             result.append(bytes[index])
             index += 1

@@ -29,8 +29,9 @@ public enum LookAlike {
         return nil
     }
 
-    /// Why a value of YAML without quotes is not what its writer sees: a space at its end, after its key's colon or before its comment,
-    /// or quotes around it, that YAML takes for letters. nil if it is.
+    /// Returns a message if an unquoted YAML value has a look-alike that YAML reads as ordinary text; nil otherwise. It
+    /// finds a special space at either end, after a colon or a leading dash, or before `#`, and typographic quotes around
+    /// the value.
     public static func complaint(aboutPlain text: String) -> String? {
         let scalars = Array(text.unicodeScalars)
         for (index, scalar) in scalars.enumerated() {
@@ -42,7 +43,7 @@ public enum LookAlike {
                     "\(name) is where YAML needs an ordinary one; write that, or put the value in quotes if it belongs to it"
             }
         }
-        // With more quotes within it is prose: “yes” or “no”.
+        // A value with further quotes inside is prose, such as “yes” or “no”, so it is accepted.
         if scalars.count > 1, let first = scalars.first, let last = scalars.last, let name = quote(first),
             quote(last) != nil,
             !scalars.dropFirst().dropLast().contains(where: { quote($0) != nil })

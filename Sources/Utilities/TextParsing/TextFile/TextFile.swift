@@ -38,7 +38,8 @@ public enum TextFile {
         var input = bytes.makeIterator()
         var index = bytes.startIndex
         while case .valid(let scalar) = parser.parseScalar(from: &input) { index += scalar.count }
-        // The parser stops at the first byte that fits nothing, which is among those given.
+        // `index` is now at the first invalid byte. The caller passes only bytes that have one, so `min` is just a
+        // safeguard.
         let byte = bytes[min(index, bytes.endIndex - 1)]
         return TextFileError(
             line: lineNumber(after: bytes[..<index]),
