@@ -42,7 +42,8 @@ package struct TokenCache {
     package mutating func holder(of field: UnsafeRawBufferPointer, now: Int64) -> TokenHolder? {
         let token = Self.withoutScheme(field)
         guard !token.isEmpty, token.count <= Self.longestTokenBytes else { return nil }
-        // Both kinds of token have their random part within these bytes.
+        // Hash only the last 40 bytes. That is enough to tell tokens apart: they hold a simple token's random letters, or
+        // the end of a JWT's signature.
         var hasher = Hasher()
         hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: token[max(0, token.count - 40)...]))
         let key = hasher.finalize()

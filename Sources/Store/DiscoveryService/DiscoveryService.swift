@@ -67,7 +67,8 @@ public enum DiscoveryService {
             return try await TokenStore(client, token: token).perform(action)
         } catch let error as EtcdError where error.loginReason == .userNameEmpty {
             guard case .proxy(_, let forward?) = role else { throw error }
-            // No path of a token has these. A balancer before the member could read them as a way to another route.
+            // Do not forward a path with a dot, a percent sign or a backslash. No valid path has one, and a load balancer in
+            // front of the member could normalise such a path into another route.
             let path = exchange.uri.prefix { $0 != "?" }
             if path.contains(where: ".%\\".contains) { throw Reply(.keyNotFound, String(path)) }
             let (status, index, body) = try await forward(exchange.method, exchange.uri, Array(buffer: exchange.body))

@@ -70,7 +70,8 @@ struct TokenStore {
             }
             try checkRoom(content)
             var conditions: [Transaction.Compare] = [.exists(keys.size), .isAbsent(keys.members + new.id)]
-            // Two founders of one name would spoil the token for etcd's members, which do not look before they register.
+            // While founders are missing, refuse a duplicate name or peer URL. etcd's members do not check for duplicates
+            // before they register, and two founders of one name would make the token unusable.
             if content.registrations.count < Int(content.size.valueText) ?? 0 {
                 let founders = content.registrations.compactMap { Registration(id: path(of: $0), value: $0.valueText) }
                 if let rival = founders.first(where: new.collides) {

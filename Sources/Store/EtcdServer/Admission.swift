@@ -26,15 +26,17 @@ enum Admission {
         case _ where !access.isEnabled: try access.admitRootOnly(call)
         case .right(let request): try access.check(request, by: access.beginMessage(of: call))
         case .rightsOfRequest:
-            // This member may not have applied the token's login or the identity's assignment yet. After that, the
-            // service reports the refusal.
+            // This member may not have applied the token's login or the identity's assignment yet. So check the caller here:
+            // a refused message is held until the member has caught up. The second, final pass skips this check, and leaves
+            // the refusal to the service.
             let caller = access.beginMessage(of: call)
             if !isFinal, caller == .unverified || caller.principal != nil { try access.check(.status, by: caller) }
         }
     }
 
-    /// An open stream survives a short election, and `sweep` ends it after a long one. So does a watch that comes back
-    /// after a restart, with the login before it: clients take `no leader` for the end of their watch.
+    /// Whether a call that requires a leader is admitted although there is none. Open streams are, until `sweep` ends them
+    /// after a long election. During a short election new watches and logins are admitted too: a client makes both calls to
+    /// resume a watch, and would give the watch up after the error `no leader`.
     private static func outlastsElection(_ call: RPCCall, _ route: Route, _ calls: PendingCalls) -> Bool {
         if route.service.hasStream(call) { return true }
         let resumesWatch = route.service is WatchService || route.service is LoginService

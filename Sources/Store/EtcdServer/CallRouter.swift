@@ -154,7 +154,8 @@ final class CallRouter: RPCLoopService {
         for call in held.calls(heldBefore: calls.leadership.leader == .none ? .max : limit) {
             handleReleased(held.releaseAll(of: call))
         }
-        // A service may have proposed a clean-up, which can be withdrawn only after the member has it.
+        // The calls that were ended above may have queued clean-up proposals. Submit those now, because `withdraw` below
+        // takes back only proposals that the member has received.
         calls.submit()
         let isLeaderless = calls.isLeaderless(now: now)
         if isLeaderless {

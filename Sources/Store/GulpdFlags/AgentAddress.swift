@@ -14,15 +14,15 @@ public struct AgentAddress: Hashable, Sendable {
 }
 
 extension MemberConfiguration {
-    /// nil without an agent.
+    /// The agent's addresses; nil without an agent.
     ///
-    /// An agent beside a member that is told nothing itself does as the member does: clients and other members find that one,
-    /// so they find the agent.
+    /// Without address flags of its own, an agent uses the hosts of the member in the same gulpd. Other machines reach the
+    /// member there, so they reach the agent too.
     public var agentAddress: AgentAddress? {
         guard let agent else { return nil }
         let member = memberAddress
         let listen = agent.listen ?? HostAndPort(host: member?.listen ?? Self.loopback, port: 0)
-        // An address that was named for the service is the machine's.
+        // A specific host in `--agent-listen-address` also serves as the node's address, unless another one is advertised.
         let named = agent.listen.flatMap { $0.isLocalhost || $0.isUnspecified ? nil : $0.host }
         let node = agent.advertise?.host ?? named ?? member?.advertised ?? listen.host
         let service = agent.advertise ?? HostAndPort(host: listen.isLocalhost ? listen.host : node, port: 0)

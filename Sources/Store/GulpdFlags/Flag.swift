@@ -10,7 +10,7 @@ struct Flag: Sendable {
         case integer
         case duration
         case text
-        /// As the system has it, whose names need not be UTF-8 (``SystemText``).
+        /// A path in the file system. Its bytes need not be UTF-8; see ``SystemText``.
         case path
         case urls
         /// URLs, or nothing.

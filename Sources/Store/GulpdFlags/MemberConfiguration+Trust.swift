@@ -18,7 +18,8 @@ extension MemberConfiguration {
     ///
     /// The metrics URLs keep their scheme, because they serve no data and probes have no certificate.
     package func secured(by trust: MachineTrust) throws(ConfigurationError) -> MemberConfiguration {
-        // A cluster that is being secured has had the operator's certificates so far, and must be able to start.
+        // Refuse the operator's own certificates only at the last stage. A cluster that is still being secured has run with
+        // those flags so far, and must be able to restart with them.
         if trust.stage == .secure { try refuseOwnCredentials() }
         let machine = trust.machine
         guard !isNamed || name == machine.name else {

@@ -54,7 +54,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     public var corruptionChecks = CorruptionCheckSettings()
 
     public var initialCluster: InitialCluster
-    /// Why the list that was given for it is none. A member that has data does not look at it; `checkFounding()` tells the others.
+    /// The error from reading `--initial-cluster`, if any. Only `checkFounding()` throws it, because a member that has data
+    /// ignores that flag.
     var initialClusterMistake: ConfigurationError?
     public var initialClusterState: ClusterState
     public var initialClusterToken: String
@@ -79,8 +80,8 @@ public struct MemberConfiguration: Hashable, Sendable {
     /// How large the state may grow before writes are refused, in bytes; nil for no limit. etcd's default.
     public var spaceQuotaBytes: Int64? = 2 << 30
     public var autoCompaction = AutoCompaction.off
-    /// Where `autoCompaction` is off: the history is kept all the same only until agents write in it (``AutoCompaction/ofPlatform``). False
-    /// for one that was switched off by hand.
+    /// Whether ``AutoCompaction/ofPlatform`` applies once agents are registered, although `autoCompaction` is off. False if
+    /// `--auto-compaction-retention` was given, so that an explicit 0 keeps the whole history.
     public var boundsPlatformHistory = true
 
     /// The schedule of backups; nil for none.

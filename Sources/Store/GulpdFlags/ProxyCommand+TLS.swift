@@ -11,7 +11,8 @@ extension ProxyCommand {
         security.protocols = try TLSProtocols(
             minimumVersion: settings.text("tls-min-version"), maximumVersion: settings.text("tls-max-version"),
             cipherSuites: settings.text("listen-cipher-suites"), suitesFlag: "listen-cipher-suites")
-        // Each of these would let in the clients that it is meant to keep out.
+        // Refuse these flags without TLS. They would have no effect, and the port would admit the clients that they are
+        // meant to keep out.
         for flag in ["trusted-ca-file", "client-crl-file"] where settings.optionalText(flag) != nil {
             guard security.keyPair != nil || security.isAutomatic else {
                 throw ConfigurationError("--\(flag) needs TLS; give --cert-file and --key-file, or --auto-tls")

@@ -128,7 +128,8 @@ struct Settings {
     /// - Returns: the variables that look like settings and are none.
     mutating func readEnvironment(_ environment: [String: String]) throws(ConfigurationError) -> [String] {
         var known: Set<String> = []
-        // `--version` asks a question, and images set ETCD_VERSION for purposes of their own.
+        // The flag `version` is never read from the environment: it is no setting, and container images set ETCD_VERSION for
+        // their own purposes.
         for flag in Flag.all {
             let variables = ["GULPD_", "ETCD_"].map { $0 + flag.variableSuffix }
             known.formUnion(variables)

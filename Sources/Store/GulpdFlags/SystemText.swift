@@ -8,7 +8,7 @@ import Foundation
 public enum SystemText {
     private static let plane: UInt32 = 0x10fe00
 
-    /// The text for some bytes. Every other text comes from other bytes.
+    /// Returns the text that stands for these bytes. Different bytes always give different texts.
     public static func text(of bytes: some Sequence<UInt8>) -> String {
         let bytes = Array(bytes)
         if let text = String(validating: bytes, as: UTF8.self), isUnicode(text) { return text }

@@ -38,7 +38,8 @@ struct CallerRule: Sendable {
     func token(given: String?, certified: (holder: Identity, uri: String)?, for method: ProxyMethod)
         throws(GRPCStatus) -> String?
     {
-        // Every proxy refuses this, because it may have been given a machine's certificate, which a voter believes.
+        // Refuse a client's token that has the delegation prefix, even in an open cluster's proxy. Any proxy may have been
+        // given a machine's certificate, and a voter would then accept whichever identity the token names.
         if let given, given.utf8.contains(UInt8(ascii: ":")), given.contains(Identity.delegationPrefix) {
             throw .delegationByClient
         }

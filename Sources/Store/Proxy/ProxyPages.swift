@@ -96,7 +96,8 @@ final class ProxyPages: RPCLoopService {
         if callers.ownToken != nil { request.key = Data(TrustKeys.state.utf8) }
         let metadata = CallMetadata(requiresLeader: !request.serializable, token: callers.ownToken)
         upstream.ask(.range, ByteBuffer(encoding: request), metadata) {
-            // A member that asks for a login has done the read.
+            // A refusal for lack of a login counts as healthy, because the member judges the caller only when it is ready to
+            // answer the read.
             guard case .failure(let status) = $0, EtcdError(status.code, status.message).loginReason != .userNameEmpty
             else {
                 return completion(nil)

@@ -6,7 +6,8 @@
 /// Only one is under way at a time, like a client's renewals. So the clock also slows down when each takes long.
 /// Times are nanoseconds of the monotonic clock.
 struct LeaseTimer: Sendable {
-    /// Two intervals between confirmations. A client that renews after a third of the shortest TTL has more time left.
+    /// How long the leases' clock runs on without a confirmation: two intervals between confirmations. That is less than the
+    /// time left to a client that renews after a third of the shortest TTL.
     private let allowance: Int64
     /// The index of the confirmation that waits for its entries.
     private var awaited: LogIndex?

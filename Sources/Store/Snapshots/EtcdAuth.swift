@@ -62,7 +62,7 @@ struct EtcdAuth {
         case .auth where key.elementsEqual(Self.enabledKey): isEnabled = !value.elementsEqual([0])
         case .auth where key.elementsEqual(Self.revisionKey):
             var reader = ByteReader(value)
-            // Half of the revisions stay for later changes.
+            // Accept at most half of the highest auth revision, so that later changes cannot reach the limit.
             guard let stored: UInt64 = reader.bigEndian(), reader.isAtEnd, stored <= AuthLimits.revision / 2 else {
                 throw BoltError.damaged("the auth revision is impossible")
             }

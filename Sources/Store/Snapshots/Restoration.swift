@@ -7,8 +7,8 @@ import struct MemberIdentity.ClusterID
 
 /// Makes the data directory of one founder of a new cluster from a snapshot.
 package struct Restoration {
-    /// The restored state stands for the log up to here. Those entries do not exist, so a leader must send its state to
-    /// a member that joins later. All founders must use the same position.
+    /// The applied index and term that a restored state starts with. The log has no entries up to this index, so a leader
+    /// must send its state to a member that joins later. All founders must use the same position.
     private static let start = (index: LogIndex(1000), term: Term(1))
     private static let batchBytes = 1 << 20
 

@@ -43,7 +43,7 @@ package struct RestoredTrust {
         guard let opened else {
             throw Self.missingKey(sealed.keyID, of: path, hasFile: keyFile != nil, survivor: survivor)
         }
-        // A cluster keeps its first sealing key for ever.
+        // A keyring keeps its first sealing key for ever, so that key identifies the cluster.
         guard survivor == nil || ownKeys.first == opened.sealingKeys.first else {
             throw SnapshotError(
                 "\(directory.path) belongs to another cluster than \(path); name another --data-dir, or move that folder away"
@@ -54,7 +54,8 @@ package struct RestoredTrust {
             throw SnapshotError("--sealing-key has the keys of another cluster than \(path); leave it out")
         }
         var keyring = survivor?.keyring.flatMap { $0.version > opened.version ? $0 : nil } ?? opened
-        // The gateway's database may be younger than the snapshot.
+        // Keep the key file's sealing keys too. The gateway's database may be newer than the snapshot, and hold values that
+        // were sealed with a later key.
         keyring.remember(ownFile?.sealingKeys ?? [])
 
         let stored = snapshot.revocations

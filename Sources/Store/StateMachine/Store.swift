@@ -84,7 +84,7 @@ public struct Store<History: HistoryLog> {
         auth.isEnabled ? auth.refusal(of: request, by: caller, leases: core.leases) : nil
     }
 
-    // Apart from `apply`, so that the closure borrows the history while the core is changed.
+    // This is a static function so that the closure can borrow the history while the core is mutated.
     private static func apply(_ command: StoreCommand, _ core: inout StoreCore, _ history: History) throws
         -> CommandOutcome
     {
@@ -129,7 +129,8 @@ public struct Store<History: HistoryLog> {
     /// Looks up one key as it is now, without the history. Returns nil for any other query.
     public func lookUp(_ query: RangeQuery) -> KeyLookup? { core.read(at: core.revision).lookUp(query) }
 
-    // Apart, so that the read has let go of the index before the cache is changed.
+    // This is a separate function so that its reference to the index is released before the caller changes the cache, which
+    // would otherwise copy the index's nodes.
     private func brieflyRead(
         _ query: RangeQuery, _ effort: Int
     ) throws -> (Result<RangeResult, StoreError>?, fetched: [[UInt8]]) {

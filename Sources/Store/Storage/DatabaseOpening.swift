@@ -35,8 +35,8 @@ struct DatabaseOpening {
         }
     }
 
-    /// Makes everything as it was, the database being closed. Where the disk refuses even that, the next opening
-    /// does it.
+    /// Restores the files from the copy made before the opening. The database must be closed. If the restore fails, the next
+    /// opening repeats it.
     func takeBack() { try? copy.restore() }
 
     /// Keeps the opened database as it is now. Answers what to tell the operator.
@@ -72,7 +72,8 @@ func openDatabase(_ path: String, options: Database.Options, named what: String)
     }
 }
 
-/// When RocksDB names no file, or blames its list of files, which was scanned and is whole: what it may mean.
+/// Returns a list of the files that may be damaged, to append to a corruption error in which RocksDB names no data file.
+/// RocksDB may blame the manifest instead, but that was scanned and is intact.
 private func suspects(_ error: RocksDBError, among suffix: String) -> String {
     guard error.isCorruption, ![".sst", ".log", ".blob"].contains(where: { error.message.contains($0) }),
         let names = try? Files.list(error.path).filter({ $0.hasSuffix(suffix) }), !names.isEmpty

@@ -90,7 +90,8 @@ package final class EtcdDirectory {
             try Files.move(staged.member, to: places.member)
         }
         try Files.remove(finished)
-        // The member is whole. Its start tries this again, and reports a failure.
+        // The member's data is complete, so ignore a failure here. The member's start repeats this call and reports its
+        // error.
         try? DataDirectory(path, walDirectory: nil).arrangeAroundMember()
     }
 

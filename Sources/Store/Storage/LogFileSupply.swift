@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// A new name in a directory, a new file's space and a deletion each wait for the file system's journal, which may have much else to
 /// write; a record in a file that is ready waits for its own bytes alone. So `work` is for another thread than the log's. Where
-/// it has not kept up, `take` does it.
+/// it has not kept up, `claimNextFile` does it.
 ///
 /// A file that is ready has its name, its size, and a header without salt: the log goes on in it once it has one.
 final class LogFileSupply: Sendable {
@@ -13,12 +13,13 @@ final class LogFileSupply: Sendable {
     private let size: Int
     private struct Next {
         let number: UInt64
-        /// Once it is ready.
+        /// Nil until the file is prepared.
         var file: LogFile?
     }
     /// Held while the file is being made ready.
     private let next: Mutex<Next>
-    /// Oldest first. Until they are used again they are what they were, and can be read.
+    /// The trimmed files that wait to be reused, oldest first. Until then they keep their names and content, and can be
+    /// read.
     private let returned = Mutex<[LogSegment]>([])
     private let isWanting = Atomic(false)
 
@@ -35,7 +36,7 @@ final class LogFileSupply: Sendable {
         next = Mutex(Next(number: last + 1))
     }
 
-    /// Whether there is something for `work`; it is said once.
+    /// Whether `work` has something to do. Reading this resets it.
     var wantsWork: Bool {
         isWanting.load(ordering: .relaxed) && isWanting.exchange(false, ordering: .relaxed)
     }
@@ -82,7 +83,8 @@ final class LogFileSupply: Sendable {
 
     /// Makes the next file ready, and removes those that are too many.
     func work() throws {
-        // One after the other: the names that are left must have no gap.
+        // Hold the lock throughout, so that files are reused and removed oldest first. The remaining file numbers must have
+        // no gap.
         try next.withLock { next in
             if next.file == nil { next.file = try makeReady(next.number, isFilled: true) }
             while let surplus = returned.withLock({ $0.count > Self.mostKept ? $0.removeFirst() : nil }) {
@@ -109,7 +111,8 @@ final class LogFileSupply: Sendable {
         let used = returned.withLock { $0.isEmpty ? nil : $0.removeFirst() }
         let former = used?.path ?? directory + "/" + Files.digits(number) + LogSegment.newSuffix
         let file = try used.map { try LogFile($0.path) } ?? LogFile(making: former, size: size, isFilled: isFilled)
-        // Before it has its new name, under which the log would be taken to go on in it; under the old one it is passed over.
+        // Write and sync the new header before the rename. Under the new name, a reused file's old content would be read as
+        // the log's continuation. Under the old name, a file with the new header is skipped.
         try file.write(header, at: 0)
         try file.sync()
         if let used, used.size != size { try file.resize(to: size) }
@@ -132,15 +135,16 @@ final class LogFile: Sendable {
     }
 
     /// Makes a file of zeros.
-    /// - Parameter isFilled: whether they are written, which takes its time. Where they are not, a sync after the first write has to
-    ///   wait for the file system to note that there is something now.
+    /// - Parameter isFilled: whether the zeros are written out, which is slow. If the space is only allocated, the sync after
+    ///   the first write to a block also waits for the file system's journal.
     init(making path: String, size: Int, isFilled: Bool) throws {
         self.path = path
         descriptor = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw Files.error("create", path) }
         try resize(to: size)
         guard isFilled else { return }
-        // In parts, one after the other: the log's own syncs wait for all that is on its way to the disk.
+        // Write and sync one mebibyte at a time, because a sync of the log would wait for all zeros that are queued for the
+        // disk.
         let zeros = [UInt8](repeating: 0, count: min(size, 1 << 20))
         for start in stride(from: 0, to: size, by: zeros.count) {
             try write([UInt8](zeros.prefix(size - start)), at: start)

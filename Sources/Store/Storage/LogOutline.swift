@@ -32,7 +32,8 @@ struct LogOutline {
         metadata = record.metadata
         sequenceBeforeReset = end.sequenceBeforeReset
         self.mark = mark
-        // The terms in between are known from their entries, unless these have been trimmed.
+        // The summary gives only the last entry's term. The terms of earlier entries are known only where their files are
+        // read.
         if last.index > base.index { termStarts = [(last.index, last.term)] }
     }
 

@@ -23,7 +23,7 @@ struct LogReading {
     var isNew: Bool { segments.isEmpty }
     /// Oldest first.
     private(set) var segments: [LogSegment] = []
-    /// Files without anything of the log: the one that it is to go on in, or one that was to become that.
+    /// The files that hold no records: the one prepared as the log's next file, or one whose preparation was interrupted.
     private(set) var unused: [String] = []
     private(set) var salt = LogSalt(0)
     /// Where the next record goes in the newest file.
@@ -129,7 +129,8 @@ struct LogReading {
                 return
             }
         }
-        // (A file is made with its first record.)
+        // A file's header is written together with its first record, so a file without a record is damaged. So is the newest
+        // file if a later record follows the zeros.
         guard !isFirst, !isNewest || !reader.hasLaterRecords() else {
             throw StorageError.damaged(path, "the record at byte \(end) is missing")
         }
@@ -219,7 +220,8 @@ struct LogTailBytes {
 }
 
 extension [LogSegment] {
-    /// Notes what a record, which went into the last file, leaves of the entries in the others.
+    /// Updates each file's `last` after a record was written to the newest file. A reset voids all entries of the older
+    /// files, and an append replaces those from its first index on.
     mutating func updateLastIndexes(after record: LogRecord, last: LogIndex) {
         if record.isReset {
             for place in indices { self[place].last = .zero }

@@ -212,15 +212,15 @@ struct LogRecord: Equatable {
     }
 }
 
-/// Identifies the record that the next one has to follow. Sequence numbers alone would still look whole if a part of
-/// the log were that of another time.
+/// Identifies the record that the next one must follow. It includes the checksum, because sequence numbers alone would not
+/// reveal a part of the log that comes from an older copy.
 struct RecordMark: Equatable {
     var sequence: UInt64 = 0
     var checksum: UInt32 = 0
 }
 
-/// A number that only the file holds, in the checksum of each of its records. Files are used again, so that behind the last
-/// record lies what a client once sent: without the salt it could be made to look like the next one.
+/// A random number for each file, which seeds the checksums of its records. Files are reused, so old data from clients
+/// follows the last record. Without the salt, a client could craft a value that later passes for the next record.
 struct LogSalt: Equatable {
     let value: UInt64
     private let start: UInt32

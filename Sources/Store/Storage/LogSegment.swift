@@ -18,7 +18,8 @@ struct LogSegment {
     let number: UInt64
     let path: String
     let size: Int
-    /// The newest entry in it, or in an older one, that is not in a newer one: when the log is trimmed up to there, it can go.
+    /// The highest index that is stored in this file or an older one, and not replaced by a newer file. The file can be
+    /// released once the log is trimmed up to this index.
     var last = LogIndex.zero
 
     /// The start of the file.
@@ -106,8 +107,8 @@ struct LogSegmentReader {
         return item
     }
 
-    /// Whether a later record than the next stands anywhere behind it: then the next one was synced, since each was before the one after it was
-    /// begun.
+    /// Whether a valid record with a higher sequence number follows the current offset. If so, the record at the offset is
+    /// damaged and not just torn, because each record is synced before the next is written.
     func hasLaterRecords() -> Bool {
         var offset = offset + LogRecord.alignment
         while offset + LogRecord.headerSize <= bytes.count {

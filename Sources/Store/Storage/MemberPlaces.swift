@@ -17,7 +17,8 @@ struct MemberPlaces {
     var eraseOrder: String { member + "/erase-log" }
     var states: String { member + "/state" }
 
-    /// etcd's layout begins with the same name. A member's own `--wal-dir` may be `member/wal` too.
+    /// Whether the directory holds etcd's files. etcd also uses a folder `member`, and gulpd's `--wal-dir` may be
+    /// `member/wal`, so only `member/snap` or a `.wal` file proves it.
     var holdsEtcdData: Bool {
         Files.exists(member + "/snap") || ((try? Files.list(member + "/wal")) ?? []).contains { $0.hasSuffix(".wal") }
     }
@@ -49,7 +50,8 @@ struct MemberPlaces {
         log reading: LogReading, _ witness: LogFiles.Witness, state: DatabaseInspection, _ statePath: String
     ) throws {
         if reading.isNew {
-            // A log elsewhere has a name of its own; one that was emptied is known by its witness.
+            // If the log's folder exists and its witness note saw records, the log was lost. Otherwise it may only be under
+            // another `--wal-dir`, so the error suggests that.
             if Files.exists(log.records) { try log.refuseIfMissed(witness) }
             throw StorageError(
                 .missingEntries, log.directory,

@@ -136,7 +136,7 @@ public final class MemberStorage: Sendable {
             try log.erase(upTo: applied.index, keeping: recovered.entries)
             try Files.remove(places.eraseOrder)
         }
-        // Last, when all that it speaks of is there to stay.
+        // Write the identity file last, after the log and the state are durable, because it marks the member as created.
         let identity = stored ?? newIdentity
         if stored == nil {
             for directory in [places.log.records, places.states] { try Files.syncNames(of: directory) }
@@ -148,15 +148,16 @@ public final class MemberStorage: Sendable {
         )
     }
 
-    /// Reads the state, checks it against the log, and makes both what they begin with if they are new. The log is written to only when
-    /// nothing can be refused any more.
+    /// Reads the state and checks it against the log. For a new member it initialises both. The log is written only after
+    /// all checks have passed.
     private static func read(
         _ places: MemberPlaces, _ opening: DatabaseOpening, _ log: RaftLog, _ recovered: inout RecoveredLog,
         stored: MemberIdentity?, newIdentity: MemberIdentity, initialConfiguration: ConfState, checks: StorageChecks
     ) throws -> (StateDirectory, AppliedMark) {
         let states = try StateDirectory(opened: opening)
         if stored == nil {
-            // An interrupted creation left nothing but emptiness; anything else is somebody's.
+            // An interrupted creation leaves an empty log and state. Data without an identity file belongs to some member,
+            // so refuse to overwrite it.
             guard recovered.last == (.zero, .zero), recovered.hardState == HardState(),
                 try states.files.applied().index == .zero
             else { throw places.missingIdentity() }
@@ -208,9 +209,9 @@ public final class MemberStorage: Sendable {
 }
 
 extension RecoveredLog {
-    /// Raises the commit index to the applied one, since applied entries are committed. A commit index past the log's
-    /// end is of another log, a snapshot's that never came say, and proves nothing about the entries that are here:
-    /// Raft finds out again.
+    /// Raises the commit index to the applied index, since applied entries are committed. A commit index past the log's end
+    /// falls back to the applied index: it may belong to a snapshot that was never installed, and proves nothing about the
+    /// entries in this log. Raft learns the true value again.
     mutating func settleCommitIndex(applied: LogIndex) {
         hardState.commit = hardState.commit <= last.index ? max(applied, hardState.commit) : applied
     }

@@ -109,10 +109,11 @@ public final class RaftLog: Sendable {
         }
     }
 
-    /// Whether `prepareFiles` has something to do; it is said once.
+    /// Whether `prepareFiles` has something to do. Reading this resets it.
     public var wantsFiles: Bool { supply.wantsWork }
 
-    /// Makes the next file ready, for any other thread than the log's: what is left undone holds up an append now and then.
+    /// Prepares the log's next file. Call it from another thread than the log's. If it is not called in time, an append
+    /// prepares the file itself, and is delayed by that.
     public func prepareFiles() throws { try supply.work() }
 
     /// How many bytes have been written since the opening.
@@ -148,7 +149,7 @@ private struct Contents {
     private(set) var writtenBytes: UInt64 = 0
     private(set) var lastWriteDuration = Duration.zero
 
-    /// After each record: they say that there is no other yet.
+    /// These zeros are written after each record, and mark the end of the log.
     private static let zeros = [UInt8](repeating: 0, count: LogRecord.headerSize)
     /// A buffer that an unusually large record needed is not kept.
     private static let largestBuffer = 8 << 20
@@ -281,7 +282,7 @@ private struct Contents {
         segment.last = outline.last.index
         segments.append(segment)
         salt = LogSalt(UInt64.random(in: 1 ... .max))
-        // In one write: within a sector, the file has begun with both or not at all.
+        // Write the header and the summary record together. Both fit one sector, so a crash leaves both or neither.
         let header = LogSegment.Header(number: segment.number, salt: salt, predecessor: outline.mark)
         end = 0
         try put(summary, into: file, after: header.encoded)

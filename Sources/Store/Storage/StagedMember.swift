@@ -83,7 +83,8 @@ package struct StagedMember {
             if logStage != nil, Files.exists(staged.member) { temporary.append(target.log.records) }
             throw error
         }
-        // The member is whole. Its start tries this again, and reports a failure.
+        // The member's data is complete, so ignore a failure here. The member's start repeats this call and reports its
+        // error.
         try? directory.arrangeAroundMember()
     }
 }

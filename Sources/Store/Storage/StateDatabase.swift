@@ -100,7 +100,7 @@ public final class StateDatabase: HistoryLog, StoredState {
         removedRecords > files.recordCount / 8 || max(removedBytes, files.unusedBlobBytes) > files.size / 8
     }
 
-    /// The files are being rewritten (`StateFiles.compact`): counts again.
+    /// Resets the counts of removed records. Call it when `StateFiles.compact` begins to rewrite the files.
     public func compactionStarted() { (removedRecords, removedBytes) = (0, 0) }
 
     public func setNote(_ key: [UInt8], _ value: [UInt8]?) {

@@ -38,7 +38,8 @@ public final class StateDirectory: Sendable {
         try removeLeftovers()
     }
 
-    /// Opens the live generation, which can still be taken back when this is let go.
+    /// Opens the live generation without finishing `opening`. The caller can still undo the opening after releasing this
+    /// object.
     init(opened opening: DatabaseOpening) throws {
         path = Files.parent(of: opening.path)
         let files = try StateFiles(path: opening.path)

@@ -28,8 +28,9 @@ public final class StateFiles: Sendable {
     init(path: String, access: Database.Access = .readWrite, flushesWhenClosed: Bool = true) throws {
         let settings = Self.settings + (flushesWhenClosed ? "" : ";avoid_flush_during_shutdown=true")
         var options = Database.Options(settings: settings, access: access)
-        // The history, which is only appended, then shares no table with the mark that every flush changes, and later merges leave
-        // it alone. Smaller tables would take too many file descriptors.
+        // End a table where the keys' first byte changes. The append-only history then shares no table with the applied
+        // mark, which every flush rewrites, so later merges skip the history. A lower limit would make too many files, each
+        // of which takes a file descriptor.
         options.leastPartitionBytes = 8 << 20
         database = try openDatabase(path, options: options, named: "state")
     }
@@ -98,7 +99,8 @@ public final class StateFiles: Sendable {
                 }
                 if found >= wanted { break }
                 steps += 1
-                // A search takes as long as eight steps. The last step shows how far one goes: compactions leave gaps.
+                // Seek if the wanted record is more than eight steps away, because a seek costs about eight steps.
+                // Compactions leave gaps, so the last step's distance in revisions estimates the next ones.
                 let stride = previous.map { max(1, found.revision.main - $0) } ?? 8
                 let isFar = steps > 8 || (wanted.revision.main - found.revision.main) / stride > 8
                 previous = found.revision.main

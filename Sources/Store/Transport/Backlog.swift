@@ -1,6 +1,7 @@
 import Synchronization
 
-/// Bytes that go from one thread to another and have not been taken: counted, so that who sends can stop while there are too many.
+/// Counts the bytes that one thread has passed to another and that are not processed yet, so that the sender can pause while
+/// there are too many.
 public final class Backlog: Sendable {
     private let limit: Int
     private let eased: @Sendable () -> Void
@@ -17,13 +18,14 @@ public final class Backlog: Sendable {
     public var bytes: Int { waiting.load(ordering: .relaxed) }
     public var isFull: Bool { bytes > limit }
 
-    /// Counts what goes along with the load as waiting until the load is let go.
+    /// Counts `bytes` as waiting until the returned load is released.
     public func carry(_ bytes: Int) -> Load {
         waiting.add(bytes, ordering: .relaxed)
         return Load(self, bytes)
     }
 
-    /// Goes along with the bytes until they are taken. However they end, it ends with them, so that every pause does.
+    /// A token that travels with the counted bytes, and subtracts them in its `deinit`. So a paused sender resumes whether
+    /// the bytes are processed or dropped.
     public final class Load: Sendable {
         private let backlog: Backlog
         private let bytes: Int

@@ -86,7 +86,8 @@ final class InboundHandler: ChannelDuplexHandler {
         context.fireChannelReadComplete()
     }
 
-    /// Reads on only while what comes in is being kept up with. `IncomingSnapshot` and the `Backlog` ask again.
+    /// Reads from the socket only while the consumer's buffer is not full. `IncomingSnapshot` and the `Backlog` request a
+    /// read again when it has drained.
     func read(context: ChannelHandlerContext) {
         switch phase {
         case .stream(let inflow) where inflow.backlog.isFull: break
@@ -146,8 +147,8 @@ final class InboundHandler: ChannelDuplexHandler {
         }
     }
 
-    /// Leaves it to the dialler to close, since closing with unread bytes would make it lose the answer; but not for
-    /// ever.
+    /// Waits for the dialler to close the connection, and closes it after a timeout. Closing at once with unread bytes would
+    /// reset the connection, and the dialler could lose the answer.
     private func finish(_ context: ChannelHandlerContext) {
         phase = .done
         let context = NIOLoopBound(context, eventLoop: context.eventLoop)
@@ -156,7 +157,7 @@ final class InboundHandler: ChannelDuplexHandler {
         }
     }
 
-    /// A dialler that says no more would keep one of the few threads that snapshots have.
+    /// Closes a snapshot's connection if the dialler stays silent, because it occupies one of the few threads for snapshots.
     private func watchSnapshot(_ context: NIOLoopBound<ChannelHandlerContext>) {
         let patience = transport.options.snapshotStallTimeout
         timeout = context.value.eventLoop.assumeIsolated().scheduleTask(in: patience) {
@@ -203,8 +204,8 @@ final class InboundHandler: ChannelDuplexHandler {
         }
     }
 
-    /// Consensus counts votes and acknowledgements by who they are from, so that is whom the handshake named. Only what a
-    /// member passes on to its leader is in the name of another.
+    /// Throws unless the message's sender is the member that the handshake named, because consensus counts votes and
+    /// acknowledgements by sender. Only the kinds that a member forwards to its leader may name another member.
     private func checkSender(of message: Message, from member: MemberID) throws(WireError) {
         guard message.from == member || message.kind.canBePassedOn else {
             throw WireError("a message of kind \(message.kind) in the name of \(hex(message.from))")

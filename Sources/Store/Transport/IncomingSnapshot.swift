@@ -58,12 +58,12 @@ final class IncomingSnapshot: Sendable {
 
     // MARK: On the event loop
 
-    /// Whether no more should be read for now. Once it is not, the channel is asked to read on.
+    /// Whether the buffer is full, so that reading must pause. When it has drained, the channel is asked to read again.
     var isFull: Bool {
         state.withLockedValue { $0.bufferedBytes > transport.options.maxSnapshotBufferBytes && !$0.isRefused }
     }
 
-    /// Whether it is for the dialler to go on.
+    /// Whether this side waits for more bytes from the dialler.
     var isAwaited: Bool { !isFull && !state.withLockedValue { $0.isComplete } }
 
     func receive(_ frame: Frame) throws(WireError) {

@@ -92,7 +92,8 @@ final class OutboundHandler: ChannelInboundHandler {
                 let start = buffer.writerIndex
                 message.encode(into: &buffer)
                 if buffer.writerIndex - start > options.maxFrameBytes + Frame.headerBytes {
-                    // The peer would close the connection for it.
+                    // Drop a message that exceeds the frame limit, because the peer would close the connection when it saw
+                    // it.
                     buffer.moveWriterIndex(to: start)
                     dropped += 1
                 }

@@ -50,8 +50,8 @@ final class OutboundPeer: Sendable {
         var measuring: RepeatedTask?
         var establishedAt: NIODeadline?
         var retry: Scheduled<Void>?
-        /// The connection was lost, and no attempt to open another has failed since. An attempt that a process on its way out still
-        /// accepted does not count as one: only the next tells whether somebody listens there.
+        /// True from the loss of a connection until a dial fails. If that dial is refused, the peer's process has exited. A
+        /// dial that an exiting process still accepts leaves this set, so that the next dial decides.
         var wasJustLost = false
         /// The reasons for connection failures that were logged since the last connection.
         var loggedReasons: Set<String> = []
@@ -183,8 +183,8 @@ final class OutboundPeer: Sendable {
             metadata: metadata)
     }
 
-    /// A process with the peer's id has just shown itself. A wait for the next attempt is over. A connection to a
-    /// former address ends, because that process may be the peer at its new one.
+    /// Dials at once instead of waiting for the next retry, because a process with the peer's id has just made contact. It
+    /// also closes a connection to a former address, because that process may be the peer at its new address.
     func dialNow() {
         loop.execute {
             if self.statistics.isAtFormerAddress { self.link.value.handler?.close() }
@@ -285,8 +285,8 @@ final class OutboundPeer: Sendable {
         }
     }
 
-    /// There is no connection, or no longer one. `refusal` when the peer did not want it: that does not change by the
-    /// hour, so it is tried again at the longest interval only.
+    /// Handles a failed or lost connection. `refusal` is true if the peer refused the handshake. That is unlikely to change
+    /// soon, so the next attempt waits for the longest interval.
     func ended(_ reason: String, refusal: Bool = false) {
         link.value.handler = nil
         link.value.channel = nil

@@ -180,7 +180,7 @@ public final class PeerTransport: Sendable {
                 .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
                 .serverChannelOption(.socketOption(.init(rawValue: SO_REUSEPORT)), value: options.reusesPorts ? 1 : 0)
                 .childChannelOptions(of: PeerSocket.options(unacknowledged: options.unacknowledgedTimeout))
-                // One address, and the same on every host, where a resolver might give ::1 here and 127.0.0.1 there.
+                // Bind `localhost` as 127.0.0.1, because a resolver may give ::1 on one machine and 127.0.0.1 on another.
                 .bind(host: host == "localhost" ? "127.0.0.1" : host, port: port).get()
         case .socket(let path, _):
             return try await bootstrap.bind(unixDomainSocketPath: path, cleanupExistingSocketFile: true).get()
@@ -218,7 +218,7 @@ public final class PeerTransport: Sendable {
     /// dropped.
     public func send(_ messages: [(MemberID, PeerMessage)], _ departure: Departure = .soon) {
         let peers = self.peers.withLockedValue { $0 }
-        // One wake of a loop for all that is sent until it gets to it.
+        // Collect the peers to wake, so that each event loop is woken only once for all messages.
         var woken: [OutboundPeer] = []
         for (member, message) in messages {
             guard let peer = peers[member] else { continue }
@@ -227,7 +227,7 @@ public final class PeerTransport: Sendable {
             if isLate { peer.loop.scheduleTask(in: .microseconds(250)) { peer.wake() } } else { woken.append(peer) }
         }
         if departure == .atOnce {
-            // Also what was sent before and waits for the end of the tick.
+            // Wake all peers of this loop, so that earlier messages that wait for the end of the tick are written now too.
             for peer in peers.values where peer.loop.inEventLoop { peer.wake() }
             woken.removeAll { $0.loop.inEventLoop }
         }
@@ -238,8 +238,8 @@ public final class PeerTransport: Sendable {
         }
     }
 
-    /// From now on no connection is made with a member that speaks none but older versions: what is sent holds what they
-    /// cannot understand. It never goes back.
+    /// Refuses new connections with members whose newest protocol version is below `version`, because they could not read
+    /// what is sent. The limit never falls.
     public func refuseVersions(below version: UInt16) { lowestVersionBox.withLockedValue { $0 = max($0, version) } }
 
     var lowestVersion: UInt16 { lowestVersionBox.withLockedValue { $0 } }

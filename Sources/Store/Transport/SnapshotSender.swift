@@ -118,7 +118,8 @@ private struct SnapshotConnection {
         -> SnapshotConnection
     {
         let hello = transport.hello(to: peer.member, kind)
-        // While the receiver's disk is busy it reads nothing, which TCP takes for the silence of one that is gone.
+        // Lengthen the timeout for unacknowledged bytes. The receiver reads nothing while its disk is busy, and TCP would
+        // take that for a dead peer.
         var options = transport.options
         options.unacknowledgedTimeout = max(options.unacknowledgedTimeout, options.snapshotStallTimeout)
         var failure = SnapshotSendError.unreachable("it has no address")
@@ -260,7 +261,7 @@ private final class SnapshotConnectionHandler: ChannelInboundHandler {
         end(.interrupted(describeNetworkError(error)), context)
     }
 
-    /// A promise that is kept already stays as it is.
+    /// Fails the pending promises and closes the connection. Failing a completed promise has no effect.
     private func end(_ error: SnapshotSendError, _ context: ChannelHandlerContext) {
         welcomed.fail(error)
         position.fail(error)

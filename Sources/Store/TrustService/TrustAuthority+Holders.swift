@@ -58,7 +58,8 @@ extension TrustAuthority {
         return revocations
     }
 
-    /// The other members refuse a revoked one, and nothing can take a revocation back.
+    /// Throws if revoking this voter would leave too few admitted voters for a quorum. The other members refuse a revoked
+    /// member, and a revocation cannot be undone.
     private func checkQuorum(without name: String) async throws {
         let voters = try await store.members().filter { !$0.isLearner }.map(\.name)
         guard voters.contains(name) else { return }

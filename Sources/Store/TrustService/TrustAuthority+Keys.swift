@@ -70,7 +70,8 @@ extension TrustAuthority {
             var keyring = keys.keyring
             switch call {
             case .announceAuthority(let own?):
-                // Decoding has checked nothing.
+                // Decoding the request has validated nothing, so pass the certificate and the key through the checking
+                // initialiser.
                 let next = try Authority(certificate: own.certificate, key: own.key, at: now())
                 guard next.key.publicKey != keyring.authority.key.publicKey else {
                     throw TrustRefusal.badRequest(

@@ -11,7 +11,8 @@ extension TrustAuthority {
         }
         let current: CurrentKeys
         do { current = try await self.current() } catch TrustRefusal.notReady where !trust.stage.sealsValues {
-            // A migration has not written the state yet. The caller's writes compare it.
+            // `gulpctl secure` has not written the trust state yet, so answer as an open cluster does. That is safe: the
+            // caller's writes compare the state's key, and fail once it exists.
             throw TrustRefusal.notSecure
         }
         var keys = ScopeKeys()

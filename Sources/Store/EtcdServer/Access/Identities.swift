@@ -50,7 +50,8 @@ final class Identities {
     private var roster = Roster()
     /// Grows when revocations may have changed.
     private var epoch = 0
-    /// An entry keeps its certificate, so that no other can get the same address.
+    /// The verified certificates, by the address of their object. An entry retains that object, so that no other certificate
+    /// can be allocated at the same address.
     private var certificates: [ObjectIdentifier: (certificate: TLSIdentity, holder: Holder)] = [:]
     /// The verified tokens, by the hash of their text.
     private var tokens: [Int: (text: [UInt8], holder: Holder)] = [:]
@@ -107,7 +108,8 @@ final class Identities {
         let gulpd = carrier?.gulpd
         if token.starts(with: Self.delegation) { return author(delegatedBy: gulpd, token) }
         if token.starts(with: Self.runToken) { return author(ofRunToken: token, carriedBy: gulpd) }
-        // A person's token that passes a worker is given away to that worker.
+        // A closed cluster refuses a login token that arrives through a worker's proxy, because that worker could copy the
+        // token and act as its user.
         return isClosed && gulpd?.role == .worker ? .other(.unverified) : .unknown
     }
 
@@ -132,7 +134,8 @@ final class Identities {
         return isRevoked(holder) ? .other(.nobody) : .holder(holder, holder.caller)
     }
 
-    /// The record must agree on the role too, which a token's signer chooses.
+    /// Returns the public key that verifies a machine's tokens. The machine's record must match in the role too, because the
+    /// signer of a token can write any role into it.
     private func key(of machine: Machine) -> PublicKey? {
         if machine == trust.machine { return trust.key.publicKey }
         guard let bytes = roster.record(ofMachine: AuthName(machine.name), keyID: AuthName(machine.id)),

@@ -17,7 +17,8 @@ final class LoginController: Sendable {
         self.trust = trust
         self.board = board
         task = Task {
-            // A cluster that is being founded has no leader at first, so only the time makes a failure worth a warning.
+            // A cluster that is being founded has no leader at first, so many attempts fail. With `quietFailures: .max` a
+            // warning is logged only if the failures last for a while, whatever their number.
             let pause = Duration.milliseconds(100)
             await ControlLoop(to: "switch logins on", logger: logger, retries: pause...pause, quietFailures: .max).run {
                 guard Self.isDue(trust, board) else { return .after(.seconds(1)) }
@@ -42,7 +43,8 @@ final class LoginController: Sendable {
     }
 
     private static func switchOn(by client: EtcdClient) async throws {
-        // The read also lets a restarted member catch up with a log that has switched them on.
+        // This read is linearizable. So it also makes a restarted member catch up with its log, which may have switched
+        // logins on already.
         guard try await !client.authenticationStatus().isEnabled else { return }
         do {
             try await client.addUser("root", password: nil)

@@ -90,7 +90,8 @@ final class LoopAccess {
     }
 
     private func identify(_ call: RPCCall) -> Caller {
-        // An ended call has lost its metadata, and must not gain its connection's rights by that.
+        // A call that has ended has no metadata, and so no token. Treat it as anonymous, or it would get the rights of its
+        // connection.
         guard call.isOpen else { return .anonymous }
         guard let identities else { return user(of: call) }
         switch author(of: call, identities) {
@@ -128,7 +129,8 @@ final class LoopAccess {
             return .confined(prefix: Array(token.dropFirst(Self.confinement.count)))
         }
         if let caller = call.withHeader("token", holder) ?? call.withHeader("authorization", holder) { return caller }
-        // A browser shows its certificate to any page's request.
+        // A certificate's name logs in only over gRPC. A browser sends its certificate with the HTTP requests of any web
+        // page, which would give that page the user's rights.
         guard acceptsCertificates, !isClosed, call.isGRPC, let name = call.clientIdentity?.commonName, !name.isEmpty,
             !call.isForwarded
         else { return .anonymous }

@@ -27,7 +27,8 @@ final class PasswordJobs {
             { [weak self] (outcome: Outcome?) in if self?.jobs.removeValue(forKey: call) != nil { finish(outcome) } },
             eventLoop: call.eventLoop)
         @Sendable func report(_ outcome: Outcome?) {
-            // The lock keeps a member from stopping its loops between the test and the hand-over.
+            // Hold the lock until `execute` has returned. Otherwise a stopping member could cancel the job and shut the
+            // event loop down between the check of `isCancelled` and that call.
             job.isCancelled.withLock { if !$0 { conclude.eventLoop.execute { conclude.value(outcome) } } }
         }
         jobs[call] = (job, queue.submit(from: source, work: { report(work()) }, refuse: { report(nil) }))

@@ -287,11 +287,13 @@ final class AuthService: APIService {
             case .success(let response): respond(response, to: call)
             case .failure(let error): end(call, GRPCStatus(error))
             }
-        // The answers to all changes hold only a header, so one type serves them all. Beside an older member, logins are
-        // off already.
+        // The answers to all changes hold only a header, so `AuthEnableResponse` serves them all. The second pattern is an
+        // AuthDisable while some member may be too old for logins (a `LoginsObstacle`). Logins cannot be on in such a
+        // cluster, so the call succeeds without a proposal.
         case (.authChanged, _), (.authState(_, .some), .propose(.disable, _)):
             respond(Etcdserverpb_AuthEnableResponse.with { $0.header = header.message }, to: call)
-        // Only a gulpd with logins can be a peer in a secure cluster, so a founder that has not started is no obstacle.
+        // Refuse the change while some member may be unable to read auth commands. A secure cluster skips this check: all
+        // its peers support logins, even a founder that has not started and so has not published its version.
         case (.authState(_, let obstacle?), _) where !calls.access.isClosed: end(call, GRPCStatus(obstacle))
         case (.authState, .propose(let command, let bytes)): propose(command, requestBytes: bytes, for: call)
         case (.authState, .hash(let password, let user, let command)): hash(password, of: user, for: call, command)

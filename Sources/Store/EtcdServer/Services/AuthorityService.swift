@@ -49,13 +49,15 @@ final class AuthorityService: APIService {
             { [weak self] (outcome: Outcome) -> Void in self?.conclude(call, outcome) }, eventLoop: call.eventLoop)
         let task = Task { @Sendable in
             let outcome = await AuthorityService.ask(authority, method, request, caller)
-            // The lock keeps a member from stopping its loops between the test and the hand-over.
+            // Hold the lock until `execute` has returned. Otherwise a stopping member could cancel the job and shut the
+            // event loop down between the check of `isCancelled` and that call.
             job.isCancelled.withLock { if !$0 { conclude.eventLoop.execute { conclude.value(outcome) } } }
         }
         jobs[call] = (job, task)
     }
 
-    /// A stranger is never root here, also while a cluster that is being closed still serves it everything else.
+    /// Returns the call's identity and rights. An unidentified caller is never root for this service, even while a cluster
+    /// that is being secured has logins off and serves it all other calls.
     private func caller(of call: RPCCall) throws(GRPCStatus) -> TrustCaller {
         let caller = calls.access.lastingCaller(of: call)
         let identity = calls.access.identity(of: call)

@@ -147,7 +147,8 @@ final class LeaseService: APIService {
     private static let mostWaitingKeepAlives = 1 << 20
     /// Allows for the differences between the nodes' clocks.
     private static let gatheringTime = Duration.milliseconds(60)
-    /// A proxy doubts its member after twice this time.
+    /// The longest time for which a renewal is held. It is half of the 500 ms after which a proxy may count an answer as
+    /// late and suspect its member.
     private static let longestGathering = Duration.milliseconds(250)
 
     private func leaseKeepAlive(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
@@ -184,7 +185,8 @@ final class LeaseService: APIService {
         calls.read(.leaseKeepAlive(lease), for: call, .onLeader, .lease(lease))
     }
 
-    /// Holds a renewal until shortly after the next beat of the nodes' grid. All loops and members then ask together.
+    /// Holds a background renewal until shortly after the next instant of `RenewalGrid`, at which the nodes send theirs. All
+    /// event loops and members then ask the leader together, and share one round of the quorum.
     private func gather(_ lease: Int64, for call: RPCCall) {
         gathered.append((call, lease))
         guard gathered.count == 1 else { return }

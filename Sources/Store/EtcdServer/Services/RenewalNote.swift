@@ -10,7 +10,8 @@ package enum RenewalNote {
     package static let header: StaticString = "gulp-background"
     /// Holds ``digest(of:)`` the members. It is left out while the member lags, because its list may then be old.
     package static let membersField: UInt64 = 1000
-    /// Holds the member's number of watch streams, at least 1. So many clients look for another member if it fails.
+    /// Holds the member's number of watch streams, at least 1. A proxy takes it for the number of clients that would
+    /// reconnect at once if this member failed.
     package static let crowdField: UInt64 = 1001
 
     /// Returns a checksum of a member list. It is never 0.

@@ -32,7 +32,7 @@ final class SnapshotService: APIService {
     private func snapshot(_ message: ByteBuffer, _ call: RPCCall) throws(GRPCStatus) {
         _ = try decode(Etcdserverpb_SnapshotRequest.self, message)
         guard !isStopped else { throw .serverStopped }
-        // A WebSocket can repeat its request.
+        // A client on a WebSocket can send its request again. Ignore that, so that a call streams only one snapshot.
         guard streams[call] == nil else { return }
         guard metrics.streams.add(1, ordering: .relaxed).newValue <= Self.maximumStreams else {
             metrics.streams.subtract(1, ordering: .relaxed)

@@ -158,7 +158,8 @@ struct RepairPlanner {
     }
 
     private func chooseAnotherSuccessor(_ repair: Repair) -> Step {
-        // An open record holds up other repairs, but it must stay if it is the only memory of an empty place.
+        // An unfinished repair blocks all others, so it is called off if it has no successor. But it must stay if its member
+        // is already removed and no number of voters is set: only its record then shows that a voter is missing.
         let mayEnd = member(repair.member) != nil || wantedVoters != nil
         guard let successor = bestSuccessor(for: repair) else {
             return mayEnd ? .record(repair.ending(.calledOff)) : .wait(RepairBlocker(.noProxy, name: repair.name))
@@ -177,7 +178,8 @@ struct RepairPlanner {
 
     private func removal(of leaving: Member, in repair: Repair) -> Step {
         if hasQuorum(without: leaving) { return .remove(leaving.id) }
-        // The record must not hold up the repair of the voters that are missing. This one begins again after it.
+        // Other voters are absent, so this removal would lose the quorum. Call a shrink or a retirement off, so that it does
+        // not block the repair of those voters. It is planned again afterwards.
         if repair.shrinks == true || repair.reason == .retired { return .record(repair.ending(.calledOff)) }
         return .wait(RepairBlocker(.quorumAtRisk, name: leaving.name))
     }
@@ -189,7 +191,8 @@ struct RepairPlanner {
     /// Prefers, in this order: a proxy that is a learner already, one that has not failed, the damaged member's own
     /// machine, a zone with few living voters, and a zone other than the dead voter's.
     private func bestSuccessor(for repair: Repair) -> Standby? {
-        // A former leader's request may have added it late. Left alone, it would keep other learners out.
+        // Prefer a candidate that is a learner already. A former leader's request may have added it late, and if it stayed a
+        // learner, the limit on learners would keep any other successor out.
         for learner in members where learner.isLearner && learner.silence < Self.absentAfter {
             if let own = candidates.first(where: { Set($0.peerURLs) == Set(learner.peerURLs) }) { return own }
         }

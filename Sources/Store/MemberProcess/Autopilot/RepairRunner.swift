@@ -112,7 +112,8 @@ package struct RepairRunner {
             do { return try await perform(step, stored, members) } catch let error as EtcdError {
                 report(
                     RepairBlocker(of: error, at: step, stored.repair, hasLearner: members.contains(where: \.isLearner)))
-                // The blocker at hand says more than a failure to record it.
+                // Ignore a failure to store the blocker. Its error would replace the blocker just reported, which is more
+                // useful.
                 try? await records.publish(blocker, over: stored)
                 return false
             }

@@ -107,7 +107,8 @@ struct Rendezvous {
             throw DiscoveryError(
                 "unknown discovery token: it has no size; check it, or make one with gulpctl discovery new")
         }
-        // The announcement is read first. Read later, it could be newer than the list, and a founder would take itself for late.
+        // Read the announcement before the list. In the other order, a founder could see a new announcement with an old,
+        // incomplete list, and wrongly conclude that the cluster was founded without it.
         let announcement = try await registry.read(Note.peers.path)
         let listing = try await registry.list()
         let entries = listing.entries.sorted { ($0.createdIndex, $0.id) < ($1.createdIndex, $1.id) }
@@ -141,7 +142,8 @@ struct Rendezvous {
 
     /// Returns the service's words if it refuses.
     private func register(_ own: Registration, size: Int) async throws -> String? {
-        // A member that cannot start must not take a voter's place. Its agent may be listening already.
+        // Check the settings and addresses before registering, because a member that cannot start must not take a voter's
+        // place. Leave the agent out of the check: it may be listening on its address already.
         var alone = configuration.founding(try InitialCluster([own.member]), token: registry.token)
         alone.agent = nil
         try alone.checkFounding()

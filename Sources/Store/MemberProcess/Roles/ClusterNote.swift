@@ -50,7 +50,8 @@ struct ClusterNote: Equatable, Codable, Sendable {
         }
     }
 
-    /// The member, if its fate is open and there is a cluster to ask about it.
+    /// The id of the member whose data is here, if the cluster may have removed it and other voters are known that can be
+    /// asked about that; otherwise nil.
     var memberInQuestion: HexID? { [.member, .damaged, .outdated].contains(role) && !endpoints.isEmpty ? member : nil }
 }
 
@@ -59,7 +60,9 @@ extension DataDirectory {
     func loadNote(canSearch: Bool = false) throws -> ClusterNote? {
         guard let bytes = try readNote() else { return nil }
         if let note = try? JSONDecoder().decode(ClusterNote.self, from: Data(bytes)) { return note }
-        // A member writes its note again. A proxy that went by a list of founders instead could found a second cluster.
+        // The note is damaged. A member can do without it, because it writes a new one, and so can a proxy that can search
+        // for its cluster. Any other proxy must not start: it would use `--initial-cluster`, and could found a second
+        // cluster.
         if holdsMember || canSearch { return nil }
         throw ConfigurationError(
             "\(notePath) is damaged, so this proxy does not know its cluster; name a member by --join, without --initial-cluster"

@@ -53,7 +53,7 @@ extension Error {
     /// Whether the store has refused one of gulpd's own clients. The cluster may still have a quorum.
     var isRefusalOfAccess: Bool {
         guard let error = self as? EtcdError else { return false }
-        // A call for root gets the second answer if the certificate's name is no user.
+        // A call that needs root fails with `userNotFound` if the certificate's name is no user, so that is a refusal too.
         return error.isAccessRefused || error.loginReason == .userNotFound
     }
 }

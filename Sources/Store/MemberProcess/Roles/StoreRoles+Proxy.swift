@@ -44,7 +44,8 @@ extension StoreRoles {
         return .member(member, formerProxy: proxy)
     }
 
-    /// Waits until the cluster says who has removed this gulpd's member, if that is open.
+    /// Whether this proxy may offer to become a voter. A former member may do so only if self-repair removed it, and not a
+    /// person. This waits until the cluster has answered that question.
     private func mayOffer(_ note: ClusterNote, beside proxy: ProxyServer) async -> Bool {
         guard mayVote else { return false }
         guard let former = note.formerMember else { return true }

@@ -15,7 +15,8 @@ struct ObservedCluster {
 }
 
 extension StoreRoles {
-    /// Founders must register at a discovery service that is there, even if `--join` names one of them.
+    /// With both discovery and `--join`, the search by `--join` starts this much later. A founder must register at a
+    /// discovery service that answers, even if `--join` names another founder.
     private static let headStartOfDiscovery = Duration.seconds(3)
     private static let patienceWithSilence = Duration.seconds(3)
 

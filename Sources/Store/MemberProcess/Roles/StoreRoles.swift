@@ -32,7 +32,8 @@ struct StoreRoles: Sendable {
     /// The options with which the peer ports of other machines are asked.
     let peerOptions: PeerTransport.Options
 
-    /// The pause after a refusal. Only a person ends that, and each wrong password costs a member a hash.
+    /// The pause after the store has refused this gulpd's credentials. It is long because only a person can fix them, and
+    /// each attempt with a wrong password costs a member a bcrypt hash.
     private static let pauseAfterRefusal = Duration.seconds(10)
 
     /// - Throws: if a file of the credentials or of TLS cannot be used.
@@ -99,7 +100,7 @@ struct StoreRoles: Sendable {
 
     /// Returns nil if the member's creation was interrupted, so that it must find its cluster once more.
     private func resumeMember(_ note: ClusterNote?, _ stored: MemberIdentity?) async throws -> Role? {
-        // The identity counts, because the note may still name an earlier member of this machine.
+        // Prefer the stored identity to the note, which may still name an earlier member of this machine.
         var own = stored.map { ClusterNote(of: $0) } ?? note
         if let note, note.member == own?.member { own = note } else { own?.endpoints = note?.endpoints ?? [] }
         if let note, [.damaged, .outdated].contains(note.role), note.member?.rawValue == stored?.memberID.rawValue,

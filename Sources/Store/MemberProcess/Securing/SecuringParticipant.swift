@@ -89,7 +89,8 @@ struct SecuringParticipant: Sendable {
             guard let trust = configuration.trust, let state = try await store.trustState() else { return }
             try trust.advance(to: state.stage)
         case .erase(let revision):
-            // A compaction waits for the removal only on the member that is asked, and needs a revision of its own.
+            // A physical compaction waits for the removal of records only on the member that is asked, so each member makes
+            // its own. Each needs a revision that is not compacted yet, which writing the report provides.
             if isMember { try await erase(upTo: report(progress, under: order, at: store), at: store) }
             try AtomicFile.replace(erasedFile, with: Array("\(revision)".utf8), isDurable: true)
         }

@@ -26,7 +26,9 @@ extension StoreRoles {
         if !Task.isCancelled, let startStage, startStage < .closed { restart() }
     }
 
-    /// A proxy of an open cluster looks for the order when it offers itself. The command ends the offers for that.
+    /// Checks once whether `gulpctl secure` has stored its order, and follows it if so. A proxy of an open cluster calls
+    /// this whenever it offers itself to self-repair. The command ends all offers, so that each proxy offers itself again
+    /// and finds the order.
     func lookForSecuringOrder(at client: EtcdClient) async {
         guard configuration.trust == nil else { return }
         var hasLooked = false

@@ -29,7 +29,8 @@ struct CorruptionCheck {
 
     /// Hashing may take this part of the time: a scheduled round waits 20 times as long as the last hash took.
     static let restFactor: Int64 = 20
-    /// The members have this long to answer, beyond the rest after the leader's own hash.
+    /// The extra time for the members' answers. After its own hash the leader waits `restFactor` times as long as that hash
+    /// took, and then this long.
     static let patience: Int64 = 30_000_000_000
     /// An unsettled round is repeated at once, at most so often in a row.
     static let mostRepeats = 8
@@ -108,7 +109,8 @@ struct CorruptionCheck {
         round = nil
 
         let finding = judge(verdict, of: current)
-        // A compaction between two members' views spoils a round. A missing member causes a round when it starts.
+        // Hashes that were made under different compactions cannot be compared, so such a round is repeated. A round that
+        // only lacks a member is not: that member's next start makes a round due.
         let wasOvertaken = Set(current.hashes.values.map(\.compactedRevision)).count > 1
         // The round after an alarm finds a second member that differs, or raises the alarm again if it was lost.
         let isUnsettled = wasOvertaken || blamesMember || finding == .suspected

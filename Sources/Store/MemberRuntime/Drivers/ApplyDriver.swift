@@ -304,7 +304,8 @@ final class ApplyDriver: TurnWorker {
             machine.leadershipConfirmed(at: index)
             consensus.report(.responsive)
         case .removed:
-            // That peer knows of the removal, so only answers that are under way need time.
+            // A peer has reported this member's removal, so it does not need this member to learn of it. Stay only long
+            // enough for the answers that are under way.
             leave(afterElectionTimeouts: 1)
         case .sendSnapshot(let message):
             sendSnapshot(message)
@@ -493,8 +494,8 @@ final class ApplyDriver: TurnWorker {
     // MARK: Snapshots
 
     private func sendSnapshot(_ request: Message) {
-        // A change of the leadership arrives before the entries that were committed after it (`EffectOrder`), and may
-        // overtake a request too.
+        // Ignore a request from an earlier term. A change of the leadership can reach this stage before an older request,
+        // just as it arrives before the entries that were committed after it (`EffectOrder`).
         guard isLeader, request.term == term else { return }
         stateSender.begin(request, state: machine.store.history, estimatedBytes: machine.store.storedBytes)
     }

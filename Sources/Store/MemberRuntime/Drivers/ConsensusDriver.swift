@@ -152,8 +152,9 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
         let stall = watchdog.tick()
         var sickness = machine.sickness
         if let stall, stall.loop === peerLoop {
-            // The peers' silence means nothing now, and must start no election. No leader's verdict arrives either.
-            // With fewer than three voters no majority can do without this member, so its clients may as well wait.
+            // The event loop of the peer connections hangs, so no message can arrive. Skip Raft's tick, or the silence would
+            // start an election. No leader can tell this member that it is sick, so it decides that itself. With fewer than
+            // three voters it does not: the others have no quorum without it, so its clients may as well wait.
             if stall.ticks >= machine.ticksUntilSick, machine.status.configuration.voters.count > 2 {
                 sickness = .lagging
             }
@@ -226,7 +227,8 @@ final class ConsensusDriver: TurnWorker, EffectPerformer {
         }
     }
 
-    /// A heartbeat commits no more than this member has acknowledged, so a shorter log has forgotten its promises.
+    /// Stops this member if its log has lost acknowledged entries. A heartbeat's commit index never exceeds what this member
+    /// has acknowledged, so a commit index past the end of the log proves the loss.
     private func stopIfEntriesWereLost(_ messages: [Message]) {
         let status = machine.status
         let proof = messages.first {

@@ -36,7 +36,7 @@ extension Store {
     var hasSecuringOrder: Bool { hasKeys(in: Platform.securingOrder) }
 
     private func hasKeys(in range: RangeQuery) -> Bool {
-        // A read that needs the disk has found a record.
+        // The read gives up only if it would have to fetch a record or visit many keys. Both mean that the range has keys.
         guard case .success(let result)? = rangeFromMemory(range, effort: 1000) else { return true }
         return result.count > 0
     }
@@ -91,7 +91,9 @@ extension TransactionCommand {
             }
             return reserve > .nothing
         }
-        // An agent reports a stopped or destroyed instance in one transaction with the reports of its other instances.
+        // Reports may normally use only half of the reserve. A transaction that reports a stop or deletes a key may use all
+        // of it, so that `megam stop` and `megam destroy` finish in a full store. This covers its other reports too, because
+        // an agent sends the reports of all its instances in one transaction.
         return reserve == .half && endsSomething ? .whole : reserve
     }
 }

@@ -108,7 +108,8 @@ package struct Bootstrap {
         group: MultiThreadedEventLoopGroup
     ) async throws {
         guard let own = members.first(where: { $0.id == identity.memberID }) else { return }
-        // Unrelated stores that advertise the default URL have equal ids.
+        // Skip this check for the default peer URL. All stores that advertise it have the same ids, so an unrelated store on
+        // this machine would look like a second process of this member.
         if own.peerURLs != MemberConfiguration().initialAdvertisePeerURLs.map(\.text) {
             let answers = await PeerTransport.survey(
                 PeerAddress.usable(own.peerURLs), timeout: PeerSurvey.timeout, group: group,

@@ -38,7 +38,7 @@ package final class IncomingState: SnapshotSink {
     package func write(_ chunk: [UInt8]) throws {
         isComplete = try receiver.receive(chunk)
         guard !isComplete, lines.isDue(now: .now) else { return }
-        // The line then names a place from which even a killed member resumes.
+        // Make the received chunks durable before logging, so that even a killed member resumes from the logged position.
         try receiver.checkpoint()
         logger.info("received part of a snapshot", metadata: progress)
     }

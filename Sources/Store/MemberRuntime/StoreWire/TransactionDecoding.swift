@@ -7,7 +7,8 @@ extension TransactionCommand {
     package init(message: ByteBuffer, operationsAtMost limit: Int) throws(GRPCStatus) {
         var decoder = TransactionDecoder(limit: limit)
         self = try message.withProtoReader { reader throws(GRPCStatus) in try decoder.transaction(&reader, depth: 1) }
-        // This is etcd's answer to an operation of no kind. A list that is too long goes before it.
+        // etcd answers an empty operation with `key not found`. This is thrown only after the decoding, because the error
+        // for too many operations takes precedence.
         if decoder.hasEmptyOperation { throw GRPCStatus(StoreError.keyNotFound) }
     }
 }

@@ -77,7 +77,8 @@ final class FlushThread: Sendable {
         do {
             let start = monotonicNanoseconds()
             let mark = try flusher.flush { [mailbox] writtenBytes in
-                // RocksDB's thread may wait on the mailbox, because its reader is blocked in the flush.
+                // Pace the flush by waiting on the mailbox, so that any new job ends the pause. This runs on RocksDB's
+                // thread. That is safe because the mailbox's only reader, the flush thread, is blocked in `flush`.
                 if let pace { mailbox.wait(until: start + pace.nanoseconds(for: writtenBytes)) }
             }
             durations?.observe(nanoseconds: monotonicNanoseconds() - start)

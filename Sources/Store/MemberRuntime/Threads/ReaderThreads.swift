@@ -45,8 +45,9 @@ final class ReaderThreads: Sendable {
     private func run(on pool: NIOThreadPool, _ work: @escaping @Sendable () -> Void) {
         pool.submit { state in
             guard state == .active else { return }
-            // Under gulpd's units this is the priority of other programs. Elsewhere it is lower, or a few large reads would
-            // triple the latency of small calls.
+            // Set this thread's nice value 10 above the main thread's, or a few large reads would triple the latency of
+            // small calls. gulpd's systemd units raise its priority, so there the result equals the priority of other
+            // programs.
             let main = getpriority(__priority_which_t(PRIO_PROCESS.rawValue), id_t(getpid()))
             _ = nice(main + 10 - nice(0))
             work()

@@ -29,7 +29,8 @@ final class WatchCoalescer<Client: Hashable> {
 
         var weight: Int { 1024 + request.key.count + request.rangeEnd.count }
 
-        /// Whether the client could resume after this revision without seeing too much.
+        /// Whether a progress notice for this revision may be sent. A client resumes after the last revision that it was
+        /// told, so an earlier one would bring it events from before its start, or events that it already has.
         func canHear(of revision: Int64) -> Bool { request.startRevision <= revision && nextRevision <= revision &+ 1 }
     }
 

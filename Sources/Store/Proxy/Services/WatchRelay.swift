@@ -10,7 +10,8 @@ final class WatchRelay: MetricsSource {
     private static let largestBacklog = 4 << 20
     private static let largestBacklogOfAll = 64 << 20
     private static let progressInterval = TimeAmount.seconds(5)
-    /// The node's own watches read their keys again if they end as compacted, so they ask only after so many intervals.
+    /// A stream with only the node's own watches asks for progress only after this many intervals. Those watches can risk
+    /// ending as compacted, because they then just read their keys again.
     private static let intervalsInBackground = 6
     /// After so many dropped progress requests, a new stream costs less than the round trips to make up for them.
     private static let mostUnansweredProgress = 16
@@ -57,7 +58,8 @@ final class WatchRelay: MetricsSource {
     func handle(_ message: ByteBuffer, of call: RPCCall, _ metadata: CallMetadata) throws(GRPCStatus) {
         var request = try decode(Etcdserverpb_WatchRequest.self, message)
         if case .createRequest = request.requestUnion { upstream.namespace?.enter(&request.createRequest) }
-        // Every member takes this much. A larger request could make it end the stream that all clients share.
+        // Every member accepts a request of 500 KiB, whatever its configured limit. A larger one could make the member end
+        // the stream that all clients share.
         guard ByteBuffer(encoding: request).readableBytes <= 500 << 10 else { throw .requestTooLarge }
         let login = loginsByCall[call] ?? login(of: metadata.credentials)
         loginsByCall[call] = login

@@ -24,7 +24,8 @@ final class MemberLink {
         renewalStreams = RenewalStreams(client)
         header = member.header
         isGulpd = member.isGulpd
-        // Before 3.5.13, etcd could answer a progress request ahead of events. Only later ones hide their version.
+        // Before 3.5.13, etcd could answer a progress request ahead of events. An unknown version counts as reliable,
+        // because only later releases hide their version from callers without a login.
         let version = member.version?.split(separator: ".").map { Int($0.prefix(while: \.isNumber)) ?? 0 }
         hasReliableProgress = version?.lexicographicallyPrecedes([3, 5, 13]) != true
     }

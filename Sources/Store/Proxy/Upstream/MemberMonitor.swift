@@ -324,7 +324,8 @@ final class MemberMonitor: MetricsSource {
                 return found.close()
             }
             let isBehind = ordersReads && status.header.revision < revisionOfLastLink
-            // During an election no voter has a quorum. A large fleet must not pay for each handshake twice then.
+            // In a large fleet, keep a voter without a quorum before all endpoints were tried. During an election no voter
+            // has a quorum, and closing the connection would only cost the voters a second handshake for each proxy.
             let isInHerd = herd.spread > .zero
             let isBetter = members != nil ? troubleSince != nil : link == nil && (hasTriedAll || isInHerd) && !isBehind
             // The cluster id may have been settled while this probe was under way.

@@ -113,7 +113,7 @@ struct MemberProbe: Sendable {
             status.isGulpd = try await isGulpd(client)
             return .voter(client, status, members: try? await members(by: client))
         } catch let error as RPCError where error.code == Self.refusal.code && !error.isFromStore {
-            // A member gives this code only with one of etcd's errors.
+            // This is a proxy's refusal of the probe. A member sends `failedPrecondition` only with one of etcd's messages.
             return .proxy(members: (try? await members(by: client)) ?? [])
         } catch {
             return .unusable("\(error)")

@@ -26,7 +26,8 @@ struct ReconnectPacing {
 
     /// The lease in seconds that would outlast the reconnection of all clients; nil if one of the node's own does.
     var advisedLeaseSeconds: Int64? {
-        // Two voters take on the clients of three, in the two thirds of the lease that are left, and have other work too.
+        // The lease is 3.5 times the time for all handshakes. When one of three voters fails, the other two must accept its
+        // clients within the remaining two thirds of the lease, beside their other work.
         let advised = (timeForAll * 7).nanoseconds / 2 / 1_000_000_000
         return advised > longestLease ? advised : nil
     }

@@ -154,7 +154,7 @@ final class Upstream {
         } else {
             stream = link.client.relay(path: call.method.rpc.path, metadata: call.metadata.fields, receiver: receiver)
         }
-        // Nothing has left without a stream, so even a write may wait for the next member.
+        // No stream could be opened, so the request was not sent. Even a write can safely wait for the next member.
         guard let stream else {
             call.renewalStream = nil
             return monitor.lose(link)

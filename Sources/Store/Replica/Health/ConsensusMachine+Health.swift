@@ -92,7 +92,8 @@ extension ConsensusMachine {
         reportGone(known.leader)
     }
 
-    /// If the successor of a resigned leader was never well connected either, all members probably share the fault.
+    /// Whether this term's leader follows a recent resignation, so that replacing it needs stronger evidence. If it is as
+    /// badly connected as its predecessor, all members probably share the fault, and another change would not help.
     private var isQuietPeriod: Bool { health.quietPeriod.protectsLeader(of: known.term, atTick: ticks) }
 
     private var reasonToResign: Sickness? {

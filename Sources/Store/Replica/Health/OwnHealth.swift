@@ -25,8 +25,8 @@ struct OwnHealth: Sendable {
         if let newest { late = (newest, (late?.count ?? 0) + 1) }
     }
 
-    /// The next leader may be of an earlier release, and never correct the last observation. Without a leader, nobody
-    /// knows whether the other members do better.
+    /// Forgets the last observation. The next leader may be of an earlier release, which sends none and so would never
+    /// correct it. And while there is no leader, nothing shows that the other members are healthier.
     mutating func leaderChanged() { newest = nil }
 
     mutating func tick() {

@@ -36,7 +36,8 @@ public struct MembershipRules: Sendable {
             case .demote(let id), .remove(let id):
                 voters.remove(id)
             case .update(let id, _):
-                // The member may not listen at its new address yet. Fewer than three voters could never do without it.
+                // Count the updated member as unreachable, because it may not listen at its new address yet. With one or two
+                // voters this is skipped: the quorum needs all of them, so every update would be refused.
                 if voters.count > 2 { reachable.remove(id) }
             case .refusal(let error):
                 return error

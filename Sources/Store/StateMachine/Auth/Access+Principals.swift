@@ -2,7 +2,7 @@
 extension AuthState {
     /// Expects a principal that is no person, and is not revoked.
     func permits(_ request: AccessRequest, to principal: Principal, _ leases: LeaseTable) -> Bool {
-        // A lease without keys belongs to anybody who knows its id.
+        // No principal may list the leases, because anybody who knows the id of a lease without keys can use or revoke it.
         if case .leaseList = request { return false }
         switch principal.role {
         case .analytics: return PlatformRights.analytics.permits(request, leases)
@@ -116,7 +116,7 @@ struct WorkerRules {
         return rangeEnd.isEmpty && (isPresence(key) || isGrantedSecret(key))
     }
 
-    /// An agent asks only live nodes for bundles.
+    /// Whether this is some agent's `alive` key. Every worker may read those, because it asks only live nodes for bundles.
     private func isPresence(_ key: [UInt8]) -> Bool {
         guard let parts = key.parts(after: RosterKey.agents) else { return false }
         return parts.count == 2 && parts[1].elementsEqual("alive".utf8)

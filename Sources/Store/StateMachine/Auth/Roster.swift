@@ -164,7 +164,8 @@ public struct Roster: Sendable {
 
     private static let ingressMarks = [#"{"door":"true""#, #","door":"true""#].map { Array($0.utf8) }
 
-    /// Only the labels of a record have keys that somebody chooses, and no string can contain a mark.
+    /// Whether a machine's JSON record has the label `door=true`. A search for the bytes is safe: only labels have freely
+    /// chosen field names, and JSON escapes the quotes inside a string, so no value can imitate the label.
     private static func hasIngressLabel(_ record: [UInt8]) -> Bool {
         ingressMarks.contains { mark in record.indices.contains { record[$0...].starts(with: mark) } }
     }

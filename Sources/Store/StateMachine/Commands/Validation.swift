@@ -110,7 +110,8 @@ private struct DeletedRanges {
     private var isNormal = true
 
     mutating func insert(key: [UInt8], end: [UInt8]) {
-        // The end of one byte 0 is here, as in etcd's check, an ordinary end: such a range meets nothing.
+        // An end of the single byte 0 usually means "all keys from `key` on". etcd's check for duplicates compares it as an
+        // ordinary key, and so does this one: such a range counts as empty, and conflicts with no put.
         let end = end.isEmpty ? key + [0] : end
         guard compareBytes(key, end) < 0 else { return }
         ranges.append((key, end))

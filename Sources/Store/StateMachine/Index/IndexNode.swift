@@ -92,9 +92,10 @@ final class IndexNode: @unchecked Sendable {
         return found ? position + 1 : position
     }
 
-    /// The child whose keys enclose `key`, and how many bytes `key` is then known to share with all of them: what lies between two
-    /// separators begins as both do, with zeros after a key's end, which the digests tell without a look at the keys. (A key
-    /// that ends within those bytes is below all keys that go on, and so is its digest, or equal to theirs.)
+    /// Returns the child whose range contains `key`, and the length of the prefix that `key` shares with all keys of that
+    /// child. Every key between two separators has their common prefix, and their digests give its length without loading
+    /// the keys. Bytes past a key's end count as zeros. That keeps the order: a key that ends within the prefix sorts before
+    /// all longer keys, and its digest is not greater than theirs.
     func child(of key: [UInt8], known: Int) -> (index: Int, known: Int) {
         let (position, found) = lowerBound(key, known: known)
         let index = found ? position + 1 : position
@@ -138,7 +139,7 @@ final class IndexNode: @unchecked Sendable {
     }
 
     private func insertKey(_ key: [UInt8], at position: Int) {
-        // Room grows in small steps: doubling would leave a third of a million leaves empty.
+        // Grow the arrays by 8 elements at a time. Doubling would leave about a third of their capacity unused.
         if keys.count == keys.capacity { keys.reserveCapacity(keys.count + 8) }
         if digests.count == digests.capacity { digests.reserveCapacity(digests.count + 8) }
         let fits = !keys.isEmpty && key.withUnsafeBytes { Self.comparePrefix($0, keys[0], shared) == 0 }

@@ -108,7 +108,8 @@ struct KeyIndex: Sendable {
         let size = RecordSize(recordBytes: recordBytes)
         func describe(_ entry: inout KeyEntry) {
             if !tombstone {
-                // The record knows better: compaction may have dropped what came before.
+                // Take these numbers from the record. Counting the key's records would be wrong if a compaction has removed
+                // earlier ones.
                 entry.createRevision = createRevision
                 entry.version = version
             }

@@ -103,7 +103,7 @@ struct OlderRevisions: @unchecked Sendable {
         let filled = storage.header.filled
         let chunks = Self.chunks(of: filled, atOrBelow: main)
         if chunks == 0 { return 0 }
-        // Only the first can have lost some.
+        // All filled chunks have `chunkSize` revisions, except the first, which a compaction may have shortened.
         let before = chunks == 1 ? 0 : filled[0].count + (chunks - 2) * Self.chunkSize
         return before + filled[chunks - 1].withUnsafeBufferPointer { Self.count(in: $0, atOrBelow: main) }
     }

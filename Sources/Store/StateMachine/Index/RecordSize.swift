@@ -1,5 +1,5 @@
-/// The size of a record in 16 bits, for a sum over all records that need not be exact: up to 2,047 bytes it is, above that it is less by a thousandth at
-/// most. (The upper five bits say by how many places the others are to be shifted.)
+/// A record's approximate size in 16 bits, for the sum over all records. It is exact up to 2,047 bytes, and at most a
+/// thousandth too small above that. The lower 11 bits are a mantissa, and the upper five say how far it is shifted left.
 struct RecordSize: Sendable {
     private let code: UInt16
 

@@ -1,11 +1,11 @@
-/// When leases run out. Only the leader knows, and forgets it when it ceases to lead.
+/// The expiry times of the leases. Only the leader has this clock, and drops it when it loses the lead.
 ///
-/// Its times are those of the monotonic clock, in nanoseconds, without what was lost while nobody could renew: so no lease has to be
-/// looked at when time was lost.
+/// Its times are nanoseconds of the monotonic clock, minus the time in which no client could renew. So one addition to
+/// `lost` extends all leases.
 struct LeaseClock: Sendable {
     struct Time: Sendable {
         var expiry: Int64
-        /// When it is due to be reported or to be looked at again.
+        /// When the lease is next checked: at its expiry, or, if it was reported as expired, when it is reported again.
         var reportAt: Int64
         /// The time under which the lease is queued, so that a renewal need not touch the queue.
         var queuedAt: Int64?
@@ -16,20 +16,21 @@ struct LeaseClock: Sendable {
     }
 
     var times: [Int64: Time] = [:]
-    /// Granted while leading, not timed yet: a command is applied without a clock.
+    /// The leases whose time must be started or restarted. They wait here because a command is applied without a clock.
     var untimed: [Int64] = []
-    /// There before, and not started yet, the next one last: hundreds of thousands take longer than others can wait.
+    /// The leases from before this leadership whose time is not started yet, in reverse order. They are started in batches,
+    /// because starting hundreds of thousands at once would block the apply stage for too long.
     private(set) var waiting: [Int64]
     private var queue = DueQueue()
     private var checkpointQueue = DueQueue()
     /// The total time, in nanoseconds, in which no client could renew. It does not count against any lease.
     private var lost: Int64 = 0
-    /// From when on those that wait run.
+    /// The time from which the TTLs of the leases in `waiting` count.
     private let start: Int64
     private var spread: ExpirySpread?
 
     /// - Parameters:
-    ///   - start: from when on the leases run that are there.
+    ///   - start: the time from which the TTLs of the existing `leases` count.
     ///   - expiriesPerSecond: how many of them may run out in a second; nil for any number.
     init(start: Int64, leases: [Int64], expiriesPerSecond: Int?) {
         self.start = start
@@ -41,7 +42,7 @@ struct LeaseClock: Sendable {
 
     mutating func lose(_ gap: Int64) { lost += gap }
 
-    /// A lease that was there before begins to run.
+    /// Starts the time of the next lease in `waiting`, unless it was renewed or revoked meanwhile.
     mutating func startNext(_ secondsToRun: (Int64) -> Int64?, checkpointInterval: Int64?) {
         guard let id = waiting.popLast(), times[id] == nil, let seconds = secondsToRun(id) else { return }
         let expiry = saturating(start, nanoseconds(seconds))
@@ -58,7 +59,8 @@ struct LeaseClock: Sendable {
     }
 
     private mutating func enqueue(_ id: Int64, _ time: inout Time) {
-        // A later time needs no new place: the old one comes up first and finds the lease renewed.
+        // Keep the existing queue item if it is due no later. `nextExpired` then sees that the lease was renewed, and queues
+        // it again.
         guard time.queuedAt ?? .max > time.reportAt else { return }
         time.queuedAt = time.reportAt
         queue.insert(.init(time: time.reportAt, id: id))
@@ -125,7 +127,7 @@ func saturating(_ a: Int64, _ b: Int64) -> Int64 {
 struct ExpirySpread: Sendable {
     private let perSecond: Int
     private var counts: [Int64: Int] = [:]
-    /// By a second that is full: a later one that may not be.
+    /// Maps each second that has its full number of expiries to a later second, where the search for a free one continues.
     private var next: [Int64: Int64] = [:]
 
     init(perSecond: Int) { self.perSecond = perSecond }

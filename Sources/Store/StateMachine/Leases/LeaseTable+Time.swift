@@ -23,7 +23,7 @@ extension LeaseTable {
 
     /// Starts the next leases that were there when this member began to lead; they run from then on.
     public mutating func startWaiting() {
-        // Taken out, so that it can be changed while the leases are looked at.
+        // Move the clock out of `self`, so that it can be mutated while the closure reads `leases`.
         guard var clock = clock.take() else { return }
         for _ in 0..<min(Self.startedAtOnce, clock.waiting.count) {
             clock.startNext({ leases[$0]?.secondsToRun }, checkpointInterval: checkpointInterval)
@@ -98,14 +98,14 @@ extension LeaseTable {
 
     /// The ids in the order in which the leases run out, as etcd lists them, and then in that of their grants.
     public func idsByExpiry(now: Int64) -> [Int64] {
-        // Nobody counts yet, or here: then by how long they run.
+        // A lease has no expiry on a follower, or before the leader has started its time. Sort it as if it started now.
         let times = leases.values.map { lease in
             (expiry(of: lease.id) ?? saturating(now, nanoseconds(lease.secondsToRun)), lease.number, lease.id)
         }
         return times.sorted { $0 < $1 }.map(\.2)
     }
 
-    /// By the monotonic clock.
+    /// Returns the lease's expiry on the monotonic clock; nil if this member does not time it.
     private func expiry(of id: Int64) -> Int64? {
         guard let clock, let time = clock.times[id] else { return nil }
         return saturating(time.expiry, -clock.time(0))

@@ -107,8 +107,9 @@ public struct LeaseTable: Sendable {
         if checkpoint.remainingTTL > 0 {
             clock?.checkpointArrived(checkpoint.id)
         } else {
-            // A renewal caused this, and its client is answered now. It may have been made by the leader before this
-            // one, which took over what the checkpoint had left.
+            // A renewal has cleared the checkpoint, and its client is answered now, so restart the lease's full TTL. The
+            // previous leader may have made that renewal, and this leader would then still count from the checkpoint's
+            // shorter time.
             clock?.untimed.append(checkpoint.id)
         }
         return lease.ttl

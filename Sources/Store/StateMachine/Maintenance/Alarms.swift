@@ -75,9 +75,9 @@ struct AlarmTable: Sendable {
         return true
     }
 
-    /// Why a command is refused now. As in etcd 3.5: for want of space what could add to the state, whatever a
-    /// transaction would come to; for corruption whatever could change it, the end of a lease too. A quarantine
-    /// refuses nothing.
+    /// Returns the error with which an active alarm refuses a command, as in etcd 3.5. `noSpace` refuses puts, lease grants,
+    /// and transactions with a put in either branch. `corrupt` refuses all commands except alarms and lease checkpoints,
+    /// even the revocation of a lease. A quarantine refuses nothing.
     func refusal(of command: StoreCommand) -> StoreError? {
         if active.isEmpty { return nil }
         switch command {

@@ -1,5 +1,5 @@
-/// Where the removal of what a compaction made unreachable stands. The compaction itself is done at once, by moving
-/// `compactedRevision`; the removal follows in slices, and begins again after a restart.
+/// The progress of removing the records that a compaction made unreachable. The compaction itself takes effect at once, by
+/// setting `compactedRevision`. The removal follows in slices, and begins again after a restart.
 struct Compaction: Sendable {
     /// The first key not yet looked at; nil when nothing is left to remove.
     var cursor: [UInt8]?
@@ -71,9 +71,10 @@ extension StoreCore {
 }
 
 extension KeyEntry {
-    /// How many of the oldest revisions no read or watch from `compacted` on can see. The newest below it stays, unless it is a
-    /// deletion or the key has changed at `compacted`, too; and all that was changed exactly there stays for watches that start
-    /// there (etcd issue 18474): also what a transaction has put and then deleted, of which etcd keeps only the last.
+    /// Returns how many of this key's oldest revisions no read or watch from `compacted` on can see. The newest revision
+    /// below `compacted` is kept, unless it is a deletion or the key also changed at `compacted`. All changes at exactly
+    /// `compacted` are kept, for watches that start there (etcd issue 18474). That includes a put that the same transaction
+    /// deleted again, where etcd keeps only the deletion.
     func unreachableCount(at compacted: Int64) -> Int {
         guard let last = newest(atOrBelow: compacted) else { return 0 }
         let before = modMain < compacted ? revisionCount : older?.count(atOrBelow: compacted - 1) ?? 0

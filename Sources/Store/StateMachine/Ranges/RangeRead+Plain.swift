@@ -45,8 +45,8 @@ extension RangeRead {
         while count < entries.count, live < wanted {
             if entries[count].isLive {
                 live += 1
-                // The entry knows the size too. Asking the records brings them into the CPU's cache all at once,
-                // whereas each retain is atomic, and would wait for its own cache miss.
+                // Read the size from the record, although the entry has it too, because that prefetches the record. These
+                // plain loads overlap their cache misses. The later retains are atomic, and would each wait for their own.
                 if let bytes = entries[count].record?.count {
                     cost += Effort.ofCopying(RecordSize(recordBytes: bytes))
                 } else {

@@ -82,8 +82,9 @@ struct RangeRead: Sendable {
 
         let sorting = Sorting(query)
         let limit = query.limit > 0 ? query.limit : .max
-        // How many records are taken: another order needs all that the range holds, and then the limit cuts. As in etcd, without
-        // an order one more than the limit is taken before they are arranged.
+        // `room` is the number of records to collect. A sorted read needs the whole range, and applies the limit after
+        // sorting. The exception is etcd's: with a sort target but no order and no filter, only `limit + 1` records are
+        // sorted.
         let needsAll = sorting != nil && (query.sortOrder != .none || query.isFiltered)
         let room = sorting == nil ? limit : needsAll || limit == .max ? .max : limit + 1
         var effort = Effort(left: effort)

@@ -8,7 +8,7 @@ struct SharedEvent {
 
     init(_ event: StoreEvent) { self.event = event }
 
-    /// As the watch wants it.
+    /// Returns the encoded event, with or without its previous record. Each form is encoded only once.
     /// - Parameter previous: the record before, for `prev_kv`; nil if there was none or it was compacted.
     mutating func encoded(
         withPrevious isWanted: Bool, previous: (StoreEvent) throws -> [UInt8]?
@@ -78,8 +78,8 @@ struct EventGathering: Sendable {
 }
 
 extension StoreEvent {
-    /// Whether it is a key's first put. Nothing counts as having been there before, not even what a deletion of the same
-    /// revision removed; so in etcd.
+    /// Whether this put creates its key. As in etcd, such an event has no `prev_kv`, even if the same revision has deleted
+    /// an earlier value of the key.
     fileprivate func createsItsKey() throws -> Bool {
         try !isDelete && KeyValueLayout(record).createRevision == revision.main
     }

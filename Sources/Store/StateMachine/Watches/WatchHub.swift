@@ -86,7 +86,8 @@ extension [UInt8] {
 /// come in order of watch id.
 public struct WatchHub: Sendable {
     struct Watch: Sendable {
-        /// A watch is copied for each event, so its request with its many references is behind one.
+        /// Boxes the request, which holds many references. A watch is copied for each event, and a copy then retains only
+        /// the box.
         private final class Shared: Sendable {
             let request: WatchRequest
             init(_ request: WatchRequest) { self.request = request }
@@ -94,7 +95,8 @@ public struct WatchHub: Sendable {
 
         let id: WatchID
         private let shared: Shared
-        /// The least revision not delivered, as far as that matters: exact while unsynced, the start while synced.
+        /// The first revision that is not delivered yet. It is updated only while the watch catches up; for a synced watch
+        /// it is just a lower bound.
         var next: Int64
         var isSynced: Bool
         var isPaused = false
@@ -133,8 +135,8 @@ public struct WatchHub: Sendable {
     private var nextID: Int64 = 1
     private var synced = WatchMatcher()
     private var syncedCount = 0
-    /// A watch that is behind and not paused. All of them are looked at for each part that is read, so they stand apart from
-    /// what else is known of a watch.
+    /// A watch that is behind and not paused. These two fields have an array of their own, because each part of a catch-up
+    /// scans all such watches.
     private struct Waiting {
         let slot: Int
         let next: Int64
@@ -145,7 +147,7 @@ public struct WatchHub: Sendable {
     private var gathering = EventGathering()
     /// Events up to here were published.
     public private(set) var revision: Int64
-    /// Events up to here were published before the last time.
+    /// The value of `revision` before the last `publish`.
     private var publishedBefore: Int64
 
     /// The slots of the watches of each ``Principal``, by its name. Only such watches depend on the ``Roster``.
@@ -403,15 +405,16 @@ public struct WatchHub: Sendable {
         let nexts = candidates.map(\.next)
         guard let start = nearestFirst && !near ? nexts.max() : nexts.min() else { return nil }
         if !near { nearestFirst.toggle() }
-        // Watches farther behind are left for another part: theirs must not skip what lies between. The others may come along.
+        // The part begins at `start`, so it cannot serve watches that are farther behind: they would miss events. Watches
+        // that are less far behind fill the remaining capacity.
         var chosen = Array(candidates.filter { $0.next == start }.prefix(Self.watchesPerPart))
         chosen += candidates.filter { $0.next > start }.prefix(Self.watchesPerPart - chosen.count)
         let taking = chosen.compactMap { watches[$0.slot] }
         return WatchCatchUp(watches: taking, start: start, published: revision, view: store.view())
     }
 
-    /// Takes what was read for watches that were behind. A watch that was paused, sent back or cancelled meanwhile gets
-    /// none of it.
+    /// Turns a part that was read from the history into deliveries. A watch gets none of it if it was paused or cancelled
+    /// meanwhile, or if its next revision has changed.
     public mutating func finish(_ part: WatchCatchUpPart) -> [WatchDelivery] {
         let isCurrent = part.watches.map { before in
             guard let slot = slots[before.id], let watch = watches[slot], watch.place >= 0, watch.next == before.next

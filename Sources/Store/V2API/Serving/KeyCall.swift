@@ -71,7 +71,8 @@ struct KeyCall {
             result = try await caller.commit(Change(place, nowMilliseconds: now, marksRemoval: false).transaction)
         }
         guard result.succeeded else {
-            // The lookup has seen all that is compared, except whether somebody has put a key under a POST's name.
+            // If the store has not changed since the lookup, a retry would fail again. The lookup has seen everything that
+            // is compared except the name that a POST generates, so a key with that name exists.
             if result.header.revision == place.header.revision { throw place.refusal(.keyExists, change.node.path) }
             return .conflict(place.lookup.place(in: result))
         }
