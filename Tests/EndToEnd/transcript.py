@@ -15,6 +15,8 @@ from harness import clean_environment
 CONSOLE = re.compile(r"(?<=```console\n).*?(?=```)", re.DOTALL)
 STEP = re.compile(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
 SEPARATOR = "\x1e"
+# Runs a script of bash, and returns all that it has printed.
+Shell = Callable[[str], str]
 
 
 @dataclass
@@ -29,16 +31,12 @@ def steps(text: str) -> list[Step]:
     return [Step(*step) for block in CONSOLE.findall(text) for step in STEP.findall(block)]
 
 
-def run(commands: list[str], directory: Path, environment: dict[str, str]) -> list[Step]:
+def run(commands: list[str], shell: Shell) -> list[Step]:
     """Runs the commands as if a person typed them one after the other: functions and `$?` carry over."""
     separate = f'separate() {{ local status=$?; printf "{SEPARATOR}"; return $status; }}\n'
-    done = subprocess.run(
-        ["bash", "-c", separate + "".join(f"{command}\nseparate\n" for command in commands)],
-        cwd=directory, env=clean_environment(**environment), text=True, timeout=280,
-        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-    )  # fmt: skip
-    outputs = done.stdout.split(SEPARATOR)[:-1]
-    assert len(outputs) == len(commands), f"the shell ended early:\n{done.stdout}"
+    printed = shell(separate + "".join(f"{command}\nseparate\n" for command in commands) + "true\n")
+    outputs = printed.split(SEPARATOR)[:-1]
+    assert len(outputs) == len(commands), f"the shell ended early:\n{printed}"
     return [Step(*step) for step in zip(commands, outputs)]
 
 
@@ -47,14 +45,29 @@ def rewritten(text: str, real: list[Step]) -> str:
     return CONSOLE.sub(lambda block: STEP.sub(lambda step: f"$ {step[1]}\n{next(outputs)}", block[0]), text)
 
 
-def check_page(page: Path, directory: Path, environment: dict[str, str], normalise: Callable[[str], str] = str) -> None:
-    """Fails at the first command whose output differs from the page's after `normalise`."""
+def check_page_in(shell: Shell, page: Path, abridge: Callable[[str], str] = str, normalise: Callable[[str], str] = str) -> None:
+    """Fails at the first command whose output differs from the page's.
+
+    `abridge` drops the lines that the page leaves out, and `normalise` hides what varies from run to run.
+    """
     text = page.read_text()
     shown = steps(text)
     assert shown, f"{page} has no console example"
-    real = run([step.command for step in shown], directory, environment)
+    real = run([step.command for step in shown], shell)
     if os.environ.get("GULP_REWRITE_DOCS"):
-        page.write_text(rewritten(text, real))
+        page.write_text(rewritten(text, [Step(step.command, abridge(step.output)) for step in real]))
         return
     for expected, actual in zip(shown, real):
-        assert normalise(actual.output) == normalise(expected.output), f"{page.name}: $ {actual.command}\n{actual.output}"
+        assert normalise(abridge(actual.output)) == normalise(expected.output), f"{page.name}: $ {actual.command}\n{actual.output}"
+
+
+def check_page(page: Path, directory: Path, environment: dict[str, str]) -> None:
+    """Checks a page that shows its output whole, in a shell of this machine."""
+
+    def shell(script: str) -> str:
+        return subprocess.run(
+            ["bash", "-c", script], cwd=directory, env=clean_environment(**environment), text=True, timeout=280,
+            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+        ).stdout  # fmt: skip
+
+    check_page_in(shell, page)

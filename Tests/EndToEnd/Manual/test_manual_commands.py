@@ -3,18 +3,20 @@
 import difflib
 import os
 import re
+import shlex
 from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 from cause_reference import causes
-from doors import site_with_doors
-from harness import ROOT, Cluster, Processes, Server, free_ports
+from harness import ROOT, Cluster, Processes, free_ports
 from identity import is_root
 from launch_harness import Programs
+from own_computer import Computer, Terminal
 from platform_harness import Client, Gateway, program
 from references import SERVICES, commands, flags, output, routes
-from transcript import check_page
+from test_make_run import computer as computer
+from transcript import check_page, check_page_in
 
 pytestmark = pytest.mark.gulpd_only("the manual describes gulp")
 
@@ -24,51 +26,65 @@ REWRITES = bool(os.environ.get("GULP_REWRITE_DOCS"))
 REWRITE_COMMAND = "GULP_REWRITE_DOCS=1 make test ONLY=test_manual_commands.py::test_the_references_are_current"
 # Root's other tests run as an ordinary user, who cannot write root's pages.
 rewrites_as_root = pytest.mark.needs_root if REWRITES and is_root() else lambda test: test
-# Patterns and their replacements, applied in this order to the page's output and to the real one.
+# Patterns and their replacements, applied in this order. These make the tutorial's lines with "…".
+LEFT_OUT = [
+    # The build's log depends on the builder that a computer can have.
+    (r"(?m)^(building web on \w+\n)(?:.*\n)*?.*\(asked by .*\n", r"\1…\n"),
+    # The engine's sentences have tests of their own, and their number depends on timing.
+    (r"(?m)^(.* ended with exit code 1; its last lines: .*\n)(?:.*\n)*?(?=megam: )", r"\1…\n"),
+    (r"(?m)(^\d{4}-\S+Z .*\n)+", "…\n"),
+    # The details of a revision, and the ids of images.
+    (r"(?m)(^    (components\.|image of|reason:).*\n)+", "    …\n"),
+    (r"    …\n…\n", "…\n"),
+]
+# These are applied to the page's output and to the real one.
 VARYING = [
     (r"\d{4}-\d\d-\d\dT[\d:.]+Z", "TIME"),
+    (r"\b[0-9a-f]{12,}\b", "ID"),
     (r"\b(\d+[smh])+\b", "AGE"),
-    (r"(127\.0\.0\.1:|port )\d+", r"\1PORT"),
-    (r"\b[0-9a-f]{16}\b", "ID"),
+    (r"\d+ bytes", "SIZE"),
+    (r"(127\.0\.0\.1|\[\S+\]):\d+", "ADDRESS"),
     (r"\S+@[\w.-]+", "USER"),
     (r"\b[me]\d\b", "NODE"),
     (r" +", " "),
     (r"(?m) $", ""),
-    # The door may not have its certificate yet.
-    (r"(?m)^https?://book\.localhost(:\d+)?.*", "URL"),
-    # A deployment's log has the engine's sentences without their states.
-    (r"(?m)^(deployment \d+ of \w+\n)(?:.*\n)*?(revision \d+ runs\n)", r"\1\2"),
+    # Which of the engine's sentences a deployment logs depends on timing.
+    (r"(?m)^…\n(?:.*\n)*?(?=revision \d+ runs\n)", "…\n"),
     # A pid, and revisions of the store.
     (r"(?m)^(web\.0 \w+ NODE) \d+ (\d+ AGE) \d+$", r"\1 PID \2 TOKEN"),
-    (r"(?m)^launch \d+$", "launch NUMBER"),
-    # The engine's sentences have tests of their own, and their number depends on timing. Only the series of states is compared.
-    (r"(?m)^(TIME \w+) .*\n(\1 .*\n)*", r"\1\n"),
-    (r"(?m)^(rollout| next| reason|.* of greeter (?:is done|has failed)): .*", r"\1"),
+    (r"data-replaced-\d+", "data-replaced-NUMBER"),
 ]
 
 
-def without_varying(text: str) -> str:
-    for pattern, word in VARYING:
-        text = re.sub(pattern, word, text)
-    return text
+def replacing(patterns: list[tuple[str, str]]) -> Callable[[str], str]:
+    def replace(text: str) -> str:
+        for pattern, replacement in patterns:
+            text = re.sub(pattern, replacement, text)
+        return text
+
+    return replace
 
 
 def path_with(program: str) -> str:
     return f"{Path(program).parent}:{os.environ['PATH']}"
 
 
-def test_the_tutorial_prints_what_it_shows(server: Server, programs: Programs, processes: Processes) -> None:
+@pytest.mark.long("applications")
+@pytest.mark.needs_root("it makes a host and runs a container engine")
+@pytest.mark.parametrize("hosts", [1], indirect=True)
+def test_the_tutorial_prints_what_it_shows(computer: Computer) -> None:
     page = DOCS / "start/tutorial.md"
-    folder = processes.directory
-    for name, text in re.findall(r"Save this file as `(.*?)`.*?```\w+\n(.*?)```", page.read_text(), re.DOTALL):
-        (folder / name).parent.mkdir(exist_ok=True)
-        (folder / name).write_text(text)
-    # The long lease keeps a busy machine from losing a node, which would add events.
-    with site_with_doors(server, programs, processes, ["m1"], agents_in_members=True, engines=1, lease=30) as (door,):
-        (folder / ".curlrc").write_text(f"connect-to = book.localhost:8443:127.0.0.1:{door.https}\n")
-        endpoints = door.agent.site.store.endpoints
-        environment = {"PATH": path_with(programs.megam), "MEGAM_ENDPOINTS": endpoints, "CURL_HOME": str(folder)}
-        check_page(page, folder, environment, without_varying)
+    text = page.read_text()
+    start, *preparation = re.findall(r"(?m)^    (.+)", text.partition("\n## Deploy\n")[0])
+    (compose_file,) = re.findall(r"(?s)```yaml\n(.*?)```", text)
+    preparation += [f"printf %s {shlex.quote(compose_file)} >compose.yaml", "set +e"]
+    # `make run` would put it there, but this computer installs nothing.
+    computer.run("cp -f $(command -v busybox) cluster/samples/notes/")
+    # The page shows how long an update takes with the default probation.
+    terminal = Terminal(computer, f"unset MEGAMD_STABLE_FOR; {start}")
+    terminal.expect("#/login?token=")
+    check_page_in(lambda script: computer.run("\n".join([*preparation, script])), page, replacing(LEFT_OUT), replacing(VARYING))
+    terminal.interrupt()
 
 
 def test_the_page_on_the_store_prints_what_it_shows(make_cluster: Callable[..., Cluster], gulpctl: str, processes: Processes) -> None:
