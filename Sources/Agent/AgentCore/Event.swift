@@ -14,7 +14,7 @@ package enum Event: Sendable {
     case storedEnds([InstanceID: Report])
     /// All orders to delete something here, with the revisions that last wrote them.
     case deletions([Deletion.Subject: Int64])
-    /// The orders that have changed since; nil means that the order was deleted.
+    /// The deletion orders that have changed since the last such event. A value of nil means that the order was removed.
     case changedDeletions([Deletion.Subject: Int64?])
     /// All assignments of the node, read after it registered.
     case assignments([InstanceID: DesiredInstance])

@@ -80,7 +80,7 @@ extension LaunchStore {
                 route.warnings.append("\(route.from) is drained, so \(instance) does not return there if this fails")
             }
             if assembly.isStopped {
-                route.warnings.append("\(assembly.name) is stopped; this is done at megam start \(assembly.name)")
+                route.warnings.append("\(assembly.name) is stopped; this waits for megam start \(assembly.name)")
             }
             return route
         }

@@ -56,7 +56,7 @@ extension LaunchStore {
             } else if serving != nil, returnsTo == nil {
                 notes.append("if the restore fails, it stays down; see docs/reference/volumes.md")
             }
-            if assembly.isStopped { notes.append("\(name) is stopped; this is done at megam start \(name)") }
+            if assembly.isStopped { notes.append("\(name) is stopped; this waits for megam start \(name)") }
             return Moving(
                 instance: named, from: inventory.node(of: named) ?? "", to: orders[named]?.node ?? "another node",
                 request: request, warnings: notes)

@@ -1,7 +1,8 @@
 import CloudModel
 import LaunchRecords
 
-/// The questions that come before a cluster's first machine. A fact that the cloud does not show refuses nothing.
+/// Checks that the cloud can hold a cluster, before its first machine is created. A check passes if the cloud does not show the
+/// facts that it needs.
 extension OpenStackProvisioner {
     private static let routerInterfaces = [
         "network:router_interface", "network:router_interface_distributed", "network:ha_router_replicated_interface",

@@ -22,7 +22,7 @@ extension CheckupRules {
     private var accessToBucket: [Finding] {
         guard !bucketTests.isEmpty else {
             let fix = "run megam offsite run, which tries it by a backup"
-            return [Finding(.unknown, .bucket, "no voter has tried the bucket for this check", fix: fix)]
+            return [Finding(.unknown, .bucket, "no voter has tested its access to the bucket", fix: fix)]
         }
         return bucketTests.map { node, test in
             guard let failure = test.failure else {

@@ -36,7 +36,7 @@ extension Cause {
         case .allStarted: number == 1 ? "its instance has been started" : "all \(number) instances have been started"
         case .allRunning: number == 1 ? "its instance is running" : "all \(number) instances are running"
         case .nothingToRun: "no instance is to run now"
-        case .retrying: "what is not running is tried again\(because)"
+        case .retrying: "the instances that are not running are started again\(because)"
         case .notAllRunning: "not all instances are running\(because)"
         case .severalStuck: "\(reason); \(number) more of \(Self.instances(whole)) cannot run either"
         case .healthSummary:

@@ -149,7 +149,7 @@ public struct NextStep: Record {
         case .listen:
             "make it listen on $MEGAM_PORT_\(Names.variable(name)) at its node's address or 0.0.0.0, and check firewalls"
         case .advertiseAddress:
-            "start gulpd on \(node ?? "its node") with --agent-advertise-address and an address that they reach"
+            "start gulpd on \(node ?? "its node") with --agent-advertise-address and an address that other nodes reach"
         case .startEngine: "start megamd"
         case .upgradeEngine: "stop every older megamd, then start new ones"
         case .listNodes: "see \(command)"

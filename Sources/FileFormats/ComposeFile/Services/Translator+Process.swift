@@ -17,7 +17,7 @@ extension Translator {
         let name = try text(image)
         guard name.isKnown else { throw UnknownValue() }
         guard !PlatformValues.hasMark(name.string) else {
-            throw image.error("cannot depend on a value of megam; write the tag, or build the image by `build`")
+            throw image.error("cannot use a variable that megam sets; write the tag, or build the image by `build`")
         }
         set("image", to: .init(name), of: service, from: image)
         guard let policy = service.keys["pull_policy"] else { return }

@@ -27,7 +27,7 @@ extension Launches {
                 posting: "/v2/logs/stream", "Reads or follows a log, byte for byte.", body: LogOrder.self,
                 of: LogUpdate.self, handler: readLog
             )
-            .described("A complete stream has the last event `end`. `after` takes a broken one up again."),
+            .described("A complete stream has the last event `end`. `after` resumes an interrupted one."),
             .json(
                 .post, "/v2/bundles", "Passes a piece of packed files on to the agents.", access: .role(.operator),
                 body: BundleRelay.Step.self, handler: relay

@@ -133,7 +133,8 @@ final class ArchiveSelection {
         }
     }
 
-    /// Projects often ignore these files, and their reading needs them. Keeping them saves a pass through the archive.
+    /// Whether the reader of a project is likely to ask for this file, although an ignore file may exclude it. Unpacking such
+    /// files at once saves a second pass through the archive.
     static func isOftenRead(_ path: String) -> Bool {
         let name = String(path.split(separator: "/").last ?? "")
         if name.hasSuffix(".yaml") || name.hasSuffix(".yml") { return true }
