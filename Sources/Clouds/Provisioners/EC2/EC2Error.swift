@@ -57,7 +57,9 @@ extension CloudError {
                 .quota, advice: "release an Elastic IP, or raise \(AccountLimits.addressQuota) in AWS's Service Quotas")
         case "RulesPerSecurityGroupLimitExceeded":
             return error(
-                .quota, advice: "each port needs a rule for each range; name fewer ranges, or raise the rules per group in AWS's Service Quotas"
+                .quota,
+                advice:
+                    "each port needs a rule for each range; name fewer ranges, or raise the rules per group in AWS's Service Quotas"
             )
         // The token has made an instance already.
         case "IdempotentParameterMismatch": return error(.noAnswer)

@@ -12,7 +12,8 @@ extension ComponentSpecification {
     func checkBackup() throws(SpecificationComplaint) {
         guard let backup else { return }
         try require(hasVolumes, "backup", "only volumes are backed up; add `volumes: [data]`")
-        try require(schedule == nil, "backup", "a scheduled job has no node between its runs; remove backup or schedule")
+        try require(
+            schedule == nil, "backup", "a scheduled job has no node between its runs; remove backup or schedule")
         do { _ = try CronExpression(backup.schedule) } catch { try require(false, "backup.schedule", error.text) }
         try require(
             JobSchedule.isZoneName(backup.timeZone ?? "UTC"), "backup.time-zone", "is no zone such as Europe/Berlin")

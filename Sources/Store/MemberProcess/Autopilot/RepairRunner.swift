@@ -187,7 +187,8 @@ package struct RepairRunner {
         case .removed: logger.info("self-repair has removed a voter", metadata: metadata)
         case .calledOff: logger.info("self-repair is cancelled", metadata: metadata)
         case nil where repair.successor == previous?.successor: break
-        case nil where repair.successor == nil: logger.warning("self-repair drops its chosen successor", metadata: metadata)
+        case nil where repair.successor == nil:
+            logger.warning("self-repair drops its chosen successor", metadata: metadata)
         case nil where repair.reason == .vacancy: logger.info("self-repair adds a voter", metadata: metadata)
         case nil: logger.warning("self-repair replaces a voter", metadata: metadata)
         }
