@@ -40,6 +40,7 @@ void lazy_library_load(lazy_library library) { open_library(library); }
 
 // A stub does not know its function's signature. It declares every register that can hold an argument, so that the compiler
 // preserves them all. The tail call leaves the arguments on the stack, and the result, untouched.
+// No listed function may return a struct of more than 16 bytes: arm64 passes its address in x8, which a stub does not preserve.
 #if defined(__x86_64__)
 #define INTEGERS(type) type i0, type i1, type i2, type i3, type i4, type i5
 #elif defined(__aarch64__)
