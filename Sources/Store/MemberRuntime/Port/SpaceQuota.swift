@@ -21,7 +21,8 @@ package final class SpaceQuota: Sendable {
     func update(used: Int64) {
         guard let limit else { return }
         measured.store(limit - used, ordering: .relaxed)
-        room.store(limit - used, ordering: .relaxed)
+        // `giveBack` must not limit the new space by the previous measurement.
+        room.store(limit - used, ordering: .releasing)
     }
 
     /// Reserves space for a write if there is enough. It must be reserved, because the size is measured only now and then.
@@ -42,10 +43,10 @@ package final class SpaceQuota: Sendable {
     /// given it back already.
     package func giveBack(bytes: Int) {
         guard limit != nil else { return }
-        var before = room.load(ordering: .relaxed)
+        var before = room.load(ordering: .acquiring)
         while true {
             let after = max(before, min(before + Int64(bytes), measured.load(ordering: .relaxed)))
-            let (isDone, found) = room.compareExchange(expected: before, desired: after, ordering: .relaxed)
+            let (isDone, found) = room.compareExchange(expected: before, desired: after, ordering: .acquiring)
             if isDone { return }
             before = found
         }

@@ -1,3 +1,5 @@
+import Synchronization
+
 /// A node of `KeyIndex`.
 ///
 /// A leaf holds keys and their entries. An inner node holds children and between them separators: child `i + 1` has
@@ -51,6 +53,9 @@ final class IndexNode: @unchecked Sendable {
 
     static func makeUnique(_ node: inout IndexNode) {
         if !isKnownUniquelyReferenced(&node) { node = IndexNode(copying: node) }
+        // A reader may retain a child or an entry, and then release this node. Swift loads reference counts without
+        // ordering, so an Arm CPU could otherwise see only the release, and change what the reader still holds.
+        atomicMemoryFence(ordering: .acquiring)
     }
 
     // MARK: Search
