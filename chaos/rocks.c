@@ -6,6 +6,7 @@
 #include <rocksdb/c.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static void stop_at(char *error) {

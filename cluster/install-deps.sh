@@ -79,10 +79,12 @@ needs bench strace
 needs long strace
 needs long python3-django python3-celery python3-sqlalchemy gunicorn lintian redis-tools wrk zbar-tools
 # libvirtd without its service, an emulator, and the tools that make a disk image.
-needs long libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-system-x86 qemu-utils
+needs long libvirt-daemon libvirt-daemon-driver-qemu libvirt-clients dnsmasq-base qemu-utils
 # The tests fetch commits by SSH, from a server of their own.
 needs long openssh-server
-needs long syslinux syslinux-common mtools fdisk e2fsprogs
+needs long mtools fdisk e2fsprogs
+# The tests that boot a VM run only on amd64, and Debian has no SYSLINUX for arm64.
+if [ "$(uname -m)" = x86_64 ]; then needs long qemu-system-x86 syslinux syslinux-common; fi
 # These make and sign a release, also in the tests of its scripts.
 needs deb dpkg-dev gpg gpg-agent gpgv valgrind
 needs test dpkg-dev gpg gpg-agent gpgv

@@ -5,6 +5,7 @@ requests, and each must stay within thresholds.json. If you make something cheap
 margin of a tenth). If you must raise it, say why in the commit.
 
 The quick build has limits of its own, in thresholds-quick.json: `-enable-testing` leaves more checks of exclusive access in its code.
+The limits of instructions are those of amd64. On another architecture instructions are only shown, and `--write` is refused.
 
     --optimised    counts the optimised build (`make test-long SHARD=shipped PART=counts`), and not the quick one
     GULPD          the binary    (.build/release/gulpd, or .build-optimised/release/gulpd)
@@ -12,6 +13,7 @@ The quick build has limits of its own, in thresholds-quick.json: `-enable-testin
 
 import json
 import os
+import platform
 import re
 import shutil
 import struct
@@ -33,6 +35,7 @@ from waiting import wait_until
 
 IS_OPTIMISED = "--optimised" in sys.argv
 THRESHOLDS = HERE / ("thresholds.json" if IS_OPTIMISED else "thresholds-quick.json")
+IS_AMD64 = platform.machine() == "x86_64"
 REQUESTS = 5_000
 RANGE_KEYS = 100
 WATCHERS = 50
@@ -218,6 +221,8 @@ def index_memory(program):
 
 
 def main():
+    if "--write" in sys.argv and not IS_AMD64:
+        sys.exit(f"{THRESHOLDS.name} holds the counts of amd64, and this machine is {platform.machine()}; run --write on amd64")
     build = HERE.parents[1] / (".build-optimised" if IS_OPTIMISED else ".build")
     binary = Path(os.environ.get("GULPD", build / "release/gulpd")).resolve()
     results = measure(binary)
@@ -230,14 +235,17 @@ def main():
     # These are not ours to raise: the design promises them.
     results["index"] = index_memory(binary.with_name("index-memory"))
     assert thresholds.keys() == results.keys(), f"{THRESHOLDS.name} has other rows than are measured"
-    failed = 0
+    total = failed = 0
     for name, counts in results.items():
         for what, number in counts.items():
+            if what == "instructions" and not IS_AMD64:
+                print(f"{name:6} {what:26} {number:10,.1f}   no limit for {platform.machine()}")
+                continue
+            total += 1
             allowed = thresholds[name][what]
             verdict = "ok" if number <= allowed else "TOO MANY"
             failed += verdict != "ok"
             print(f"{name:6} {what:26} {number:10,.1f}   at most {allowed:10,.1f}   {verdict}")
-    total = sum(len(counts) for counts in results.values())
     print(f"{total - failed} passed, {failed} failed")
     sys.exit(1 if failed else 0)
 

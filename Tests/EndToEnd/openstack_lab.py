@@ -1,6 +1,7 @@
 """An OpenStack on loopback: Debian's Keystone, Glance, Neutron, Placement and Nova, with one project that has a routed network."""
 
 import contextlib
+import platform
 import socket
 import sqlite3
 from typing import Any
@@ -102,7 +103,7 @@ class OpenStackLab:
         self.call("PUT", "neutron", f"routers/{router}/add_router_interface", {"subnet_id": subnet}, self.member)
 
     def _start(self, *names: str) -> None:
-        libraries = ":".join(f"{PACKAGES}/usr/lib/x86_64-linux-gnu/{folder}" for folder in ("", "blas", "lapack"))
+        libraries = ":".join(f"{PACKAGES}/usr/lib/{platform.machine()}-linux-gnu/{folder}" for folder in ("", "blas", "lapack"))
         environment = {
             "PATH": "/usr/bin:/bin", "HOME": str(self.folder), "LD_LIBRARY_PATH": libraries, "EVENTLET_NO_GREENDNS": "yes",
             "PYTHONPATH": f"{PACKAGES}/usr/lib/python3/dist-packages", "PYTHONPYCACHEPREFIX": str(self.folder / "compiled"),

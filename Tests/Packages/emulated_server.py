@@ -1,13 +1,17 @@
 """A rented server that is a real VM with its own kernel, by QEMU's software emulation. It reaches only the test's network namespace."""
 
+import platform
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
 from hosts import spawn
 from servers import Rack
 from waiting import wait_until
+
+needs_amd64 = pytest.mark.skipif(platform.machine() != "x86_64", reason="vm-image.sh makes a disk that boots only on amd64, by SYSLINUX")
 
 NAME, ADDRESS, GATEWAY = "vm", "198.51.100.2", "198.51.100.1"
 BOOT_SECONDS = 1800

@@ -29,7 +29,7 @@ START = """
     for user in libvirt-qemu sshd; do id $user 2>&- || useradd --system --user-group --no-log-init $user; done
     printf '%s\n' 'security_driver = "none"' 'cgroup_controllers = []' 'namespaces = []' >/etc/libvirt/qemu.conf
     printf '%s\n' 'auth_unix_rw = "none"' 'auth_unix_ro = "none"' >/etc/libvirt/libvirtd.conf
-    LD_LIBRARY_PATH=$layer/usr/lib/x86_64-linux-gnu "$layer/usr/sbin/sshd" -e -D -f /dev/null -h "$PWD/host-key" \
+    LD_LIBRARY_PATH=$layer/usr/lib/$(uname -m)-linux-gnu "$layer/usr/sbin/sshd" -e -D -f /dev/null -h "$PWD/host-key" \
         -o ListenAddress=127.0.0.1:2222 -o "AuthorizedKeysFile=$PWD/key.pub" -o StrictModes=no &
     virtlogd --daemon
     libvirtd &

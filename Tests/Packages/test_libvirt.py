@@ -10,13 +10,14 @@ from pathlib import Path
 
 import pytest
 from conftest import PROGRAMS, Packages
+from emulated_server import needs_amd64
 from hosts import spawn
 from libvirt_host import ADDRESS, LibvirtHost
 from live_folder import contents_in
 from local_cloud import own_network
 from waiting import wait_until
 
-pytestmark = pytest.mark.long("machines")
+pytestmark = [pytest.mark.long("machines"), needs_amd64]
 
 STORE = f"http://{ADDRESS}:2379"
 IMAGE = "debian-12-test.qcow2"

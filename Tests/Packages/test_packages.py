@@ -118,7 +118,8 @@ def test_gulpd_exports_what_replaces_a_librarys_symbols_and_nothing_of_swift(ins
 def test_rocksdb_is_linked_in_and_calls_our_checksum(packages: Packages) -> None:
     assert "rocksdb" not in output("dpkg-deb", "--field", packages["gulpd"], "Depends")
     caller = "--disassemble=_ZNK7rocksdb13BlobLogRecord12CheckBlobCRCEv"
-    assert set(re.findall(r"call .*<(\w*crc32c6Extend\w*)>", output("objdump", caller, BUILT / "gulpd"))) == {"__wrap__ZN7rocksdb6crc32c6ExtendEjPKcm"}
+    called = re.findall(r"\t(?:call|bl)\s.*<(\w*crc32c6Extend\w*)>", output("objdump", caller, BUILT / "gulpd"))
+    assert set(called) == {"__wrap__ZN7rocksdb6crc32c6ExtendEjPKcm"}
 
 
 def test_installing_starts_nothing(installed, packages):

@@ -12,14 +12,14 @@ import pytest
 from conftest import ROOT, Packages
 from container_harness import LOGIN
 from debian_mirror import prepare_image
-from emulated_server import ADDRESS, BOOT_SECONDS, NAME, EmulatedServer
+from emulated_server import ADDRESS, BOOT_SECONDS, NAME, EmulatedServer, needs_amd64
 from internet import Internet
 from laptop import Laptop
 from local_cloud import LocalCloud
 from servers import UFW_ON, Rack
 from visitors import Visitor
 
-pytestmark = pytest.mark.long("kernel")
+pytestmark = [pytest.mark.long("kernel"), needs_amd64]
 
 SITE = "guestbook.example.test"
 # The limits of single calls are on the laptop's clock, which the emulation does not slow down.
