@@ -50,9 +50,7 @@ struct LineIntake {
     /// Returns the bookmark of the instance's unfinished log if this batch belongs to a different log, as after a destroy
     /// and a new launch; otherwise nil.
     private func cutShort(by batch: Megam_LogBatch) -> Bookmark? {
-        // A polled agent's batch has attempt 0 if it holds the last lines of the previous token. It completes that log, so
-        // nothing is cut short.
-        guard batch.attempt > 0, let last = InstanceID(batch.end.instance).flatMap({ bookmarks[$0] }),
+        guard let last = InstanceID(batch.end.instance).flatMap({ bookmarks[$0] }),
             !last.isGone, !last.cursor.isOver
         else { return nil }
         return last.cursor.token == batch.token && ["", batch.end.origin].contains(last.origin) ? nil : last

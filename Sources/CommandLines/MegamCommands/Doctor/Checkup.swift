@@ -45,6 +45,11 @@ struct Checkup: Encodable, Sendable {
             self.node = node
         }
 
+        /// Takes the words and the advice of a fault that `megam why` and the incidents report too.
+        init(_ result: Result, _ topic: Topic, _ cause: Cause) {
+            self.init(result, topic, cause.fact, fix: NextStep.describe(cause.nextSteps), node: cause.node)
+        }
+
         /// A node or a gateway has written parts of it. JSON escapes only some control characters, and limits no length.
         fileprivate var cleaned: Finding {
             let longestText = 2_000

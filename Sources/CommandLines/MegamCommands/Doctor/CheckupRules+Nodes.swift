@@ -75,7 +75,7 @@ extension CheckupRules {
         }
         let untested = unknown.count { $0.text == nil } + min(max(0, node.omitted), 1 << 30)
         if untested > 0 {
-            let text = "\(node.name) could not test \(Words.count(untested, "way"))"
+            let text = "\(node.name) could not test \(Words.count(untested, "network path"))"
             var finding = Finding(.unknown, .way, text, node: node.name)
             finding.isEssential = node.omitted > 0 || unknown.contains { Self.essentialHops.contains($0.way.hop) }
             findings.append(finding)

@@ -41,9 +41,7 @@ struct CheckupRules {
 
     private var leadership: [Finding] {
         guard let hasEngine = facts.hasEngine else { return [] }
-        guard hasEngine else {
-            return [Finding(.failed, .engine, "no engine leads, so nothing is placed or healed", fix: "start megamd")]
-        }
+        guard hasEngine else { return [Finding(.failed, .engine, Cause.noEngine)] }
         var findings = [Finding(.ok, .engine, "an engine leads")]
         if facts.openIncidents > 0 {
             let text = "the cluster has \(Words.count(facts.openIncidents, "open incident"))"
