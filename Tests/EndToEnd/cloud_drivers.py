@@ -76,7 +76,8 @@ def keep_a_pool(server: Server, programs: Programs, processes: Processes, kind: 
     """Adds the cloud of the environment to a cluster, lets its engine make two machines, and removes all again."""
     packages = processes.directory / "packages"
     packages.mkdir()
-    (packages / f"gulpd_{VERSION}_amd64.deb").write_text("never installed")
+    for architecture in ("amd64", "arm64"):
+        (packages / f"gulpd_{VERSION}_{architecture}.deb").write_text("never installed")
 
     def prepare(site: Any) -> None:
         site.engines[0].flags = ("--packages", str(packages))

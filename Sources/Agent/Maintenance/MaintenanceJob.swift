@@ -78,7 +78,7 @@ struct MaintenanceJob: Sendable {
         if build == packages.version { try replaceFile("\(Self.folder)/started", []) }
         if await !isScriptRunning, try text(at: "\(Self.folder)/result") == nil {
             try Task.checkCancellation()
-            if order.job != .undo { try await fetch(packages, all: order.job != .agent) }
+            if order.job != .undo { try await fetch(packages, for: order.job) }
             let words = [order.job.rawValue, packages.version, "\(order.mayRaiseFormats)"]
             try await Tool(
                 words: ["systemd-run", "--quiet", "--collect", "--unit", Self.unit, "/usr/libexec/gulpd-upgrade"]
@@ -102,14 +102,20 @@ struct MaintenanceJob: Sendable {
         return MaintenanceFailure(.init(rawValue: verdict) ?? .broken, reason)
     }
 
-    /// Fills `packages/` with checked files. A machine with services takes all, because an engine serves them to new machines.
-    private func fetch(_ packages: PackageSet, all: Bool) async throws {
+    /// Fills `packages/` with the checked files that the job needs.
+    private func fetch(_ packages: PackageSet, for job: MaintenanceOrder.Job) async throws {
         let folder = "\(Self.folder)/packages"
         try makeDirectory(folder, mode: 0o755)
-        let architecture = String(
-            decoding: try await Tool(words: ["dpkg", "--print-architecture"]).run(), as: UTF8.self)
-        let own = packages.fileName(of: PackageSet.agent, for: architecture.trimmingCharacters(in: .newlines))
-        let wanted = packages.files.filter { all || $0.name == own }
+        let answer = try await Tool(words: ["dpkg", "--print-architecture"]).run()
+        let architecture = String(decoding: answer, as: UTF8.self).trimmingCharacters(in: .newlines)
+        let installed = await InstalledSystem.versions()
+        let services: [String] = PackageSet.services.filter { installed[$0] != nil }
+        // The order's check has not seen a node that has joined since then.
+        let needed: [String] = [PackageSet.agent] + services
+        if let complaint = packages.complaint(about: "it", architecture: architecture, needing: needed) {
+            throw MaintenanceFailure(.unfit, complaint)
+        }
+        let wanted = packages.wantedFiles(for: job, architecture: architecture, services: services)
         for name in try FileManager.default.contentsOfDirectory(atPath: folder)
         where !packages.files.contains(where: { $0.name == name }) {
             try removeIfPresent("\(folder)/\(name)")

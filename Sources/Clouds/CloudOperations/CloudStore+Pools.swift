@@ -65,12 +65,14 @@ extension CloudStore {
             throw OperationError.field("size", "is missing; name one of the machine types of \(cloud.name)")
         }
         // A kept image is looked up again, because it may not suit the new size.
-        let image = change.image ?? (isNewCloud ? PoolChange.standard : pool.template.image)
+        var image = change.image ?? (isNewCloud ? PoolChange.standard : pool.template.image)
         pool.template.size = size
         pool.capacity = try await connection.call { try await $0.capacity(ofSize: size) }
         pool.architecture = try await connection.call { try await $0.architecture(ofSize: size) }
         if isNewCloud || isNewImage { pool.hasDefaultImage = image == PoolChange.standard ? true : nil }
-        pool.template.image = try await connection.call { [isDefault = pool.hasDefaultImage == true] driver in
+        // Not every driver knows an image's architecture, so the default for another CPU must not be kept.
+        if pool.hasDefaultImage == true, pool.architecture != old?.architecture { image = PoolChange.standard }
+        pool.template.image = try await connection.call { [image, isDefault = pool.hasDefaultImage == true] driver in
             do {
                 return try await driver.image(named: image == PoolChange.standard ? nil : image, forSize: size)
             } catch let error as CloudError where error.kind == .unknownImage && isDefault {

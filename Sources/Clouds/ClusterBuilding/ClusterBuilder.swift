@@ -100,7 +100,9 @@ package struct ClusterBuilder: Sendable {
         case .rekeying: try await founder(record).switchHostKey()
         case .installing:
             let founder = try founder(record)
-            try await founder.remote.upload(PackageSource(of: record.order, otherwise: standardPackages, shell: shell))
+            // Its engine passes the packages on, so it gets those of all architectures.
+            let packages = try await PackageSource(of: record.order, otherwise: standardPackages, shell: shell)
+            try await founder.remote.upload(packages.files)
             let handover = try require(Handover(record, credentials: credentials))
             if let doomed = record.restoration?.doomed, !doomed.isEmpty {
                 // Fetch the backup before deleting the lost cluster's voters. If the backup does not open, their disks are
@@ -204,7 +206,7 @@ package struct ClusterBuilder: Sendable {
         throw BuildProblem(
             .creator,
             detail:
-                "the size \(plan.template.size) needs packages for \(needed), which \(place) lacks; run make deb on such a machine\(others)"
+                "the size \(plan.template.size) needs packages for \(needed), which \(place) lacks; give --packages a release that has them\(others)"
         )
     }
 

@@ -67,6 +67,14 @@ struct PackageSource {
         files = pointers
     }
 
+    /// Returns the files that a server is sent. With a URL, the server picks its own packages there.
+    func wantedFiles(of server: Server) -> [File] {
+        files.filter { file in
+            guard let named = PackageFile(name: file.name) else { return true }
+            return server.needs(named.package, builtFor: named.architecture)
+        }
+    }
+
     private static func read(_ path: String) throws(BuildProblem) -> [UInt8] {
         guard let data = FileManager.default.contents(atPath: path) else {
             throw BuildProblem(.packages, detail: "\(path) cannot be read")

@@ -63,8 +63,8 @@ package struct RemoteShell: Sendable {
     }
 
     /// Puts the packages into the machine's folder, unless they are there.
-    func upload(_ packages: PackageSource) async throws(BuildProblem) {
-        for file in packages.files { try await upload(file) }
+    func upload(_ files: [PackageSource.File]) async throws(BuildProblem) {
+        for file in files { try await upload(file) }
     }
 
     private func upload(_ file: PackageSource.File) async throws(BuildProblem) {

@@ -48,15 +48,16 @@ package actor MachineBoot {
     /// Every engine returns the same bytes for this name until ``release(_:by:)``, because some clouds refuse a repeated
     /// creation whose parameters differ. Each call begins the URL's lifetime again.
     ///
+    /// - Parameter architecture: that of the machine's size; nil if the cloud does not say.
     /// - Throws: ``CloudError`` if a person must act; else the errors of the store and its authority.
-    package func userData(for machine: PoolMachine, joinSeconds: Int, cloud: Cloud.Kind? = nil, by client: EtcdClient)
-        async throws
-        -> (text: String, ticket: String?)
-    {
+    package func userData(
+        for machine: PoolMachine, joinSeconds: Int, cloud: Cloud.Kind? = nil, architecture: String? = nil,
+        by client: EtcdClient
+    ) async throws -> (text: String, ticket: String?) {
         let key = CloudKeys.userData(machine.name)
         var kept = try await client.get(.key(key)).first
         // The packages come first, so that a pool without them leaves no ticket behind.
-        let packages = kept == nil ? try folder.packages(for: machine.template.services) : []
+        let packages = kept == nil ? try folder.packages(of: machine, architecture: architecture) : []
         let url = try await joinURL(for: machine, joinSeconds: joinSeconds, client)
         if kept == nil {
             let text = try await compose(machine, packages, url, joinSeconds: joinSeconds, cloud: cloud, client)

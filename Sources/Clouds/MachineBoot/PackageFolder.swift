@@ -32,7 +32,7 @@ package struct PackageFile: Hashable, Sendable {
     }
 
     /// The names of the packages that a machine with these services installs.
-    static func packages(for services: [MachineTemplate.Service]) -> [String] {
+    package static func packages(for services: [MachineTemplate.Service]) -> [String] {
         ["gulpd"] + services.map(\.debianPackage)
     }
 
@@ -111,6 +111,26 @@ package final class PackageFolder: Sendable {
         }
         for index in files.indices where !isListed { files[index].sha256 = try digest(of: files[index].name) }
         return files
+    }
+
+    /// Returns the packages for a pool's machine, and throws if the machine would not find its own among them.
+    ///
+    /// - Parameter architecture: that of the machine's size; nil if the cloud does not say.
+    func packages(of machine: PoolMachine, architecture: String?) throws(CloudError) -> [PackageFile] {
+        let files = try packages(for: machine.template.services)
+        guard let architecture else { return files }
+        let own = Set(files.filter { $0.architecture == architecture }.map(\.package))
+        let needed = PackageFile.packages(for: machine.template.services)
+        guard let other = files.first(where: { needed.contains($0.package) && !own.contains($0.package) }) else {
+            return files
+        }
+        let isListed = try url() != nil
+        let place = isListed ? "\(path)/SHA256SUMS" : path
+        let name = "\(other.package)_\(other.version)_\(architecture).deb"
+        let fix = isListed ? "add the digest of \(name)" : "copy \(name)"
+        throw problem(
+            "the size \(machine.template.size) of the pool \(machine.pool) needs packages for \(architecture), which \(place) lacks",
+            "\(fix) there, on every machine with an engine, or give the pool another --size")
     }
 
     /// Returns the files of the folder's highest version, with their digests.

@@ -30,7 +30,8 @@ package struct PackageSet: Record {
 
     /// The package of every node.
     package static let agent = "gulpd"
-    package static let services = ["megam", "megam-gateway", "megam-analytics"]
+    package static let services = [engine, "megam-gateway", "megam-analytics"]
+    private static let engine = "megam"
 
     package var version: String
     package var files: [File]
@@ -45,6 +46,29 @@ package struct PackageSet: Record {
 
     package func fileName(of package: String, for architecture: String) -> String {
         "\(package)_\(version)_\(architecture).deb"
+    }
+
+    /// Returns why a machine cannot install these packages from the set, with the fix; nil if it can.
+    ///
+    /// - Parameter machine: the subject of the sentence, such as a node's name.
+    package func complaint(about machine: String, architecture: String, needing packages: [String]) -> String? {
+        let present = Set(files.map(\.name))
+        let needed: [String] = packages.map { fileName(of: $0, for: architecture) }
+        guard let missing = needed.first(where: { !present.contains($0) }) else { return nil }
+        return "\(machine) needs \(missing), which they lack; name a release that has the packages for \(architecture)"
+    }
+
+    /// Returns the files that a machine fetches for a job.
+    ///
+    /// The voter that prepares checks all files, so that a missing one stops the upgrade before any machine has changed.
+    /// An engine passes all of them on to new machines. Any other machine takes only those that it installs.
+    ///
+    /// - Parameter services: the packages that the machine has beside gulpd.
+    package func wantedFiles(for job: MaintenanceOrder.Job, architecture: String, services: [String]) -> [File] {
+        if job == .prepare || (job == .services && services.contains(Self.engine)) { return files }
+        let packages: [String] = job == .agent ? [Self.agent] : services
+        let names: [String] = packages.map { fileName(of: $0, for: architecture) }
+        return files.filter { names.contains($0.name) }
     }
 
     /// Whether root may use its texts as file names and arguments.

@@ -103,8 +103,12 @@ actor PoolCaller {
     private func create(_ machine: PoolMachine, joinSeconds: Int, by driver: any Provisioner, _ records: CloudView)
         async throws -> CloudMachine
     {
+        // The pool may have got another size since this machine was requested.
+        let pool = records.pools[machine.pool]
+        let architecture: String? = pool?.template.size == machine.template.size ? pool?.architecture : nil
         let userData = try await manager.boot.userData(
-            for: machine, joinSeconds: joinSeconds, cloud: records.clouds[machine.cloud]?.kind, by: leading.client)
+            for: machine, joinSeconds: joinSeconds, cloud: records.clouds[machine.cloud]?.kind,
+            architecture: architecture, by: leading.client)
         var request = MachineRequest(
             name: machine.name, pool: machine.pool, template: machine.template, zone: machine.zone,
             userData: userData.text)

@@ -20,8 +20,10 @@ from secure_mode import SecureStore
 from waiting import wait_until
 
 # With the file `open` beside it, it passes the handover to the test's store, and else refuses to connect.
+# It notes each command in the file `commands`.
 SSH = """#!/bin/sh
 for command; do :; done
+printf '%s\\n' "$command" >>"${0%/*}/commands"
 [ -e "${0%/*}/open" ] || { echo "ssh: connect to host 127.0.0.1 port 22: Connection refused" >&2; exit 255; }
 case $command in
 *ssh-keygen*) echo ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA ;;
@@ -115,6 +117,43 @@ def test_mistakes_are_found_before_a_machine_is_made(laptop: Laptop) -> None:
     assert "does not accept the credentials" in laptop.fail_to_create()
     with laptop.cloud.edit() as state:
         assert state["made"] == 0 and state["calls"].count("create") == 1 and "clean-up" in state["calls"]
+
+
+def test_an_upgrade_needs_the_packages_of_each_pools_architecture(laptop: Laptop, store: SecureStore, processes: Processes) -> None:
+    gateway = Gateway(processes, store.endpoints, str(laptop.folder / "gateway.db")).start()
+    admin = gateway.client()
+    laptop.megam("login", gateway.login_link())
+    laptop.add_cloud()
+    laptop.change_cloud(architecture="amd64")
+    laptop.megam("pools", "set", "cheap", "--size", "small", "--maximum", "1")
+    # The former default image still exists, but is for the other CPU.
+    laptop.change_cloud(architecture="arm64", images=["for-arm", "debian-12"])
+    pool = json.loads(laptop.megam("pools", "set", "cheap", "--size", "large", "-o", "json").stdout)["pool"]
+    assert (pool["architecture"], pool["template"]["image"]) == ("arm64", "for-arm")
+
+    def order(names: list[str]) -> dict:
+        return {"files": [{"name": name, "sha256": "0" * 64, "bundle": {"digest": "0" * 64, "bytes": 1}} for name in names]}
+
+    amd64 = [file.name for file in laptop.packages.iterdir()]
+    refusal = admin.post("/v2/upgrade", json=order(amd64))
+    assert refusal.status_code == 400
+    assert re.search(r"the pool cheap needs gulpd_\S+_arm64.deb, which they lack; name a release", refusal.text)
+    assert admin.ok("GET", "/v2/rollout").get("rollout") is None
+    both = amd64 + [name.replace("amd64", "arm64") for name in amd64]
+    assert [file["name"] for file in admin.ok("POST", "/v2/upgrade", json=order(both))["rollout"]["packages"]["files"]] == both
+
+
+@pytest.mark.parametrize("architecture", ["amd64", "arm64"])
+def test_the_first_machine_gets_both_architectures_for_its_pools(laptop: Laptop, store: SecureStore, architecture: str) -> None:
+    for file in list(laptop.packages.iterdir()):
+        file.with_name(file.name.replace("amd64", "arm64")).write_text(f"{file.name} for Arm")
+    (laptop.folder / "open").touch()
+    laptop.change_cloud(architecture=architecture, quota=1)
+    laptop.start_engine("e1")
+    # The second machine has passed the engine's check of the packages if the cloud is asked for it.
+    assert "cannot make its other machines: the account's quota is used up" in laptop.fail_to_create()
+    commands = (laptop.folder / "commands").read_text()
+    assert [file.name for file in laptop.packages.iterdir() if file.name not in commands] == []
 
 
 @pytest.mark.parametrize("flags, gibibytes, ports", [([], 30, [22, 80, 443]), (["--disk", "50GiB", "--no-doors"], 50, [22, 443])])

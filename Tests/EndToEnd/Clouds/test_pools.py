@@ -107,6 +107,23 @@ def test_a_refusal_gives_one_message_and_leaves_nothing(site: Site, kind: str, a
     wait_until(lambda: no_complaint(pool.status.get("problem")), "the problem to go")
 
 
+def test_no_machine_is_made_until_the_engine_has_the_packages_of_its_architecture(site: Site) -> None:
+    pool = Pool(site, "mixed")
+    package = site.processes.directory / "packages" / f"gulpd_{VERSION}_arm64.deb"
+    pool.set(1, architecture="arm64")
+    assert f"copy {package.name} there" in pool.logged("of the pool mixed needs packages for arm64")[0]
+    with pool.cloud.edit() as state:
+        assert "create" not in state["calls"]
+
+    package.write_text("never installed")
+    pool.set(1, architecture="arm64")
+    pool.wait_states("booting")
+    [machine] = pool.cloud.machines()
+    assert package.name in machine["userData"]
+    pool.set(0, joinSeconds=1)
+    pool.wait_nothing_left()
+
+
 def test_a_withdrawn_default_image_is_followed_by_the_newest(site: Site) -> None:
     pool = Pool(site, "aged")
     pool.set(1, image="withdrawn", hasDefaultImage=True)

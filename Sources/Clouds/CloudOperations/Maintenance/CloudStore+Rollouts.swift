@@ -35,14 +35,7 @@ extension CloudStore: MaintenanceAccess {
         try await requireUsableAccounts(with: packages)
         let nodes = try await store.nodes().nodes
         try Self.requirePackaged(nodes.filter(\.up))
-        for record in nodes.map(\.record) {
-            let names = [PackageSet.agent] + (record.system?.services.keys.sorted() ?? [])
-            guard let architecture = record.architecture,
-                let missing = names.map({ packages.fileName(of: $0, for: architecture) })
-                    .first(where: { name in !packages.files.contains { $0.name == name } })
-            else { continue }
-            throw OperationError.field("packages", "\(record.name) needs \(missing), which they lack")
-        }
+        try await requireArchitectures(in: packages, for: nodes.map(\.record))
         let newKey: String? = signer == known ? nil : signer
         var keyWrites: [Transaction.Operation] = []
         if let newKey { keyWrites.append(.put(ReleaseKey.key, ReleaseKey(fingerprint: newKey).json)) }
@@ -59,6 +52,26 @@ extension CloudStore: MaintenanceAccess {
             news.warnings.append("from now on the cluster takes only packages of the release key \(newKey)")
         }
         return news
+    }
+
+    /// A pool counts even without machines, because the engines have only these packages for its next one.
+    private func requireArchitectures(in packages: PackageSet, for nodes: [NodeRecord]) async throws {
+        for node in nodes {
+            let names: [String] = [PackageSet.agent] + (node.system?.services.keys.sorted() ?? [])
+            guard let architecture = node.architecture,
+                let complaint = packages.complaint(about: node.name, architecture: architecture, needing: names)
+            else { continue }
+            throw OperationError.field("packages", complaint)
+        }
+        for stored in try await client.get(.prefix(CloudKeys.pools)).kvs {
+            guard let pool = try? Pool(json: stored.value), pool.maximum > 0, let architecture = pool.architecture
+            else { continue }
+            let names = PackageFile.packages(for: pool.template.services)
+            let subject = "the pool \(pool.name)"
+            if let complaint = packages.complaint(about: subject, architecture: architecture, needing: names) {
+                throw OperationError.field("packages", "\(complaint), or give the pool another --size")
+            }
+        }
     }
 
     /// The nodes install only files with the digests of `packages`, so this one check holds for all of them.
@@ -101,7 +114,8 @@ extension CloudStore: MaintenanceAccess {
                 version: version, files: files, url: order.url.map { $0.hasSuffix("/") ? $0 : $0 + "/" }),
             packages.isSound
         else {
-            throw OperationError.field("packages", "give the files of one make deb, such as gulpd_VERSION_amd64.deb")
+            throw OperationError.field(
+                "packages", "give the files of one version, named as gulpd_VERSION_ARCHITECTURE.deb")
         }
         return (packages, signed)
     }

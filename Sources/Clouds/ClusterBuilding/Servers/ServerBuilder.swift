@@ -291,7 +291,7 @@ package struct ServerBuilder: Sendable {
     private func prepare(_ server: Server, with packages: PackageSource) async throws(BuildProblem) {
         let claim = Script.claiming(for: record, isVoter: server.isVoter)
         try await remote(server).run("take the cluster's mark", claim.text)
-        try await remote(server).upload(packages)
+        try await remote(server).upload(packages.wantedFiles(of: server))
     }
 
     /// Each server gets a URL of its own, which admits one machine and soon expires.

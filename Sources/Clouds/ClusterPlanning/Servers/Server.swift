@@ -19,6 +19,14 @@ package struct Server: Record {
     package var hasLeft: Bool?
     /// Set if it has taken a former voter's place, for which it needs no `--voter`.
     package var inheritsVote: Bool?
+    /// Debian's name for its CPU; nil in records of 0.5.
+    package var architecture: String?
+
+    /// Whether it is sent this package. A voter gets all, because its engine and its gateway pass them on to new machines.
+    package func needs(_ packageName: String, builtFor builtArchitecture: String) -> Bool {
+        if isVoter { return true }
+        return packageName == PackageSet.agent && (architecture == nil || architecture == builtArchitecture)
+    }
 
     /// Whether a repeated command asks for no other role for it.
     package func agrees(asVoter: Bool) -> Bool { isVoter == asVoter || inheritsVote == true }

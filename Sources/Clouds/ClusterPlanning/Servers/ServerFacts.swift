@@ -122,7 +122,9 @@ package struct ServerFacts: Sendable {
         }
         if text("init") != "systemd" { found.append("systemd does not run there; boot it with systemd") }
         if let own = text("architecture"), !architectures.contains(own) {
-            found.append("it needs packages for \(own); build them on such a machine, and add them to --packages")
+            found.append(
+                "it needs packages for \(own); give --packages a release that has them, or add those of make deb on such a machine"
+            )
         }
         if let time = number("time"), case let offset = time - min(max(time, asked.lowerBound), asked.upperBound),
             abs(offset) > Self.mostClockSeconds

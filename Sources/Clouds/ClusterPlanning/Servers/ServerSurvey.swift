@@ -192,7 +192,8 @@ package struct ServerSurvey: Sendable {
                 Server(
                     destination: facts.destination, name: name, address: address,
                     publicAddress: isVoter(facts.destination) ? outer : nil, isVoter: isVoter(facts.destination),
-                    inheritsVote: former?.leavesVotersPlace == true ? true : nil))
+                    inheritsVote: former?.leavesVotersPlace == true ? true : nil,
+                    architecture: facts.text("architecture")))
         }
         guard complaints.isEmpty else { throw Unfit(complaints) }
         return servers

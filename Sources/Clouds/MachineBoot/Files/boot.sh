@@ -114,7 +114,7 @@ set_up() {
     files='' setup=''
     for package in $packages; do
         file=$(echo "$sums" | cut -c 67- | grep -x "${package}_.*_$architecture\.deb" | sort -V | tail -n 1)
-        [ -n "$file" ] || fail "there is no package $package for $architecture; put one into $folder on the engines' machines, or choose another size"
+        [ -n "$file" ] || fail "$name finds no package $package for $architecture; put one into $folder on the engines' machines, and add $name anew"
         obtain "$file"
         files="$files ./$file"
         # The package's own script knows best what its programs need.

@@ -64,9 +64,13 @@ enum Definitions {
 
     /// The disks are named by path, because libvirt's AppArmor helper does not follow the name of a volume. The seed
     /// is a virtio disk, because Debian's cloud kernel has no driver for a CD drive. Some boot loaders need a display.
+    ///
+    /// An Arm machine has no BIOS and no VGA, and QEMU's default CPU for it has 32 bits.
     static func domain(
-        _ id: String, mark: Mark, size: Resources, folder: String, network: String, accelerator: String
+        _ id: String, mark: Mark, size: Resources, folder: String, network: String, accelerator: String, isArm: Bool
     ) -> [UInt8] {
+        let system = isArm ? "<os firmware='efi'><type machine='virt'>hvm</type>" : "<os><type>hvm</type>"
+        let emulatedCPU = isArm ? "<cpu mode='maximum'/>" : ""
         let stem = Markup.escaped("\(folder)/\(id)")
         let xml = """
             <domain type='\(accelerator)'>
@@ -74,9 +78,9 @@ enum Definitions {
               <metadata>\(mark.xml)</metadata>
               <memory unit='bytes'>\(size.memoryBytes)</memory>
               <vcpu>\(size.millicores / 1_000)</vcpu>
-              <os><type>hvm</type><boot dev='hd'/></os>
+              \(system)<boot dev='hd'/></os>
               <features><acpi/></features>
-              \(accelerator == "kvm" ? "<cpu mode='host-passthrough'/>" : "")
+              \(accelerator == "kvm" ? "<cpu mode='host-passthrough'/>" : emulatedCPU)
               <devices>
                 <disk type='file' device='disk'>
                   <driver name='qemu' type='qcow2' discard='unmap'/>
@@ -91,7 +95,7 @@ enum Definitions {
                 </interface>
                 <serial type='file'><source path='\(stem).console' append='on'/></serial>
                 <rng model='virtio'><backend model='random'>/dev/urandom</backend></rng>
-                <video><model type='vga'/></video>
+                <video><model type='\(isArm ? "virtio" : "vga")'/></video>
                 <controller type='usb' model='none'/>
               </devices>
             </domain>

@@ -87,11 +87,13 @@ struct LibvirtProvisioner: Provisioner {
         let volumes = try await volumes(in: storage)
         let base = try await base(request.image, among: volumes)
         let seed = try seedImage(of: request)
+        let isArm = try await architecture(ofSize: request.size) == "arm64"
         do throws(CloudError) {
             if earlier == nil {
                 let mark = Mark(owner: owner, pool: request.pool, storage: storage, created: now())
                 let xml = Definitions.domain(
-                    id, mark: mark, size: size, folder: folder, network: network, accelerator: accelerator)
+                    id, mark: mark, size: size, folder: folder, network: network, accelerator: accelerator,
+                    isArm: isArm)
                 try await virsh.change("define", "--file", "/dev/stdin", input: xml)
             }
             if try await !virsh.names("list", "--name").contains(id) {
@@ -127,7 +129,9 @@ struct LibvirtProvisioner: Provisioner {
         // A domain that somebody has undefined by hand has left its volumes.
         let storage = mark?.storage ?? storage
         try await delete(volumes(in: storage).filter { $0.hasPrefix(id + ".") }, in: storage)
-        if mark != nil { try await virsh.change("undefine", "--domain", id, "--managed-save", "--snapshots-metadata") }
+        guard mark != nil else { return }
+        // libvirt refuses to undefine a machine with UEFI unless its variables go too.
+        try await virsh.change("undefine", "--domain", id, "--managed-save", "--snapshots-metadata", "--nvram")
     }
 
     func console(id: String) async throws(CloudError) -> String {

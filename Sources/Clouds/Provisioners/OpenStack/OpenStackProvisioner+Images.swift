@@ -17,8 +17,12 @@ extension OpenStackProvisioner {
     }
 
     func image(named name: String?, forSize size: String) async throws(CloudError) -> String {
-        let flavor = try await flavor(size)
-        if let name, Self.isID(name) { return try await image(withID: name).id }
+        let stated = try await statedArchitecture(of: flavor(size))
+        if let name, Self.isID(name) {
+            let named = try await image(withID: name)
+            try Self.require(named, toSuit: size, architecture: stated)
+            return named.id
+        }
         let images = try await activeImages()
         if let name {
             let matches = images.filter { $0.name == name }
@@ -28,9 +32,10 @@ extension OpenStackProvisioner {
                     advice: "give one of these ids by --image")
             }
             guard let image = matches.first else { throw CloudError(.unknownImage, name) }
+            try Self.require(image, toSuit: size, architecture: stated)
             return image.id
         }
-        let wanted = try await statedArchitecture(of: flavor) ?? "amd64"
+        let wanted: String = stated ?? Self.commonArchitecture(of: images) ?? "amd64"
         let candidates = images.filter {
             Self.release(of: $0) != nil && (Self.architecture(of: $0) ?? "amd64") == wanted
         }
@@ -40,6 +45,14 @@ extension OpenStackProvisioner {
                 advice: "upload Debian's genericcloud image to Glance, or name an image by --image")
         }
         return best.id
+    }
+
+    /// Refuses an image only if both it and the flavor state their architecture.
+    private static func require(_ image: JSONTree, toSuit size: String, architecture needed: String?)
+        throws(CloudError)
+    {
+        guard let needed, let own = Self.architecture(of: image), own != needed else { return }
+        throw CloudError(.unknownImage, image.name, detail: "it is not for \(needed), as \(size) needs")
     }
 
     /// It is never cached, because the cloud may withdraw an image at any time.
@@ -53,9 +66,13 @@ extension OpenStackProvisioner {
 
     func architecture(ofSize size: String) async throws(CloudError) -> String? {
         if let stated = try await statedArchitecture(of: flavor(size)) { return stated }
-        // The flavor states no architecture, so it is known only if all images agree. An image that states none is usually
-        // for amd64: it rules out the answer arm64, but is not enough for the answer amd64.
-        let named = Set(try await activeImages().map(Self.architecture(of:)))
+        return Self.commonArchitecture(of: try await activeImages())
+    }
+
+    /// If a flavor states no architecture, that is known only if all images agree. An image that states none is usually
+    /// for amd64: it rules out the answer arm64, but is not enough for the answer amd64.
+    private static func commonArchitecture(of images: [JSONTree]) -> String? {
+        let named = Set(images.map(Self.architecture(of:)))
         if named == ["arm64"] { return "arm64" }
         return named.subtracting([nil]) == ["amd64"] ? "amd64" : nil
     }

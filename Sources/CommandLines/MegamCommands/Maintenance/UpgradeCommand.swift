@@ -69,7 +69,8 @@ struct UpgradeCommand: StoreCommand {
         guard isURL || !files.isEmpty else {
             throw CommandFailure(
                 .usage,
-                "--packages: \(place) has no file such as gulpd_VERSION_amd64.deb; name the folder that make deb fills")
+                "--packages: \(place) has no file such as gulpd_VERSION_ARCHITECTURE.deb; name a release, or the folder that make deb fills"
+            )
         }
         if latest, let version = files.first?.version { try await refuseGoingBack(to: version, at: place, session) }
         let pinned = PinnedKey(session.environment, session.console)

@@ -57,6 +57,21 @@ func serverFacts(_ name: String, _ addresses: [String], _ changes: [String: Stri
         #expect(said.count == 1 && said.allSatisfy { $0.hasPrefix("b: ") && $0.contains(expected) })
     }
 
+    @Test(arguments: [false, true])
+    func aWorkerIsSentOnlyItsOwnGulpdAndAVoterAllPackages(areVoters: Bool) throws {
+        let both = ["amd64", "arm64"]
+        let all = [serverFacts("a", ["10.0.0.1"]), serverFacts("b", ["10.0.0.2"], ["architecture": "arm64"])]
+        let survey = try ServerSurvey(all, for: record, joining: [], asVoters: areVoters, architectures: both)
+        let servers = try survey.servers(after: Set(survey.probes))
+        #expect(servers.count == 2)
+        for (server, own) in zip(servers, both) {
+            let agents: [String] = both.filter { server.needs("gulpd", builtFor: $0) }
+            let expected: [String] = areVoters ? both : [own]
+            #expect(agents == expected)
+            #expect(server.needs("megam", builtFor: own) == areVoters)
+        }
+    }
+
     @Test func theServersUseThePrivateAddressThatAllReach() throws {
         let all = [1, 2].map { serverFacts("s\($0)", ["203.0.113.\($0)", "10.19.0.5", "10.0.0.\($0)"]) }
         let servers = try admit(all) { $0.address != "10.19.0.5" }

@@ -200,6 +200,15 @@ extension OpenStackTests {
         #expect(try await driver().image(named: nil, forSize: "small") != FakeOpenStack.image)
     }
 
+    @Test func anImageMustSuitTheFlavorsArchitecture() async throws {
+        await wire.change { $0.update("images", is: FakeOpenStack.image, ["architecture": "aarch64"]) }
+        // The flavor states none, and the cloud has only this image.
+        #expect(try await driver().image(named: nil, forSize: "small") == FakeOpenStack.image)
+        await wire.change { $0.extraSpecs = ["capabilities:cpu_info:arch": "x86_64"] }
+        let error = await failure { try await driver().image(named: FakeOpenStack.image, forSize: "small") }
+        #expect(error?.kind == .unknownImage && error?.detail == "it is not for amd64, as small needs")
+    }
+
     @Test func onlyACopyOfThePasswordNeedsConsent() async throws {
         let delegation = try #require(try await driver().delegate())
         #expect(delegation.warning?.contains("application credential") == true)

@@ -16,6 +16,7 @@ actor FakeHost {
     private var fault: (call: Int, kind: Fault)?
     private var isAway = false
     private var hasKVM = true
+    private var cpu = "x86_64"
 
     static let image = "debian-12-genericcloud-amd64-20250101.qcow2"
 
@@ -29,6 +30,8 @@ actor FakeHost {
     func plant(_ kind: Fault, after count: Int) { fault = (calls + count, kind) }
 
     func disableKVM() { hasKVM = false }
+
+    func useArm() { cpu = "aarch64" }
 
     func recover() {
         fault = nil
@@ -59,7 +62,7 @@ actor FakeHost {
         switch words[0] {
         case "uri", "pool-refresh": break
         case "hostname": return "host\n"
-        case "domcapabilities": return hasKVM || option("--virttype") == "qemu" ? "<arch>x86_64</arch>" : nil
+        case "domcapabilities": return hasKVM || option("--virttype") == "qemu" ? "<arch>\(cpu)</arch>" : nil
         case "pool-list", "net-list": return "default             \n"
         case "pool-dumpxml": return "<pool type='dir'>\n<target>\n<path>/images &amp; disks</path></target></pool>"
         case "list":
@@ -73,6 +76,7 @@ actor FakeHost {
         case "autostart": autostarted.insert(domain)
         case "destroy": return active.remove(domain).map { _ in "" }
         case "undefine":
+            if domains[domain]?.contains("firmware='efi'") == true, !words.contains("--nvram") { return nil }
             domains[domain] = nil
             autostarted.remove(domain)
         case "domifaddr": return " vnet0      52:54:00:6b:3c:58    ipv4         192.168.122.7/24\n"

@@ -95,6 +95,19 @@ private func failure(_ call: () async throws -> some Any) async -> CloudError? {
         #expect(await host.volumes.count == 6)
     }
 
+    @Test(arguments: [false, true]) func onlyAnArmMachineHasUEFI(isArm: Bool) async throws {
+        if isArm { await host.useArm() }
+        let driver = try host.driver(["accelerator": "qemu"])
+        let id = try await driver.create(request()).id
+        let xml = try #require(await host.domains[id])
+        for part in ["firmware='efi'", "machine='virt'", "<cpu mode='maximum'/>"] {
+            #expect(xml.contains(part) == isArm)
+        }
+        #expect(xml.contains("type='vga'") != isArm)
+        try await driver.delete(id: id)
+        #expect(await host.domains.isEmpty)
+    }
+
     @Test func mistakesAreNamed() async throws {
         await host.disableKVM()
         #expect(try await host.driver(["accelerator": "qemu"]).check().account == "host")

@@ -1,6 +1,7 @@
 import CloudModel
 import Foundation
 import HostPort
+import LaunchModel
 import Release
 import SeededRandom
 import TestSupport
@@ -164,6 +165,37 @@ import Testing
         #expect(calls.hasSuffix("enable\n--now\nmegamd\n"))
     }
 
+    @Test(arguments: ["amd64", "arm64"], [false, true])
+    func aMachineFetchesAndInstallsOnlyItsOwnPackages(architecture: String, isFromURL: Bool) async throws {
+        for built in ["amd64", "arm64"] { try scene.add("gulpd", for: built) }
+        try scene.write("cpu", architecture + "\n")
+        let address = try await serve()
+        let sources: PackageSources = isFromURL ? .url("http://\(address)/") : .engines([address])
+        let result = try await scene.run(script(from: sources, patience: 120))
+        let own = "gulpd_\(Release.version)+git1_\(architecture).deb"
+        let other = architecture == "amd64" ? "arm64" : "amd64"
+        #expect(result.succeeded && scene.read("calls").hasPrefix("dpkg\n--install\n./\(own)\nsystemctl\n"))
+        #expect(scene.read("console").contains("fetching \(own)") && !scene.read("console").contains(other))
+    }
+
+    @Test func aPoolsMachineIsRefusedUntilTheFolderHasAllItsPackages() throws {
+        var template = MachineTemplate(size: "t4g.small", image: "i")
+        template.services = [.engine]
+        let machine = PoolMachine(
+            name: "web-1", pool: "web", cloud: "c", zone: "a", template: template, purpose: .init(.minimum), at: .now)
+        let folder = PackageFolder(scene.packages)
+        for name in ["gulpd", "megam"] { try scene.add(name) }
+        try scene.add("gulpd", for: "arm64")
+        let error = #expect(throws: CloudError.self) { try folder.packages(of: machine, architecture: "arm64") }
+        let detail = "the size t4g.small of the pool web needs packages for arm64, which \(scene.packages) lacks"
+        #expect(error?.detail == detail)
+        #expect(error?.advice?.hasPrefix("copy megam_\(Release.version)+git1_arm64.deb there") == true)
+        #expect(try folder.packages(of: machine, architecture: "amd64").count == 3)
+        #expect(try folder.packages(of: machine, architecture: nil).count == 3)
+        try scene.add("megam", for: "arm64")
+        #expect(try folder.packages(of: machine, architecture: "arm64").count == 4)
+    }
+
     @Test func aFounderAndItsSuccessorsTakeThePackagesFromAURL() async throws {
         for package in ["gulpd", "megam"] { try scene.add(package) }
         let source = "http://\(try await serve())/"
@@ -189,7 +221,7 @@ import Testing
         }
         let engine = PackageSources.engines([try await serve()])
         try scene.add("gulpd", for: "arm64")
-        #expect(try await failure(script(from: engine)).contains("no package gulpd for amd64; put one into"))
+        #expect(try await failure(script(from: engine)).contains("p-1 finds no package gulpd for amd64; put one into"))
         let file = try scene.add("gulpd")
         let dead = PackageSources.url("http://127.0.0.1:\(try TestSupport.freePorts(1)[0])/")
         #expect(try await failure(script(from: dead)).contains("refused)); let this machine reach that address"))

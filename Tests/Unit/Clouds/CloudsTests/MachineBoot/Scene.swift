@@ -17,10 +17,11 @@ final class Scene {
             try FileManager.default.createDirectory(atPath: "\(root)/\(folder)", withIntermediateDirectories: true)
         }
         let record = #"printf '%s\n' "${0##*/}" "$@" >>"$ROOT/calls""#
+        try write("cpu", "amd64\n")
         try program(
             "dpkg",
             #"""
-            case $1 in --print-architecture) exec echo amd64 ;; --compare-versions) exec /usr/bin/dpkg "$@" ;; esac
+            case $1 in --print-architecture) exec cat "$ROOT/cpu" ;; --compare-versions) exec /usr/bin/dpkg "$@" ;; esac
             \#(record)
             [ ! -e "$ROOT/lacks" ]
             """#)

@@ -130,6 +130,36 @@ private struct Fleet {
         #expect(fleet.done == ["reboot w", "reboot v1"] && fleet.rollout.state == .done)
     }
 
+    private func release(for architectures: [String]) -> PackageSet {
+        var packages = PackageSet(version: "2", files: [], url: "u")
+        for architecture in architectures {
+            for name in [PackageSet.agent] + PackageSet.services {
+                let file = packages.fileName(of: name, for: architecture)
+                packages.files.append(PackageSet.File(name: file, sha256: String(repeating: "0", count: 64)))
+            }
+        }
+        return packages
+    }
+
+    @Test(arguments: ["amd64", "arm64"]) func onlyAnEngineAndTheCheckFetchOtherArchitectures(own: String) {
+        let packages = release(for: ["amd64", "arm64"])
+        func fetched(_ job: MaintenanceOrder.Job, _ services: [String]) -> [String] {
+            packages.wantedFiles(for: job, architecture: own, services: services).map(\.name)
+        }
+        #expect(packages.isSound)
+        #expect(fetched(.agent, ["megam"]) == ["gulpd_2_\(own).deb"])
+        #expect(fetched(.services, ["megam-analytics"]) == ["megam-analytics_2_\(own).deb"])
+        #expect(fetched(.services, ["megam"]).count == 8)
+        #expect(fetched(.prepare, []).count == 8)
+    }
+
+    @Test func aReleaseWithoutAMachinesArchitectureIsRefused() {
+        let packages = release(for: ["amd64"])
+        #expect(packages.complaint(about: "v1", architecture: "amd64", needing: ["gulpd", "megam"]) == nil)
+        let expected = "w needs gulpd_2_arm64.deb, which they lack; name a release that has the packages for arm64"
+        #expect(packages.complaint(about: "w", architecture: "arm64", needing: ["gulpd"]) == expected)
+    }
+
     @Test(arguments: [("1 2", "a.deb"), ("-1", "a.deb"), ("1", "../a.deb"), ("1", "-a.deb"), ("1", "a/b.deb")])
     func rootGetsNoPathOrOptionAsAName(version: String, name: String) {
         func set(_ version: String, _ name: String) -> PackageSet {
