@@ -7,24 +7,58 @@ package struct ImagePull: Sendable {
     private let engine: ContainerEngine
     private let images: PrivateImages
     private let login: RegistryCredentials?
-    private let walled: IsolatedEngine?
+    private let isolatedEngine: IsolatedEngine?
 
     /// - Parameters:
     ///   - login: the organisation's, which comes before those in the node's files.
-    ///   - walled: for a pull that must obey network isolation, and not reach the metadata addresses.
+    ///   - isolatedEngine: for a pull that must obey network isolation, and not reach the metadata addresses.
     package init(
-        on engine: ContainerEngine, _ images: PrivateImages, login: RegistryCredentials?, walled: IsolatedEngine? = nil
+        on engine: ContainerEngine, _ images: PrivateImages, login: RegistryCredentials?,
+        isolatedEngine: IsolatedEngine? = nil
     ) {
         self.engine = engine
         self.images = images
         self.login = login
-        self.walled = walled
+        self.isolatedEngine = isolatedEngine
     }
 
     /// After this time a pull is slow enough to ask the registry for the reason.
     private static let quietTime = Duration.seconds(2)
 
     func perform(
+        _ container: ContainerSpecification, asking resolver: ImageResolver, progress: @escaping PreparedRun.Progress
+    ) async throws {
+        try await obtain(container, asking: resolver, progress: progress)
+        // An engine pulls and starts an image that exists only for another CPU. The run then ends with "exec format error".
+        guard let stored = try await engine.inspect(container.build),
+            let refusal = Self.refusal(of: stored, for: container, on: AgentConfiguration.architecture)
+        else { return }
+        throw AgentError(refusal)
+    }
+
+    /// Returns why a node of the architecture `own` cannot run an image; nil if it can.
+    static func refusal(of stored: StoredImage, for container: ContainerSpecification, on own: String?) -> String? {
+        guard let own, let foreign = stored.foreignArchitecture(on: own) else { return nil }
+        guard container.imageBuild == nil else {
+            return "the built image is for \(foreign), and this node is \(own); build it from a base image for \(own), "
+                + "without a fixed --platform"
+        }
+        return "image \(container.image) is for \(foreign), and this node is \(own); \(advice(on: own))"
+    }
+
+    /// Returns the reason for an engine's refusal to pull, if it is that the image's index has no entry for this node.
+    static func missingBuild(of image: ImageName, engineMessage message: String, on own: String?) -> String? {
+        // The first two are podman's words, and the last are Docker's.
+        let signs = ["no image found in manifest list", "no image found in image index", "no matching manifest for"]
+        guard let own, signs.contains(where: { message.contains($0) }) else { return nil }
+        return "image \(image) has no build for \(own), which this node is; \(advice(on: own))"
+    }
+
+    private static func advice(on own: String) -> String {
+        "name an image that exists for \(own) too, or label the nodes that can run it and set requirements.labels"
+    }
+
+    private func obtain(
         _ container: ContainerSpecification, asking resolver: ImageResolver, progress: @escaping PreparedRun.Progress
     ) async throws {
         let build = container.build
@@ -86,14 +120,14 @@ package struct ImagePull: Sendable {
     }
 
     private func askEngine(for image: ImageName, as login: RegistryLogin?) async throws {
-        guard let walled, try await walled.isNeeded(for: images.puller) else {
+        guard let isolatedEngine, try await isolatedEngine.isNeeded(for: images.puller) else {
             return try await engine.pull(image, as: login)
         }
         do {
-            try await walled.use(for: images.puller, runsSteps: false) { try await $0.pull(image, as: login) }
+            try await isolatedEngine.use(for: images.puller, runsSteps: false) { try await $0.pull(image, as: login) }
         } catch is IsolatedEngine.Obstacle {
             // The node has no isolated service, as with Docker. Refusing the pull would leave it without any image.
-            try await walled.requireReach(ofRegistryOf: image, for: images.puller)
+            try await isolatedEngine.requireReach(ofRegistryOf: image, for: images.puller)
             try await engine.pull(image, as: login)
         }
     }
@@ -105,6 +139,9 @@ package struct ImagePull: Sendable {
             try await askEngine(for: image, as: login.map { RegistryLogin($0) } ?? found?.login)
         } catch DockerError.refused(_, let message) {
             try? await images.settle(image, on: engine)
+            if let reason = Self.missingBuild(of: image, engineMessage: message, on: AgentConfiguration.architecture) {
+                throw AgentError(reason)
+            }
             if var outage = UnreachableRegistry(engineMessage: message) {
                 outage.image = image
                 throw outage

@@ -82,7 +82,8 @@ extension ComposeKeys {
             privileged pid ipc cpu_shares tty stdin_open post_start pre_stop x-megam
             """,
         idle: [
-            "platform": "each node pulls the image for its own architecture",
+            "platform":
+                "each node runs the image of its own architecture, and `x-megam: {requirements: {labels: {…}}}` chooses nodes",
             "logging attach": "the nodes keep and rotate the output, and megam logs shows it",
             "labels label_file annotations": "for a proxy's host name write `x-megam: {routes: [HOST]}`",
             "domainname external_links mac_address": "the cluster gives containers their names and addresses",

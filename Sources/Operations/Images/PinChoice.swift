@@ -19,8 +19,10 @@ struct PinChoice {
 
     private init(keepsEarlier: Bool) { self.keepsEarlier = keepsEarlier }
 
-    /// - Parameter answers: by node.
-    init(_ answers: [String: ImageLookup.Answer]) {
+    /// - Parameters:
+    ///   - answers: by node.
+    ///   - architectures: by node, where they are known.
+    init(_ answers: [String: ImageLookup.Answer], architectures: [String: String] = [:]) {
         let all = answers.sorted { $0.key < $1.key }
         let found = all.filter { ContainerSpecification.isDigest($0.value.digest ?? $0.value.imageId ?? "") }
         guard let first = found.first else {
@@ -37,12 +39,27 @@ struct PinChoice {
         }
         // Digests differ only if the tag moves just now, and each can be pulled anywhere. An id cannot.
         if let other = found.first(where: { $0.value.imageId != first.value.imageId }) {
-            problem =
-                "\(first.key) and \(other.key) have different builds of it; load one build on all, or use a registry"
+            if let one = architectures[first.key], let another = architectures[other.key], one != another {
+                problem =
+                    "\(first.key) (\(one)) and \(other.key) (\(another)) each run their own build of it; "
+                    + "use a registry, whose digest covers both architectures"
+            } else {
+                problem =
+                    "\(first.key) and \(other.key) have different builds of it; load one build on all, or use a registry"
+            }
             return
         }
         build = first.value
         runsOtherBuild = found.contains(where: \.value.runsOtherBuild)
+    }
+
+    /// Returns the nodes to ask. Each architecture is among them, or an id of one would be pinned for the others too.
+    static func sample(of nodes: [NodeRecord], limit: Int) -> [NodeRecord] {
+        var sample = Array(nodes.prefix(limit))
+        for node in nodes.dropFirst(limit) where !sample.contains(where: { $0.architecture == node.architecture }) {
+            sample.append(node)
+        }
+        return sample
     }
 
     /// Returns why it is unknown whether the image's tag has moved; nil if the look-up has not failed.

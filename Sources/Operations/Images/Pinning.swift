@@ -92,11 +92,14 @@ private struct ImageSurvey: Sendable {
         lookup.organisation = organisation
         if use.mayPull { lookup.registryLogin = logins.login(for: ImageName(use.image)) }
         let asked = lookup.registryLogin == nil ? fitting : keepers(ofLoginFor: use, among: fitting)
+        let sample: [NodeRecord] = PinChoice.sample(of: asked, limit: limit)
         return await withTaskGroup(of: (String, ImageLookup.Answer).self) { [lookup] group in
-            for node in asked.prefix(limit) { group.addTask { (node.name, await ask(node, lookup)) } }
+            for node in sample { group.addTask { (node.name, await ask(node, lookup)) } }
             var answers: [String: ImageLookup.Answer] = [:]
             for await (node, answer) in group { answers[node] = answer }
-            return PinChoice(answers)
+            var architectures: [String: String] = [:]
+            for node in sample { architectures[node.name] = node.architecture }
+            return PinChoice(answers, architectures: architectures)
         }
     }
 

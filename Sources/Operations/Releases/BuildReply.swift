@@ -13,7 +13,7 @@ struct BuildReply: Sendable {
     let node: NodeRecord
     var answer: BuildOrder.Answer
 
-    /// Asks the first node that can build. Those that could run the component come first, because they have its architecture.
+    /// Asks the first node that can build. Those that could run the component come first, because they then have its image.
     static func ask(
         _ order: BuildOrder, for component: ComponentSpecification, among nodes: [NodeRecord], as store: EtcdClient
     )

@@ -1,12 +1,15 @@
 import AgentClient
 import Bundles
+import CloudModel
 import EtcdClient
 import LaunchModel
+import PoolPlanning
 import SecretRedaction
 
 /// Has the images of `build` built before the revision is written, so that the revision can pin them.
 extension LaunchStore {
-    /// Pins the images of an update that the current revision has, unless their copies are all lost.
+    /// Pins the images of an update that the current revision has, unless their copies are all lost or their architecture
+    /// no longer fits.
     ///
     /// - Parameter keepingBuilds: ask for no newer base images.
     func reuseBuilds(of assembly: Assembly, in specification: inout AssemblySpecification, keepingBuilds: Bool)
@@ -22,7 +25,53 @@ extension LaunchStore {
             let isLost = try await !BundleRelay.hasArrived(build.archive ?? [], in: client)
             if isOutdated || isLost { current.components[index].container?.imageId = nil }
         }
-        specification.reuseBuilds(of: current)
+        let fitting = try await withoutUnfitBuilds(current, for: specification)
+        specification.reuseBuilds(of: fitting)
+    }
+
+    /// Returns a revision without the pins of the images that `file` must build again for another architecture.
+    func withoutUnfitBuilds(_ current: AssemblySpecification, for file: AssemblySpecification) async throws
+        -> AssemblySpecification
+    {
+        guard !file.componentsToBuild.isEmpty else { return current }
+        var reusing = file
+        reusing.reuseBuilds(of: current)
+        guard !reusing.components.builtArchitectures.isEmpty else { return current }
+        let outcomes = try await chooseArchitectures(for: reusing, previewOf: nil)
+        return current.withoutBuilds(of: reusing, thatDifferFrom: outcomes)
+    }
+
+    /// Returns the outcomes of an ``ArchitectureChoice``; none if the cluster and the images have one architecture.
+    private func chooseArchitectures(for specification: AssemblySpecification, previewOf original: String?)
+        async throws -> [String: Result<String, OperationError>]
+    {
+        let name = specification.name
+        let records: [NodeRecord] = try await inventory([.prefix(Keys.nodes)]).nodes.values.map(\.value)
+        // The caller may lack the right to read the pools. Then only their present nodes count.
+        let ofPools: Inventory? = try? await inventory([.prefix(CloudKeys.pools), .prefix(CloudKeys.statuses)])
+        let poolNodes: [(record: NodeRecord, mayVote: Bool)] = ofPools?.cloud.expectedNodes ?? []
+        var known: Set<String> = Set(records.compactMap(\.architecture))
+        known.formUnion(poolNodes.compactMap { $0.record.architecture })
+        guard !known.isEmpty, known.union(specification.components.builtArchitectures).count > 1 else { return [:] }
+
+        var followed: Set<String> = [name]
+        if let original {
+            // A preview shares its node with copies of the assemblies that it binds.
+            followed.insert(original)
+            followed.formUnion(specification.components.flatMap(\.foreignBindings).map(\.assembly))
+        }
+        var ranges: [KeyRange] = [
+            .prefix(Keys.nodes), .prefix(Keys.agents), .prefix(Keys.drains), .prefix(Keys.volumes),
+            .key(Keys.organisation(name)),
+        ]
+        for assembly in followed.sorted().prefix(32) { ranges.append(.key(Keys.specification(assembly))) }
+        let cluster = try await inventory(ranges)
+        var file = specification
+        if let current = cluster.specifications[name]?.value, current.hasOwnMachines == true {
+            file.reserveMachines(after: current)
+        }
+        let able = try await builders(for: name, preferringParts: file.mayHaveSplitContext)
+        return ArchitectureChoice(file: file, cluster: cluster, poolNodes: poolNodes, builders: able).outcomes()
     }
 
     /// Orders the images that are not pinned yet, or repeats that order. Each node answers within some seconds.
@@ -38,6 +87,11 @@ extension LaunchStore {
         guard components.count <= 32 else { throw OperationError(.invalid, "an assembly builds at most 32 images") }
         let name = specification.name
         let nodes = try await builders(for: name, preferringParts: specification.mayHaveSplitContext)
+        let outcomes = try await chooseArchitectures(for: specification, previewOf: preview?.original)
+        // No build starts if another one has no builder.
+        var chosen: [String: String] = [:]
+        for component in components { chosen[component.name] = try outcomes[component.name]?.get() }
+        let architectures: [String: String] = chosen
         let isPreview = TrialID(ofAssembly: name) != nil
         let ofOrganisation: Permissions? = try await enforcedPermissions(of: organisation)
         let granted: Permissions? = isPreview ? ofOrganisation?.ofTrialCopy : ofOrganisation
@@ -59,7 +113,9 @@ extension LaunchStore {
                 if let granted, !Confinement(of: .image, granted: granted).reachesMetadata {
                     order.closesMetadata = true
                 }
-                group.addTask { [order] in try await BuildReply.ask(order, for: component, among: nodes, as: client) }
+                let needed: String? = architectures[component.name]
+                let able: [NodeRecord] = nodes.filter { needed == nil || $0.architecture == needed }
+                group.addTask { [order] in try await BuildReply.ask(order, for: component, among: able, as: client) }
             }
             var replies: [BuildReply] = []
             for try await reply in group { replies.append(reply.hiding(secrets)) }
@@ -98,6 +154,26 @@ extension AssemblySpecification {
         components.compactMap(\.container?.imageBuild).contains { build in
             ([build.context] + (build.contexts ?? []).compactMap(\.folder)).contains(where: PartList.mayBe)
         }
+    }
+
+    /// Returns the revision without each image that `file` would keep, but that lacks the architecture chosen for it.
+    func withoutBuilds(
+        of file: AssemblySpecification, thatDifferFrom outcomes: [String: Result<String, OperationError>]
+    ) -> AssemblySpecification {
+        var unfit: Set<ImageBuild> = []
+        for component in file.components {
+            guard let build = component.container?.imageBuild, let built = build.architecture,
+                let outcome = outcomes[component.name]
+            else { continue }
+            let chosen: String? = try? outcome.get()
+            if chosen != built { unfit.insert(build.recipe) }
+        }
+        var revision = self
+        for (index, component) in components.enumerated() {
+            guard let recipe = component.container?.imageBuild?.recipe, unfit.contains(recipe) else { continue }
+            revision.components[index].container?.imageId = nil
+        }
+        return revision
     }
 
     /// The components whose images a launch or an update would build.

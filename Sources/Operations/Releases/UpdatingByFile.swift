@@ -105,8 +105,10 @@ extension LaunchStore {
         if !current.isFromFile {
             draft.warnings = file.overrides(current, lastFromFile: try await history(of: assembly).lastFromFile)
         }
+        // Only a plan comes here with images that are not built yet.
+        let reusable = try await withoutUnfitBuilds(current, for: file)
         (draft.pinWarnings, draft.failedLookups) = try await pinImages(
-            of: &draft.specification, replacing: current, organisation: assembly.organisation,
+            of: &draft.specification, replacing: reusable, organisation: assembly.organisation,
             keepingBuilds: keepingBuilds)
         draft.pinWarnings += try await keepVolumes(of: &draft.specification, after: current)
         draft.warnings += try await addBackups(to: &draft.specification, after: current)

@@ -46,7 +46,7 @@ struct Needs {
         if hasNames, !node.has(.servesNames) { return .servesNoNames }
         if limitsProcess, !node.has(.limits) { return .enforcesNoLimits }
         if let own = node.architecture, let other = architectures.first(where: { $0 != own }) {
-            return .architecture(other)
+            return .architecture(needed: other, own: own)
         }
         if let port = node.doorPorts?.first(where: tcpPorts.contains) { return .ingressPort(port) }
         let cores = max(0, node.capacity.millicores)

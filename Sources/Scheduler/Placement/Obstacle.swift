@@ -20,7 +20,7 @@ enum Obstacle: Sendable, Hashable {
     case servesNoNames
     case enforcesNoLimits
     case isolatesNoCopies
-    case architecture(String)
+    case architecture(needed: String, own: String)
     case hasFullDisk
     case cores(free: Int64, of: Int64)
     case memory(free: Int64, of: Int64)
@@ -46,7 +46,7 @@ enum Obstacle: Sendable, Hashable {
         case .servesNoNames: Cause.servesNoNames
         case .enforcesNoLimits: Cause.enforcesNoLimits
         case .isolatesNoCopies: Cause.isolatesNoCopies
-        case .architecture(let needed): Cause.wrongArchitecture(detail: needed)
+        case .architecture(let needed, let own): Cause.wrongArchitecture(name: own, detail: needed)
         case .hasFullDisk: Cause.diskFull
         case .cores(let free, let all): Cause.notEnoughCpu(free: free, capacity: all)
         case .memory(let free, let all): Cause.notEnoughMemory(free: free, capacity: all)

@@ -22,6 +22,17 @@ package struct StoredImage: Decodable, Sendable {
     /// `NAME@DIGEST` for each repository that the image is known in.
     package var repoDigests: [String]?
     var repoTags: [String]?
+    /// The CPU that it is for, such as `amd64`.
+    var architecture: String?
+
+    /// Returns its architecture if a node of another one cannot run it. An image that names no known CPU may run anywhere.
+    package func foreignArchitecture(on own: String?) -> String? {
+        // A 64-bit CPU usually runs the programs of its 32-bit predecessor.
+        let runnable: [String: [String]] = ["amd64": ["amd64", "386"], "arm64": ["arm64", "arm"]]
+        let known: [String] = ["amd64", "386", "arm64", "arm", "ppc64le", "riscv64", "s390x"]
+        guard let architecture, known.contains(architecture), let own, let fitting = runnable[own] else { return nil }
+        return fitting.contains(architecture) ? nil : architecture
+    }
 
     /// Its names with a tag.
     package var tags: [String] { (repoTags ?? []).filter { !$0.contains("@") && !$0.contains("<none>") } }

@@ -98,7 +98,11 @@ actor BuilderImages {
             return loaded.id
         }
         log.add("loading the builder\n")
-        let id = try await load().id
+        let image = try await load()
+        if let foreign = image.foreignArchitecture(on: architecture) {
+            throw AgentError("the builder's image is for \(foreign), and this node is \(architecture)")
+        }
+        let id = image.id
         loaded = (source, id)
         return id
     }
@@ -110,7 +114,7 @@ actor BuilderImages {
             String(decoding: BuildKit.dockerfile, as: UTF8.self), arguments: [:], knowsHeredocs: false)
         let bases = BaseImages(ofNode: context)
         for name in file.allImages {
-            _ = try await bases.obtain(ImageName(name), on: engine, walled: nil, pulling: pulling, log: log)
+            _ = try await bases.obtain(ImageName(name), on: engine, isolatedEngine: nil, pulling: pulling, log: log)
         }
         let tar = try OpenFile.scratch()
         try tar.append(Tar.file("Dockerfile", BuildKit.dockerfile) + Tar.end)

@@ -41,6 +41,17 @@ extension Cause {
         return [NextStep(.awaitRateLimit)]
     }
 
+    private var stepsForMissingNode: [NextStep] {
+        guard total != 0, first(.notOwnMachine) == nil else { return rebuildSteps }
+        return [NextStep(.addNode, name: first(.wrongArchitecture)?.detail)] + rebuildSteps
+    }
+
+    /// An update builds an image again if the nodes that are left for it have another architecture.
+    private var rebuildSteps: [NextStep] {
+        guard let built = first(.wrongArchitecture)?.detail else { return [] }
+        return [NextStep(.update, assembly: instance?.assembly, name: built)]
+    }
+
     private var ownSteps: [NextStep] {
         let logs = lastLines?.isEmpty == true ? [] : [NextStep(.readLogs, instance: instance)]
         let update = NextStep(.update, assembly: instance?.assembly)
@@ -75,7 +86,8 @@ extension Cause {
         case .runsOnlyOnce: [NextStep(.move, instance: instance)]
         case .agentCannotRestart: [NextStep(.upgradeAgent, node: node)]
         case .placedElsewhere: [NextStep(.moveAgain, instance: instance)]
-        case .noNodeFits: total == 0 || first(.notOwnMachine) != nil ? [] : [NextStep(.addNode)]
+        case .noNodeFits: stepsForMissingNode
+        case .pinnedNodeUnfit: rebuildSteps
         case .poolBlocked: [NextStep(.showPool, name: name)]
         case .nodeLost: [NextStep(.restoreNode)]
         case .nodeUnreadable: [NextStep(.restartAgent)]

@@ -281,7 +281,8 @@ extension Cause {
         case .enforcesNoLimits: "cannot enforce the limits of a process, for which gulpd needs root and cgroup v2"
         case .servesNoNames: "cannot give it names, for which gulpd needs root and nftables"
         case .noContainerEngine: "\(have) no container engine"
-        case .wrongArchitecture: "cannot run an image that was built for \(detail ?? "another CPU")"
+        case .wrongArchitecture:
+            "\(be) \(name ?? "different") and cannot run an image that was built for \(detail ?? "another CPU")"
         case .diskFull: "\(have) a full disk"
         case .notEnoughCpu: "\(haveAtMost) \(free ?? 0) of \(capacity ?? 0) millicores free"
         case .notEnoughMemory: "\(haveAtMost) \((free ?? 0) >> 20) of \((capacity ?? 0) >> 20) MiB of memory free"

@@ -96,7 +96,7 @@ public struct NextStep: Record {
     public var assembly: String?
     public var instance: InstanceID?
     public var node: String?
-    /// The name of a component, a policy, a port, a permission, a quota or a field, as the action says.
+    /// The name of a component, a policy, a port, a permission, a quota, a field or an architecture, as the action says.
     public var name: String?
     public var port: Int?
     public var organisation: String?
@@ -124,6 +124,8 @@ public struct NextStep: Record {
         return switch action {
         case .other: "see a newer megam"
         case .wait: "wait"
+        case .update where !name.isEmpty:
+            "if it cannot be on an \(name) node, \(lines.joined(separator: " or ")) builds its image again"
         case .update: "\(lines.joined(separator: " or ")) changes it"
         case .start: "\(command) tries again"
         case .resume: command
@@ -200,7 +202,7 @@ public struct NextStep: Record {
         case .restartContainerEngine: "restart the service of podman or Docker on \(node ?? "the node")"
         case .listenForRoute: "make the program listen on the route's port at 0.0.0.0"
         case .admitNode: "join the others again with gulp-join"
-        case .addNode: "add a node"
+        case .addNode: name.isEmpty ? "add a node" : "add an \(name) node"
         case .awaitOwnMachine: "let a pool with a large enough size make its machine (\(command))"
         case .restoreNode: "bring \(node ?? "the lost ones") back"
         case .restartAgent: "restart gulpd on those that cannot be read"

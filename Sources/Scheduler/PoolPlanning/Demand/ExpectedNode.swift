@@ -62,6 +62,25 @@ struct ExpectedNode {
     }
 }
 
+extension CloudView {
+    /// The node that each pool would make in each of its zones. It has no name.
+    package var expectedNodes: [(record: NodeRecord, mayVote: Bool)] {
+        var nodes: [(record: NodeRecord, mayVote: Bool)] = []
+        for pool in pools.values where pool.maximum > 0 {
+            var record = ExpectedNode(of: pool, in: self).record
+            record.labels = pool.template.labels
+            record.labels[NodeRecord.poolLabel] = pool.name
+            let zones: [String?] = pool.zones.isEmpty ? [nil] : pool.zones
+            for zone in zones {
+                record.zone = zone ?? pool.template.labels["zone"]
+                record.labels["zone"] = record.zone
+                nodes.append((record: record, mayVote: pool.template.mayVote))
+            }
+        }
+        return nodes
+    }
+}
+
 extension ComponentSpecification {
     /// The first field that names something which a person must have put on the node.
     var fieldNeedingPreparedNode: String? {

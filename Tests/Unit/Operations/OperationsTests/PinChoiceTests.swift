@@ -31,6 +31,26 @@ import Testing
         #expect(try pin(.init(digest: Self.a), .init(digest: Self.b)) == Self.a)
     }
 
+    @Test func anIdOfOneArchitectureIsNotPinnedForTheOther() throws {
+        let nodes: [NodeRecord] = (0..<10).map { (index: Int) -> NodeRecord in
+            var node = NodeRecord(
+                name: "n\(index)", address: "a", agentAddress: "a:1", capacity: Resources(), version: "1")
+            node.architecture = index < 8 ? "amd64" : "arm64"
+            return node
+        }
+        let asked: [String] = PinChoice.sample(of: nodes, limit: 2).map(\.name)
+        #expect(asked == ["n0", "n1", "n8"])
+
+        var next = file()
+        let use = try #require(ImageUse(next.components[0]))
+        let answers: [String: ImageLookup.Answer] = ["n0": .init(imageId: Self.a), "n8": .init(imageId: Self.b)]
+        let choice = PinChoice(answers, architectures: ["n0": "amd64", "n8": "arm64"])
+        let warning: PinWarning? = choice.apply(to: &next, use, replacing: nil)
+        let sentence: String = PinWarning.sentences(of: [try #require(warning)]).joined()
+        #expect(next.components[0].container?.pin == nil)
+        #expect(sentence.contains("n0 (amd64) and n8 (arm64) each run their own build"))
+    }
+
     @Test func withoutAnAnswerOnlyThePinOfTheSameTagStays() throws {
         #expect(try pin(.init(reason: "down"), replacing: file(digest: Self.a)) == Self.a + "*")
         #expect(try pin(.init(reason: "down"), replacing: file(digest: Self.a, image: "site:0")) == "none*")

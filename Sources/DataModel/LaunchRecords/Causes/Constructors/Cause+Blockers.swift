@@ -129,7 +129,9 @@ extension Cause {
     package static let servesNoNames = Cause(.servesNoNames)
     package static let enforcesNoLimits = Cause(.enforcesNoLimits)
     package static let isolatesNoCopies = Cause(.isolatesNoCopies)
-    package static func wrongArchitecture(detail: String?) -> Cause { Cause(.wrongArchitecture, detail: detail) }
+    package static func wrongArchitecture(name: String, detail: String?) -> Cause {
+        Cause(.wrongArchitecture, name: name, detail: detail)
+    }
     package static let diskFull = Cause(.diskFull)
     package static func notEnoughCpu(free: Int64, capacity: Int64) -> Cause {
         Cause(.notEnoughCpu, free: free, capacity: capacity)

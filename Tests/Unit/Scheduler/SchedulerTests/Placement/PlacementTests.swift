@@ -11,6 +11,26 @@ import Testing
         component("web", millicores: millicores, memory: memory)
     }
 
+    @Test(arguments: [false, true]) func aRefusalNamesBothArchitecturesAndTheFix(isPinned: Bool) {
+        var arm = node("a")
+        arm.record?.architecture = "arm64"
+        arm.record?.features?.append(Feature.containers.rawValue)
+        var build = ImageBuild(context: FileBundle(digest: "0", bytes: 1), dockerfile: "Dockerfile")
+        build.architecture = "amd64"
+        var web = ComponentSpecification(name: "web", kind: .container, command: "")
+        web.container = ContainerSpecification(image: ImageBuild.imageName)
+        web.container?.imageBuild = build
+        let found = Placement(nodes: [arm]).place(instance(), web, only: isPinned ? "a" : nil)
+        guard case .failure(let refusal) = found else {
+            Issue.record("an arm64 node has taken an image for amd64")
+            return
+        }
+        let advice: String = NextStep.describe(refusal.cause.nextSteps)
+        #expect(refusal.description.contains("is arm64 and cannot run an image that was built for amd64"))
+        #expect(advice.contains("builds its image again"))
+        #expect(advice.hasPrefix("add an amd64 node") != isPinned)
+    }
+
     @Test func instancesOfAComponentAreSpread() throws {
         var placement = Placement(nodes: [node("a"), node("b"), node("c")])
         var places: [String] = []

@@ -225,6 +225,11 @@ private func container(_ image: String = "nginx") -> ComponentSpecification {
         #expect(site.need?.obstacles.map(\.cause?.kind) == [.wrongArchitecture])
         site.pool("large", cores: 8) { $0.architecture = "amd64" }
         #expect(site.pools == ["large"])
+        var foreseen: [String: String] = [:]
+        for node in site.clouds.expectedNodes {
+            foreseen[node.record.labels[NodeRecord.poolLabel] ?? ""] = node.record.architecture
+        }
+        #expect(foreseen["small"] == "arm64" && foreseen["large"] == "amd64")
     }
 
     @Test mutating func aDoorsPortNeedsAMachineThatIsNoDoor() throws {
