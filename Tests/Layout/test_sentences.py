@@ -24,6 +24,7 @@ READERS = {
     "Operations/Deployments/Git/ForgeAPI+Answers.swift",
     "Agent/Containers/Docker/ContainerEngine+Storage.swift",
     "Agent/Containers/Docker/UnreachableRegistry.swift",
+    "Agent/Containers/ImagePull.swift",
     "Benchmarks/StoreBenchmark/StalledSyncs.swift",
 }
 

@@ -28,12 +28,18 @@ package struct ImagePull: Sendable {
     func perform(
         _ container: ContainerSpecification, asking resolver: ImageResolver, progress: @escaping PreparedRun.Progress
     ) async throws {
-        try await obtain(container, asking: resolver, progress: progress)
+        let stored = try await obtain(container, asking: resolver, progress: progress)
         // An engine pulls and starts an image that exists only for another CPU. The run then ends with "exec format error".
-        guard let stored = try await engine.inspect(container.build),
-            let refusal = Self.refusal(of: stored, for: container, on: AgentConfiguration.architecture)
+        guard let stored, let refusal = Self.refusal(of: stored, for: container, on: AgentConfiguration.architecture),
+            !Self.hasEmulator(registeredIn: "/proc/sys/fs/binfmt_misc")
         else { return }
         throw AgentError(refusal)
+    }
+
+    /// Whether the kernel passes programs for other CPUs to an emulator, as it does once `qemu-user-static` is installed.
+    static func hasEmulator(registeredIn folder: String) -> Bool {
+        let handlers = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+        return handlers.contains { $0.hasPrefix("qemu-") || $0 == "rosetta" }
     }
 
     /// Returns why a node of the architecture `own` cannot run an image; nil if it can.
@@ -58,20 +64,21 @@ package struct ImagePull: Sendable {
         "name an image that exists for \(own) too, or label the nodes that can run it and set requirements.labels"
     }
 
+    /// Returns the container's image, and pulls it first if necessary.
     private func obtain(
         _ container: ContainerSpecification, asking resolver: ImageResolver, progress: @escaping PreparedRun.Progress
-    ) async throws {
+    ) async throws -> StoredImage? {
         let build = container.build
         // The organisation has built this image itself.
-        if container.imageBuild != nil, try await engine.inspect(build) != nil { return }
-        if container.pull != .always, try await has(build) { return }
+        if container.imageBuild != nil, let built = try await engine.inspect(build) { return built }
+        if container.pull != .always, let present = try await usable(build) { return present }
         if let id = container.imageId {
             // An id cannot be pulled, but the tag may lead to it. A pull must not replace the node's own build.
             let tag = ImageName(container.image)
-            if container.pull != .never, !tag.isLocal, try await !has(tag) {
+            if container.pull != .never, !tag.isLocal, try await usable(tag) == nil {
                 async let _ = tellRefusal(of: tag, asking: resolver, progress: progress)
                 try await pull(tag, progress: progress)
-                if try await has(build) { return }
+                if let pulled = try await usable(build) { return pulled }
             }
             throw AgentError(
                 "the revision pins image \(tag) to the local build \(id), which is not on this node; load that build, "
@@ -82,6 +89,7 @@ package struct ImagePull: Sendable {
         }
         async let _ = tellRefusal(of: build, asking: resolver, progress: progress)
         try await pull(build, progress: progress)
+        return try await engine.inspect(build)
     }
 
     /// podman tries a refused pull again for minutes, and says nothing. The pull goes on, because the
@@ -96,8 +104,10 @@ package struct ImagePull: Sendable {
         progress("pulling \(image), but \(refusal)")
     }
 
-    private func has(_ image: ImageName) async throws -> Bool {
-        try await engine.inspect(image).map(images.mayUse) ?? false
+    /// Returns the image if the node has it and the organisation may use it.
+    private func usable(_ image: ImageName) async throws -> StoredImage? {
+        guard let stored = try await engine.inspect(image), images.mayUse(stored) else { return nil }
+        return stored
     }
 
     /// Pulls an image, and notes who may use it.

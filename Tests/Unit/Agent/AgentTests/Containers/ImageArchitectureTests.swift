@@ -23,6 +23,16 @@ import Testing
         #expect(text == nil)
     }
 
+    @Test(arguments: [("qemu-aarch64", true), ("rosetta", true), ("python3.11", false)])
+    func anEmulatorIsKnownByItsHandler(handler: String, isEmulator: Bool) throws {
+        let folder = FileManager.default.temporaryDirectory.appendingPathComponent("binfmt-\(UUID())")
+        #expect(!ImagePull.hasEmulator(registeredIn: folder.path))
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        defer { try? FileManager.default.removeItem(at: folder) }
+        for name in ["register", "status", handler] { try Data().write(to: folder.appendingPathComponent(name)) }
+        #expect(ImagePull.hasEmulator(registeredIn: folder.path) == isEmulator)
+    }
+
     @Test(arguments: [
         "choosing an image from manifest list docker://site:1: no image found in manifest list for architecture arm64",
         "no matching manifest for linux/arm64/v8 in the manifest list entries",
